@@ -7,8 +7,8 @@ import Testing
 struct ChildProcessTests {
   @Test(
     "inherit no descriptor, and no blocked or ignored signal",
-    arguments: [ChildProcess.Role.daemon, .task])
-  func inheritance(role: ChildProcess.Role) async throws {
+    arguments: [ChildProcess.LaunchMode.daemon, .task])
+  func inheritance(role: ChildProcess.LaunchMode) async throws {
     let scratch = try ScratchDirectory()
     let leak = socket(AF_UNIX, Int32(SOCK_STREAM.rawValue), 0)
     try #require(leak > 2)

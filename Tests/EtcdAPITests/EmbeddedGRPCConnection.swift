@@ -16,7 +16,7 @@ final class EmbeddedGRPCConnection {
   private let serverChannel: EmbeddedChannel
   private var lastStream = -1
 
-  private var decoders: [HTTP2StreamID: MessageDecoder] = [:]
+  private var decoders: [HTTP2StreamID: GRPCMessageDecoder] = [:]
   private(set) var receivedGoAway = false
   private(set) var resets: [HTTP2StreamID] = []
 
@@ -115,7 +115,7 @@ final class EmbeddedGRPCConnection {
           name: "grpc-message")
       case .data(let part):
         guard case .byteBuffer(let bytes) = part.data else { continue }
-        decoders[frame.streamID, default: MessageDecoder()].add(bytes)
+        decoders[frame.streamID, default: GRPCMessageDecoder()].add(bytes)
         decoders[frame.streamID]?.limit = .max
         while let message = try decoders[frame.streamID]?.next() {
           responses[frame.streamID, default: Response()].messages.append(Array(message))

@@ -37,10 +37,10 @@ struct JSONGatewayClient {
 
   /// Collects the lines of a watch response.
   final class WatchStream {
-    private let call: GatewayCall?
+    private let call: JSONGatewayCall?
     private(set) var lines: [String] = []
 
-    init(_ call: GatewayCall?) { self.call = call }
+    init(_ call: JSONGatewayCall?) { self.call = call }
 
     func read() {
       call?.next { chunk in

@@ -6,11 +6,11 @@ import RaftTypes
 
 /// Calls the KV service with protobuf messages, which is fast enough for large values, and returns
 /// each response as a short text.
-final class KVClient: CallOutput {
+final class KVClient: RPCResponseSink {
   let port: SingleNodePort
   let loop = EmbeddedEventLoop()
   let server: EtcdServer
-  private var call: ActiveCall?
+  private var call: ActiveRPC?
   private var response: [UInt8] = []
   private var status: GRPCStatus?
 
@@ -21,7 +21,7 @@ final class KVClient: CallOutput {
 
   func send(_ message: [UInt8], onSent taken: (() -> Void)?) { response = message }
   func send(_ message: ProtobufWriter, onSent taken: (() -> Void)?) {
-    response = MessageEncoder.bytes(of: message)
+    response = ChunkedProtobufEncoder.bytes(of: message)
   }
   func reserve(_ bytes: Int, _ body: @escaping () -> Void) { body() }
   func abort() { end(GRPCStatus(.unavailable, "aborted")) }

@@ -18,7 +18,7 @@ struct RevocationTests {
   }
 
   /// Keeps a call waiting for memory, and authenticates every credential as the user `ann`.
-  private final class SlowClient: CallOutput, Authenticator {
+  private final class SlowClient: RPCResponseSink, Authenticator {
     let port = SingleNodePort()
     let server: EtcdServer
     var waiting: (() -> Void)?

@@ -119,7 +119,7 @@ final class SingleNodePort: ClientCallPort, EtcdNodeDelegate {
 
 extension EtcdServer {
   convenience init(on loop: any EventLoop, port: SingleNodePort, settings: EtcdSettings = .init()) {
-    let services = Services(port: port, environment: EventLoopEnvironment(loop))
+    let services = ClientRequestDispatcher(port: port, environment: EventLoopEnvironment(loop))
     self.init(on: loop, port: port, services: services, settings: settings)
   }
 }

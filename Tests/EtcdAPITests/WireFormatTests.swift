@@ -49,7 +49,7 @@ struct WireFormatTests {
     _ = try? WatchRequest(bytes[...])
     var json = JSONWriter()
     try? MessageSchema.txnRequest.write(bytes[...], to: &json)
-    var decoder = MessageDecoder()
+    var decoder = GRPCMessageDecoder()
     decoder.add(ByteBuffer(bytes: bytes))
     _ = try? decoder.next()
   }
@@ -67,7 +67,7 @@ struct WireFormatTests {
 
   @Test("the decoder handles split and coalesced messages")
   func frames() throws {
-    var decoder = MessageDecoder()
+    var decoder = GRPCMessageDecoder()
     let frames: [UInt8] = [0, 0, 0, 0, 2, 8, 9, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1, 5]
     var messages: [[UInt8]] = []
     for byte in frames {

@@ -6,15 +6,15 @@ import Testing
 @testable import HTTPAPI
 
 /// Responds with a fixed list of chunks.
-private final class FakeGateway: JSONGateway, GatewayResponseSource {
-  private var chunks: [GatewayResponseChunk]
+private final class FakeGateway: EtcdJSONGateway, EtcdGatewayResponseSource {
+  private var chunks: [EtcdGatewayResponseChunk]
   let isStreaming = false
 
-  init(_ chunks: [GatewayResponseChunk]) { self.chunks = chunks }
+  init(_ chunks: [EtcdGatewayResponseChunk]) { self.chunks = chunks }
 
-  func respond(_: String, _: Bytes, _: Credential?) -> (any GatewayResponseSource)? { self }
-  func describe(_: GatewayInfoEndpoint) -> (status: Int, document: Bytes) { (200, []) }
-  func next(_ take: @escaping (GatewayResponseChunk) -> Void) { take(chunks.removeFirst()) }
+  func respond(_: String, _: Bytes, _: Credential?) -> (any EtcdGatewayResponseSource)? { self }
+  func describe(_: EtcdInfoEndpoint) -> (status: Int, document: Bytes) { (200, []) }
+  func next(_ take: @escaping (EtcdGatewayResponseChunk) -> Void) { take(chunks.removeFirst()) }
   func stop() {}
 }
 

@@ -227,7 +227,7 @@ struct KeyRoutesTests {
     http.node.response = .failed(code, outcome: .unknown, leader: leader)
     try http.request("PUT", "/v1/kv/a", body: [1])
     let response = try http.response()
-    #expect(response.status == ErrorMapping.status(of: code))
+    #expect(response.status == HTTPStatusMapping.status(of: code))
     #expect(response.status >= 400)
     #expect(response.field("error", "code") == code.rawValue)
     #expect(response.field("error", "outcome") == "unknown")

@@ -40,7 +40,7 @@ struct ReferenceTests {
     let row = Self.text.split(separator: "\n").first {
       $0.hasPrefix("| `") && $0.contains("`\(code.rawValue)`")
     }
-    let status = "| \(ErrorMapping.status(of: code)) |"
+    let status = "| \(HTTPStatusMapping.status(of: code)) |"
     #expect(row?.contains(status) == true, "\(code.rawValue) \(status)")
   }
 }

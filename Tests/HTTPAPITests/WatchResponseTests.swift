@@ -23,13 +23,13 @@ struct WatchResponseTests {
   }
 
   private func subscribe(
-    _ form: WatchResponse.Mode
+    _ form: WatchResponseSource.Mode
   ) throws -> (http: EmbeddedHTTPConnection, subscription: FakeNode.FakeSubscription) {
     let http = try EmbeddedHTTPConnection()
     let target = try RequestTarget(Bytes("/v1/watch".utf8))
     let request = try Request(.get, target, RequestHeaders(), http.server.limits)
     let watch = ClientRequest.watch(WatchQuery(range: .all))
-    try http.stream(try WatchResponse(watch, form, for: request, on: http.server))
+    try http.stream(try WatchResponseSource(watch, form, for: request, on: http.server))
     return (http, try #require(http.node.subscriptions.first))
   }
 

@@ -34,7 +34,7 @@ struct ConnectionTests {
   /// Sends a request and returns its error, or nil if it has not failed within two seconds.
   private func failure(
     of connection: Connection, _ sender: SendingThread
-  ) async throws -> ExchangeError? {
+  ) async throws -> HTTPTransportError? {
     let failure = FirstErrorBox()
     let send = { @Sendable in
       connection.send(HTTPRequest(.get, "/v1/kv/k"), timeout: .milliseconds(50)).whenFailure {
@@ -50,9 +50,11 @@ struct ConnectionTests {
   }
 
   private final class FirstErrorBox: Sendable {
-    private let recorded = Mutex<ExchangeError?>(nil)
-    var value: ExchangeError? { recorded.withLock { $0 } }
+    private let recorded = Mutex<HTTPTransportError?>(nil)
+    var value: HTTPTransportError? { recorded.withLock { $0 } }
 
-    func record(_ error: any Error) { recorded.withLock { $0 = $0 ?? error as? ExchangeError } }
+    func record(_ error: any Error) {
+      recorded.withLock { $0 = $0 ?? error as? HTTPTransportError }
+    }
   }
 }

@@ -115,11 +115,11 @@ struct WatchTests {
   @Test("rejected handshakes end a watch only while no node accepts the client")
   func rejections() {
     let (endpoint, start) = (Endpoint(host: "a", port: 1), ContinuousClock.now)
-    let rejected = AttemptFailure(.tlsRejected("expired"), at: endpoint)
-    let down = AttemptFailure(.notSent("refused"), at: endpoint)
-    let leaderless = AttemptFailure(
+    let rejected = RequestAttemptError(.tlsRejected("expired"), at: endpoint)
+    let down = RequestAttemptError(.notSent("refused"), at: endpoint)
+    let leaderless = RequestAttemptError(
       streamError: ClientError(.noQuorum, "", outcome: .notApplied, retryable: true))
-    func givesUp(_ failures: [AttemptFailure]) -> Bool {
+    func givesUp(_ failures: [RequestAttemptError]) -> Bool {
       var outage = OutageTracker(ClientConfiguration(deadline: .seconds(1)))
       return (0..<60).contains {
         outage.record(failures[$0 % failures.count], at: start + .seconds($0))

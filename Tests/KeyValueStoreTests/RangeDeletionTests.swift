@@ -137,7 +137,7 @@ struct RangeDeletionTests {
     var store = filled(200)
     _ = delete(&store, "a/")
     let whole = store.snapshot
-    let tagOffsets = whole.indices.filter { whole[$0] == SnapshotFormat.Tag.deletion }
+    let tagOffsets = whole.indices.filter { whole[$0] == SnapshotFormat.RecordTag.deletion }
     #expect(!tagOffsets.isEmpty)
     for offset in tagOffsets {
       for tag in [0, 1, 3, 5] as [UInt8] {

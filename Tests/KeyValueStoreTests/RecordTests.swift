@@ -46,7 +46,9 @@ struct RecordTests {
 
   @Test("create revision and version use the smallest encoding that fits")
   func past() {
-    func past(_ create: UInt64, _ mod: UInt64, _ version: UInt64) -> RecordInfo.VersionEncoding {
+    func past(_ create: UInt64, _ mod: UInt64, _ version: UInt64)
+      -> VersionRecordMetadata.VersionEncoding
+    {
       record([1], [2], create: create, mod: mod, version: version, lease: 0).info.versionEncoding
     }
     #expect(past(7, 7, 1) == .none)

@@ -16,7 +16,7 @@ struct ServiceAddressTableTests {
     let addresses = try ([host] + group).map { try #require(IPAddress(bytes: [10, 0, 0, $0])) }
     var service = ServiceAddress(addresses[0], name: "web", policy: .spread)
     service.options.group = Array(addresses.dropFirst())
-    service.options.unit = unit.map { ManagedUnit($0, stopSeconds: 3) }
+    service.options.unit = unit.map { ManagedSystemdUnit($0, stopSeconds: 3) }
     return service
   }
 
@@ -51,8 +51,9 @@ struct ServiceAddressTableTests {
   @Test("every option survives the log's encoding")
   mutating func encoding() throws {
     var service = try service(1, group: [2, 3], unit: "a.service")
-    var balancer = Balancer(on: service.address, port: 53, isUDP: true)
-    balancer.backends = ["10.0.0.7:53=0", "[fd00::7]:5353=3"].compactMap(Balancer.Backend.init)
+    var balancer = LoadBalancerConfig(on: service.address, port: 53, isUDP: true)
+    balancer.backends = ["10.0.0.7:53=0", "[fd00::7]:5353=3"].compactMap(
+      LoadBalancerConfig.Backend.init)
     (balancer.prefix, balancer.check) = ("dns/", "tcp")
     service.options.balancer = balancer
     service.options.hookFailureCounts = true

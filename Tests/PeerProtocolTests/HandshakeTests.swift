@@ -17,7 +17,7 @@ struct HandshakeTests {
   static func view(
     _ node: UInt64 = 2, cluster: ClusterID? = HandshakeTests.cluster,
     members: [UInt64] = [1, 2, 3], configuration: UInt64 = 5, level: FeatureLevel = .first
-  ) -> Handshake.LocalView {
+  ) -> Handshake.ValidationContext {
     .init(
       identity: identity(node, cluster: cluster),
       members: SortedMap(members.map { (NodeID($0), DiskIncarnation($0)) }),

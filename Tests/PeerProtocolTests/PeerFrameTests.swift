@@ -43,7 +43,7 @@ struct PeerFrameTests {
     for (kind, frame) in samples.everyKind().enumerated() {
       let isChunk = if case .chunkReply = frame { true } else { false }
       let isReleaseNotice = if case .addressReleased = frame { true } else { false }
-      let usual: ChannelKind = isReleaseNotice ? .guarded : .messages
+      let usual: PeerChannelKind = isReleaseNotice ? .guarded : .messages
       #expect(frame.channel == (kind == 9 || isChunk ? .snapshot : usual), "\(frame)")
     }
   }

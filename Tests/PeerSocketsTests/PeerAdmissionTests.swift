@@ -79,7 +79,7 @@ struct PeerAdmissionTests {
     }
     try await node.waitForEvents { $0.losses.count == 1 }
     let loss = try await node.withHub { $1.losses[0].loss }
-    #expect(loss == LinkLoss(direction: .incoming, reset: false, unsent: []))
+    #expect(loss == PeerDisconnect(direction: .incoming, reset: false, unsent: []))
     try await node.close()
   }
 

@@ -8,7 +8,7 @@ final class PeerEventRecorder: PeerHubDelegate {
   var received: [(peer: NodeID, frame: PeerFrame)] = []
   var bursts = 0
   var connected: [NodeID] = []
-  var losses: [(peer: NodeID, loss: LinkLoss)] = []
+  var losses: [(peer: NodeID, loss: PeerDisconnect)] = []
   var failures: [(peer: NodeID, failure: PeerLinkError)] = []
   var handshakes: [(peer: NodeID, disk: DiskIncarnation)] = []
   var clusters: [ClusterID] = []
@@ -37,7 +37,7 @@ final class PeerEventRecorder: PeerHubDelegate {
 
   func peerHubChangedGuardedSockets(_ hub: PeerHub) { wake() }
 
-  func peerHub(_ hub: PeerHub, disconnectedFrom peer: NodeID, _ loss: LinkLoss) {
+  func peerHub(_ hub: PeerHub, disconnectedFrom peer: NodeID, _ loss: PeerDisconnect) {
     losses.append((peer, loss))
     wake()
   }

@@ -36,7 +36,7 @@ struct RawPeer: Sendable {
   func sendHello(
     as node: UInt64, to expects: UInt64, cluster: ClusterID = TestPeerNode.cluster,
     disk: UInt64? = nil,
-    channel kind: ChannelKind = .messages
+    channel kind: PeerChannelKind = .messages
   ) async throws {
     var writer = ByteWriter()
     let identity = Handshake.Identity(

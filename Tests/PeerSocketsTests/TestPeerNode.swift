@@ -141,7 +141,7 @@ extension PeerTimeouts {
     var timing = PeerTimeouts()
     timing.handshake = .seconds(60)
     timing.connect = .seconds(60)
-    timing.unacknowledged = .seconds(60)
+    timing.tcpUserTimeout = .seconds(60)
     return timing
   }()
 }

@@ -12,12 +12,12 @@ import Testing
 @Suite("Replicas that share a secret", .serialized, .realTime)
 final class BootstrapTests {
   private let directory = "/tmp/quoin-bootstrap-\(UUID().uuidString)"
-  private let ports: (client: LoopbackPort, peer: LoopbackPort)
+  private let ports: (client: LoopbackPortReservation, peer: LoopbackPortReservation)
   private var servers: [Int: Server] = [:]
   private var secret: ClusterSecret { ClusterSecret(directory + "/secret") }
 
   init() throws {
-    ports = (try LoopbackPort(), try LoopbackPort())
+    ports = (try LoopbackPortReservation(), try LoopbackPortReservation())
     try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
     try "profile: lan\n".write(toFile: directory + "/node.yaml", atomically: true, encoding: .utf8)
     _ = try secret.create()

@@ -54,7 +54,7 @@ struct ConfigurationTests {
     let configuration = try load(Self.fullConfig)
     #expect(configuration.id == NodeID(7))
     #expect(configuration.data == "/tmp/quoin/7")
-    #expect(configuration.client == Endpoint("127.0.0.1:7387"))
+    #expect(configuration.client == ListenAddress("127.0.0.1:7387"))
     #expect(configuration.peer.description == "[::1]:7397")
     #expect(configuration.virtualAddress.text == "127.0.0.100:7379")
     #expect(configuration.consensus == .wan)
@@ -181,12 +181,12 @@ struct ConfigurationTests {
 
   @Test("a host name that resolves to loopback is reported as the cause")
   func loopbackNames() throws {
-    let name = try #require(Endpoint("db1:7380"))
+    let name = try #require(ListenAddress("db1:7380"))
     let hint = try #require(NodeListeners.loopbackHint(name, at: IPAddress("127.0.1.1")))
     #expect(hint.contains("db1 resolves to 127.0.1.1 on this machine"))
     #expect(NodeListeners.loopbackHint(name, at: IPAddress("10.0.0.1")) == nil)
     for text in ["127.0.1.1:7380", "localhost:7380", "[::1]:7380"] {
-      let endpoint = try #require(Endpoint(text))
+      let endpoint = try #require(ListenAddress(text))
       #expect(NodeListeners.loopbackHint(endpoint, at: IPAddress("127.0.1.1")) == nil, "\(text)")
     }
   }

@@ -50,7 +50,7 @@ final class InterfaceVIPHarness: Sendable {
       self.address.value.submit = { input in
         switch input {
         case .address(let event): self.events.withLock { $0.append(event) }
-        case .addressTerms(let policy): self.policies.withLock { $0.append(policy) }
+        case .addressLeasePolicy(let policy): self.policies.withLock { $0.append(policy) }
         case .addressProblem(let problem): self.reportedProblems.withLock { $0.append(problem) }
         case _: break
         }

@@ -8,7 +8,7 @@ import Testing
 @Suite("Why a node cannot start")
 struct StartErrorTests {
   private func bind(_ code: Int32) throws -> String {
-    let endpoint = try #require(Endpoint("127.0.0.1:7381"))
+    let endpoint = try #require(ListenAddress("127.0.0.1:7381"))
     let error = IOError(errnoCode: code, reason: "bind")
     return "\(StartError.bind("listen.client", endpoint, error))"
   }
@@ -24,7 +24,7 @@ struct StartErrorTests {
 
   @Test("every error message is one line")
   func oneLine() throws {
-    let endpoint = try #require(Endpoint("[::1]:1"))
+    let endpoint = try #require(ListenAddress("[::1]:1"))
     let errors: [StartError] = [
       .otherNode("/data", holds: NodeID(1), wanted: NodeID(2)),
       .addressTaken("listen.peer", endpoint, reason: "r"), .badAddress("vip.address", endpoint),

@@ -98,7 +98,7 @@ struct CallOutcomeTests {
     let follower = followers[0]
     let tag = replicas.send(follower, .put("a", "1"))
     replicas.loseInFlight()
-    let loss = LinkLoss(direction: .outgoing, reset: true, unsent: [])
+    let loss = PeerDisconnect(direction: .outgoing, reset: true, unsent: [])
     replicas.step(follower, .linkLost(NodeID(UInt64(leader)), loss))
     #expect(replicas.error(follower, tag)?.code == .connectionLost)
     #expect(replicas.error(follower, tag)?.outcome == .unknown)
@@ -114,7 +114,7 @@ struct CallOutcomeTests {
       var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
       let tag = replicas.send(followers[0], request)
       replicas.loseInFlight()
-      let loss = LinkLoss(direction: .outgoing, reset: true, unsent: [])
+      let loss = PeerDisconnect(direction: .outgoing, reset: true, unsent: [])
       replicas.step(followers[0], .linkLost(NodeID(UInt64(leader)), loss))
       #expect(replicas.error(followers[0], tag)?.outcome == .unknown, "\(request)")
       #expect(replicas.error(followers[0], tag)?.retryable == true)
@@ -163,7 +163,7 @@ struct CallOutcomeTests {
     let frame = try #require(replicas.sent.last { $0.from == NodeID(UInt64(follower)) }).1.frame
     replicas.loseInFlight()
     replicas.step(
-      follower, .linkLost(peer, LinkLoss(direction: .outgoing, reset: true, unsent: [frame])))
+      follower, .linkLost(peer, PeerDisconnect(direction: .outgoing, reset: true, unsent: [frame])))
     replicas.advance(.milliseconds(100))
     #expect(replicas.error(follower, first)?.outcome == .unknown)
     #expect(replicas.isWritten(follower, second))

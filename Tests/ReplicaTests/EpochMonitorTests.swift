@@ -14,13 +14,13 @@ struct EpochMonitorTests {
   private static let start = Instant(nanoseconds: 0)
 
   /// The monitor of node 1. Nodes 1 to 3 are voters, and node 4 is not.
-  private var monitor = EpochMonitor(
+  private var monitor = RecoveryEpochMonitor(
     EpochRecord(of: own), node: NodeID(1), disk: DiskIncarnation(1))
 
   @discardableResult
   private mutating func observe(
-    _ cluster: ClusterID, at node: UInt64, _ source: EpochMismatchReport.Source = .member
-  ) -> EpochMonitor.Event? {
+    _ cluster: ClusterID, at node: UInt64, _ source: EpochMismatchReport.PeerVerification = .member
+  ) -> RecoveryEpochMonitor.Event? {
     monitor.observe(
       EpochMismatchReport(cluster, node: NodeID(node), address: "p\(node):1", source: source),
       in: ReplicaTestCluster.membership, at: Self.start)
@@ -43,8 +43,10 @@ struct EpochMonitorTests {
     arguments: [
       (later, 4, .member), (later, 2, .unverifiedMember), (later, 2, .incoming),
       (sibling, 2, .member), (sibling, 2, .incoming),
-    ] as [(ClusterID, UInt64, EpochMismatchReport.Source)])
-  mutating func alerts(cluster: ClusterID, node: UInt64, source: EpochMismatchReport.Source) {
+    ] as [(ClusterID, UInt64, EpochMismatchReport.PeerVerification)])
+  mutating func alerts(
+    cluster: ClusterID, node: UInt64, source: EpochMismatchReport.PeerVerification
+  ) {
     let events = [observe(cluster, at: node, source), observe(cluster, at: node, source)]
     #expect(events == [monitor.warnings.first.map { .alert($0) }, nil])
     #expect(monitor.supersession == nil && monitor.epochs == [.init(cluster, .seen)])
@@ -61,7 +63,8 @@ struct EpochMonitorTests {
 
   @Test("a disk that the membership does not name yet does not trust its list of voters")
   mutating func unlistedDisk() {
-    monitor = EpochMonitor(EpochRecord(of: Self.own), node: NodeID(1), disk: DiskIncarnation(2))
+    monitor = RecoveryEpochMonitor(
+      EpochRecord(of: Self.own), node: NodeID(1), disk: DiskIncarnation(2))
     observe(Self.later, at: 2)
     #expect(monitor.epochs == [.init(Self.later, .seen)])
   }

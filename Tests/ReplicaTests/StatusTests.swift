@@ -69,7 +69,7 @@ struct StatusTests {
     var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
     _ = replicas.call(leader, .put("a", "1"))
     replicas.advance(.milliseconds(100))
-    let loss = LinkLoss(direction: .outgoing, reset: true, unsent: [])
+    let loss = PeerDisconnect(direction: .outgoing, reset: true, unsent: [])
     replicas.stepOnce(leader, [.linkLost(NodeID(UInt64(followers[0])), loss)])
     #expect(replicas[leader].replica.core.spareVoters == 0)
     replicas.advance(.milliseconds(100))
@@ -108,18 +108,18 @@ struct StatusTests {
     var (replicas, leader, _) = ReplicaTestCluster.withLeader()
     replicas.advance(.milliseconds(100))
     let report = replicas[leader].replica.ownReport
-    let short = report.encoded(to: [])
-    let long = report.encoded(to: NodeReport.query)
-    let newest = report.encoded(to: NodeReport.queryWithBackups)
+    let short = report.encoded(for: [])
+    let long = report.encoded(for: NodeStatusReport.query)
+    let newest = report.encoded(for: NodeStatusReport.queryWithBackups)
     var released = report.status
     released.makesBackups = nil
     #expect(long.starts(with: short) && newest.dropLast() == long)
-    #expect(try NodeReport(decoding: newest) == report)
-    #expect(try NodeReport(decoding: long).upToDateVoters == report.upToDateVoters)
-    #expect(try NodeReport(decoding: short).upToDateVoters == nil)
-    for bytes in [short, long] { #expect(try NodeReport(decoding: bytes).status == released) }
-    #expect(throws: BinaryDecodingError.self) { try NodeReport(decoding: newest + [0]) }
-    #expect(throws: BinaryDecodingError.self) { try NodeReport(decoding: long.dropLast()) }
+    #expect(try NodeStatusReport(decoding: newest) == report)
+    #expect(try NodeStatusReport(decoding: long).upToDateVoters == report.upToDateVoters)
+    #expect(try NodeStatusReport(decoding: short).upToDateVoters == nil)
+    for bytes in [short, long] { #expect(try NodeStatusReport(decoding: bytes).status == released) }
+    #expect(throws: BinaryDecodingError.self) { try NodeStatusReport(decoding: newest + [0]) }
+    #expect(throws: BinaryDecodingError.self) { try NodeStatusReport(decoding: long.dropLast()) }
   }
 
   @Test("a node warns that it cannot hold the VIP")
@@ -128,8 +128,10 @@ struct StatusTests {
     replicas.step(followers[0], .addressProblem("no guard"))
     let report = replicas[followers[0]].replica.ownReport
     #expect(report.status.remarks == ["cannot hold the VIP: no guard"])
-    #expect(try NodeReport(decoding: report.encoded(to: NodeReport.queryWithBackups)) == report)
-    #expect(try NodeReport(decoding: report.encoded(to: [])).status.remarks.isEmpty)
+    #expect(
+      try NodeStatusReport(decoding: report.encoded(for: NodeStatusReport.queryWithBackups))
+        == report)
+    #expect(try NodeStatusReport(decoding: report.encoded(for: [])).status.remarks.isEmpty)
   }
 
   @Test("a second process on a copy of a member's disk is named while it runs")

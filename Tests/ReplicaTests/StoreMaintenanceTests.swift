@@ -153,7 +153,7 @@ struct LogClockTests {
 
   @Test("log time follows the wall clock forward, and the monotonic clock otherwise")
   func wallClockBehind() {
-    var clock = LogClock()
+    var clock = EntryTimestampClock()
     #expect(clock.read(at: at(10), date: time(5000), last: .zero) == time(5000))
     #expect(clock.read(at: at(20), date: time(5010), last: time(5000)) == time(5010))
     // After the wall clock is set back, log time still advances by a third of a millisecond per
@@ -167,7 +167,7 @@ struct LogClockTests {
 
   @Test("a new leader begins where the log is")
   func newLeader() {
-    var clock = LogClock()
+    var clock = EntryTimestampClock()
     #expect(clock.read(at: at(10), date: time(50), last: time(90_000)) == time(90_000))
     #expect(clock.read(at: at(30), date: time(70), last: time(90_000)) == time(90_020))
   }

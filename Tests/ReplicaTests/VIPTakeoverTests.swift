@@ -11,7 +11,7 @@ import VirtualIP
 @Suite("How long a new leader waits for the address")
 struct VIPTakeoverTests {
   private static func fenced(_ settings: inout ReplicaSettings) {
-    settings.addressTerms = AddressLeasePolicy(
+    settings.addressLeasePolicy = AddressLeasePolicy(
       .gate, minElectionTimeout: settings.consensus.electionLeast)
   }
 

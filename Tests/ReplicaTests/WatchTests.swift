@@ -49,7 +49,7 @@ struct WatchTests {
       table.add(watch, tag)
     }
     table.notifiedRevision = Revision(9)
-    for tag in [1, 2] as [UInt64] { table.skip(tag) }
+    for tag in [1, 2] as [UInt64] { table.advanceToNotifiedRevision(tag) }
     #expect(table[1]?.position.revision == Revision(4))
     #expect(table[2]?.position.revision == Revision(9))
   }

@@ -24,7 +24,9 @@ struct SourceRulesTests {
   @Test("Package.swift and the tree in ARCHITECTURE.md list the modules under Sources")
   func moduleTree() {
     let files = SourceTree.repository.files.filter { $0.module != nil }
-    #expect(Set(files.compactMap(\.module)) == Modules.deterministic.union(Modules.io))
+    #expect(
+      Set(files.compactMap(\.module))
+        == PackageModuleNames.deterministic.union(PackageModuleNames.io))
     let actual = files.map { file in
       file.path.split(separator: "/")[1...2].joined(separator: "/")
         + (file.isDeterministic ? "*" : "")

@@ -9,7 +9,7 @@ import Testing
 @Suite("Record format")
 struct RecordFormatTests {
   private func header(
-    stored: Int = 29, raw: Int = 29, count: Int = 1, encoding: RecordHeader.Encoding = .raw
+    stored: Int = 29, raw: Int = 29, count: Int = 1, encoding: RecordHeader.BodyCompression = .raw
   ) -> RecordHeader {
     RecordHeader(
       kind: .append, encoding: encoding, sequence: 3, term: Term(2), first: LogIndex(5),
@@ -17,7 +17,7 @@ struct RecordFormatTests {
       checksum: 99)
   }
 
-  private func encoded(_ header: RecordHeader, for placement: RecordHeader.Placement) -> [UInt8] {
+  private func encoded(_ header: RecordHeader, for placement: RecordHeader.MagicNumber) -> [UInt8] {
     var bytes = [UInt8](repeating: 0xff, count: OnDiskFormat.recordHeaderSize)
     bytes.withUnsafeMutableBytes { header.write(for: placement, over: $0) }
     return bytes
@@ -27,7 +27,7 @@ struct RecordFormatTests {
   func placements() throws {
     let value = header()
     for (placement, other) in [
-      (RecordHeader.Placement.head, RecordHeader.Placement.copy), (.copy, .head),
+      (RecordHeader.MagicNumber.head, RecordHeader.MagicNumber.copy), (.copy, .head),
     ] {
       let bytes = encoded(value, for: placement)
       #expect(try RecordHeader.decode(placement, in: bytes, at: 0) == value)

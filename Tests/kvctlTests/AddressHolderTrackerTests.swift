@@ -23,8 +23,8 @@ struct AddressHolderTrackerTests {
   private func probe(
     _ tracker: inout AddressHolderTracker, from start: UInt64, to end: UInt64,
     _ responders: (UInt64) -> [HardwareAddress]
-  ) -> [AddressHolderTracker.Observation] {
-    var observations: [AddressHolderTracker.Observation] = []
+  ) -> [AddressHolderTracker.HolderEvent] {
+    var observations: [AddressHolderTracker.HolderEvent] = []
     for now in stride(from: start, to: end, by: 10) {
       tracker.recordProbe()
       for holder in responders(now) {

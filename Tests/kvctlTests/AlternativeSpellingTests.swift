@@ -60,7 +60,7 @@ struct AlternativeSpellingTests {
     ]
     // Messages print the bare number, whichever form was typed.
     for id in ids { #expect(id?.number == 3 && id?.description == "3") }
-    #expect(try NodeList.parse("1,\(text)", option: "--nodes") == [1, 3])
+    #expect(try NodeIDListParser.parse("1,\(text)", option: "--nodes") == [1, 3])
   }
 
   @Test("nothing else is a node ID", arguments: ["", "n", "nn3", "N3", "n3x", "n-3", "node3"])
@@ -70,7 +70,7 @@ struct AlternativeSpellingTests {
 
   @Test("3 and n3 are duplicates in a list")
   func duplicates() {
-    #expect(throws: CommandFailure.self) { try NodeList.parse("3,n3", option: "--nodes") }
+    #expect(throws: CommandFailure.self) { try NodeIDListParser.parse("3,n3", option: "--nodes") }
   }
 
   @Test("leader move takes its target as an argument or with --to, but not both")

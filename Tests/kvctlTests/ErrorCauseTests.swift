@@ -24,7 +24,7 @@ struct ErrorCauseTests {
     ] as [(String, String, ClientError.Cause?)])
   func decoding(code: String, message: String, cause: ClientError.Cause?) throws {
     let body = #"{"error":{"code":"\#(code)","message":"\#(message)"}}"#
-    let error = try #require(ErrorReply.read(Array(body.utf8)))
+    let error = try #require(ErrorReplyParser.read(Array(body.utf8)))
     #expect(error.cause == cause)
   }
 
@@ -40,12 +40,12 @@ struct ErrorCauseTests {
 
   @Test("A TLS failure keeps its cause in the operation's result, and counts as a response")
   func tlsFailures() {
-    let failures: [ExchangeError] = [
+    let failures: [HTTPTransportError] = [
       .tlsRejected("x"), .notSent("x", cause: .tlsRejected), .lost("x", cause: .tlsProtocol),
     ]
     for failure in failures {
-      for effect in [RequestEffect.read, .write(ifUnknown: .fail)] {
-        let error = effect.finalError(AttemptFailure(failure, at: endpoint), isUnknown: true)
+      for effect in [RequestRetryPolicy.read, .write(ifUnknown: .fail)] {
+        let error = effect.finalError(RequestAttemptError(failure, at: endpoint), isUnknown: true)
         #expect(error.cause == failure.cause && !error.isNoResponse)
       }
     }
@@ -53,6 +53,6 @@ struct ErrorCauseTests {
 
   @Test("Words in a host name do not turn a timeout into a TLS failure")
   func hostName() {
-    #expect(AttemptFailure(.timedOut, at: endpoint).error.isNoResponse)
+    #expect(RequestAttemptError(.timedOut, at: endpoint).error.isNoResponse)
   }
 }

@@ -5,7 +5,7 @@ import Testing
 @Suite("Options before the subcommand")
 struct LeadingOptionsTests {
   private func moved(_ line: String) -> String {
-    LeadingOptions.moved(line.split(separator: " ").map(String.init)).joined(separator: " ")
+    LeadingOptionReorderer.moved(line.split(separator: " ").map(String.init)).joined(separator: " ")
   }
 
   @Test("leading options are moved directly after the subcommand")

@@ -108,7 +108,7 @@ struct RecoveryExecutorTests {
     try executor.prepare()
     try RecoveryExecutor.finish(cluster.directory(1))
     let directories = try [1, 2].map {
-      try StagedRecovery.Directory(reading: cluster.directory($0))
+      try StagedRecovery.DataDirectoryState(reading: cluster.directory($0))
     }
     #expect(directories.map(\.cluster?.epoch) == [4, 3])
     #expect(try StagedRecovery.decide(directories) == .finish([cluster.directory(2)]))
@@ -124,7 +124,7 @@ struct RecoveryExecutorTests {
     let first = try Self.executor(cluster, [1, 2])
     try first.prepare(first.survivors[0], first.descriptor())
     let directories = try [1, 2].map {
-      try StagedRecovery.Directory(reading: cluster.directory($0))
+      try StagedRecovery.DataDirectoryState(reading: cluster.directory($0))
     }
     #expect(try StagedRecovery.decide(directories) == .restart)
     #expect(try cluster.replicas([1])[0].last == RecoveryFixtures.position(1, 9))

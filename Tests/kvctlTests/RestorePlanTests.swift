@@ -13,7 +13,7 @@ struct RestorePlanTests {
 
   static func plan(
     _ snapshot: SnapshotDescriptor = snapshot, _ members: String = text, _ id: RestoreID = id,
-    as identity: RestorePlan.Identity = .later(epoch: nil)
+    as identity: RestorePlan.ClusterIDPolicy = .later(epoch: nil)
   ) throws -> RestorePlan {
     try RestorePlan(snapshot, MemberList(members), id, as: identity)
   }

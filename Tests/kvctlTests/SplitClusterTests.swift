@@ -19,9 +19,9 @@ struct SplitClusterTests {
     "status names the cluster, epoch and recovery of each endpoint",
     arguments: [old, sibling, ClusterID(0xcd, epoch: 2)])
   func status(other: ClusterID) throws {
-    try ClusterView.checkIsOneCluster([(node, Self.new), (vip, Self.new)])
+    try MergedClusterStatus.checkIsOneCluster([(node, Self.new), (vip, Self.new)])
     let failure = #expect(throws: CommandFailure.self) {
-      try ClusterView.checkIsOneCluster([(node, Self.new), (vip, other)])
+      try MergedClusterStatus.checkIsOneCluster([(node, Self.new), (vip, other)])
     }
     let expected = "cluster ab epoch 2 (ID 5) at \(node); \(other.fullName) at \(vip)"
     #expect(failure?.message.contains(expected) == true)
@@ -31,7 +31,7 @@ struct SplitClusterTests {
     "on a member, the VIP is used only if the member's cluster responds there",
     arguments: [new, old, sibling, nil])
   func member(holder: ClusterID?) throws {
-    let check = VIPCheck([vip, node], sockets: []) { $0 == IPAddress("10.0.0.1") }
+    let check = VIPHolderCheck([vip, node], sockets: []) { $0 == IPAddress("10.0.0.1") }
     var warnings: [String] = []
     let usable = try check.select(
       warn: { warnings.append($0) }, clusterAt: { $0 == vip ? holder : Self.new })
@@ -41,7 +41,7 @@ struct SplitClusterTests {
 
   @Test("a VIP is not used while the member's own cluster is unknown")
   func unknown() throws {
-    let check = VIPCheck([vip, node], sockets: []) { $0 == IPAddress("10.0.0.1") }
+    let check = VIPHolderCheck([vip, node], sockets: []) { $0 == IPAddress("10.0.0.1") }
     #expect(try check.select(warn: { _ in }, clusterAt: { $0 == vip ? Self.new : nil }) == [node])
   }
 
@@ -50,15 +50,17 @@ struct SplitClusterTests {
     let line = "0: 0100007F:1CD6 00000000:0000 0A 0:0 0:0 0 0 0 4711 1"
     let socket = try #require(ListeningSocket(line: line[...]))
     let all = Endpoint.localCluster
-    #expect(VIPCheck(all, sockets: [socket]).vips == [all[0]])
-    #expect(VIPCheck(all, sockets: []).vips.isEmpty)
+    #expect(VIPHolderCheck(all, sockets: [socket]).vips == [all[0]])
+    #expect(VIPHolderCheck(all, sockets: []).vips.isEmpty)
   }
 
   @Test("a dismissal finds the epoch's ID and the cluster to keep, and never guesses")
   func dismissal() throws {
-    let superseded = (cluster: Self.old, epochs: [EpochReport.Epoch(Self.new, .superseding)])
-    let recovered = (cluster: Self.new, epochs: [EpochReport.Epoch]())
-    let alerted = (cluster: Self.old, epochs: [EpochReport.Epoch(Self.sibling, .seen)])
+    let superseded = (
+      cluster: Self.old, epochs: [EpochReport.DetectedEpoch(Self.new, .superseding)]
+    )
+    let recovered = (cluster: Self.new, epochs: [EpochReport.DetectedEpoch]())
+    let alerted = (cluster: Self.old, epochs: [EpochReport.DetectedEpoch(Self.sibling, .seen)])
     let byNumber = EpochDismissal(epoch: 2, id: nil)
     #expect(try byNumber.choose([recovered, superseded]) == (Self.new, Self.old))
     for nodes in [[superseded, alerted], [recovered]] {

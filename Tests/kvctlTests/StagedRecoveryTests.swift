@@ -6,7 +6,7 @@ import Testing
 
 @Suite("An interrupted recovery")
 struct StagedRecoveryTests {
-  typealias NodeDirectory = StagedRecovery.Directory
+  typealias NodeDirectory = StagedRecovery.DataDirectoryState
 
   static let old = RecoveryFixtures.cluster
   static let next = ClusterID(old.number, epoch: old.epoch + 1)

@@ -19,8 +19,8 @@ private func node(
 
 private func response(
   _ port: UInt16, term: UInt64, leader: UInt64?, _ nodes: [NodeStatus], document: String = "{}"
-) -> ClusterView.Response {
-  ClusterView.Response(
+) -> MergedClusterStatus.EndpointStatus {
+  MergedClusterStatus.EndpointStatus(
     endpoint: Endpoint(host: "127.0.0.1", port: port),
     status: ClusterStatus(
       cluster: ClusterID(1, epoch: 1), term: Term(term), leader: leader.map { NodeID($0) },
@@ -33,8 +33,8 @@ struct StatusTests {
   @Test("one answer is shown as the server wrote it")
   func verbatim() {
     let one = response(7381, term: 3, leader: 1, [node(1), node(2)], document: "as it came")
-    #expect(ClusterView([one])?.document == Array("as it came".utf8))
-    #expect(ClusterView([]) == nil)
+    #expect(MergedClusterStatus([one])?.document == Array("as it came".utf8))
+    #expect(MergedClusterStatus([]) == nil)
   }
 
   @Test("the response with a leader and the highest term wins")
@@ -42,8 +42,8 @@ struct StatusTests {
     let old = response(7381, term: 3, leader: 1, [node(1)])
     let new = response(7382, term: 4, leader: 2, [node(2)])
     let lost = response(7383, term: 9, leader: nil, [node(3)])
-    #expect(ClusterView([old, new, lost])?.status.leader == NodeID(2))
-    #expect(ClusterView([lost, old])?.status.leader == NodeID(1))
+    #expect(MergedClusterStatus([old, new, lost])?.status.leader == NodeID(2))
+    #expect(MergedClusterStatus([lost, old])?.status.leader == NodeID(1))
   }
 
   @Test("a node that the leader cannot reach is shown from its own response")
@@ -52,7 +52,7 @@ struct StatusTests {
       7381, term: 3, leader: 1, [node(1), node(2, reachable: false, applied: 0)])
     let isolated = response(
       7382, term: 3, leader: nil, [node(1, reachable: false), node(2, applied: 7)])
-    let view = ClusterView([leader, isolated])
+    let view = MergedClusterStatus([leader, isolated])
     #expect(view?.status.nodes[1] == node(2, applied: 7))
     #expect(view?.document == leader.document)
   }

@@ -11,12 +11,13 @@ struct HeapTests {
   func usesJemalloc() async throws {
     try #require(getenv("MALLOC_CONF") == nil, "MALLOC_CONF has the last word")
     await #expect(processExitsWith: .success) {
-      guard let before = Heap.usage else { preconditionFailure("no jemalloc") }
-      precondition(Heap.number("stats.background_thread.num_threads") ?? 0 > 0, "no thread")
+      guard let before = HeapStatistics.usage else { preconditionFailure("no jemalloc") }
+      precondition(
+        HeapStatistics.number("stats.background_thread.num_threads") ?? 0 > 0, "no thread")
       let size = 8 << 20
       let block = UnsafeMutableRawBufferPointer.allocate(byteCount: size, alignment: 1)
       block.initializeMemory(as: UInt8.self, repeating: 1)
-      guard let after = Heap.usage else { preconditionFailure("no statistics") }
+      guard let after = HeapStatistics.usage else { preconditionFailure("no statistics") }
       // The rest of the process may have freed some memory in the meantime.
       precondition(after.allocated >= before.allocated + size / 2, "\(before), then \(after)")
       precondition(after.resident >= after.allocated, "\(after)")
@@ -26,8 +27,8 @@ struct HeapTests {
 
   @Test("unknown and action-only mallctl names have no value")
   func unknown() {
-    #expect(Heap.number("stats.nonsense") == nil)
-    #expect(Heap.number("arena.0.purge") == nil)
+    #expect(HeapStatistics.number("stats.nonsense") == nil)
+    #expect(HeapStatistics.number("arena.0.purge") == nil)
   }
 
   @Test("buffers reuse the pages of the previous iteration")

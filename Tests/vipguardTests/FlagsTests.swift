@@ -6,8 +6,8 @@ import Testing
 
 @Suite("The command line of vipguard")
 struct FlagsTests {
-  private func mode(_ arguments: String...) throws -> Flags.Mode {
-    try Flags(["vipguard"] + arguments).mode
+  private func mode(_ arguments: String...) throws -> CommandLineOptions.Mode {
+    try CommandLineOptions(["vipguard"] + arguments).mode
   }
 
   @Test("names a socket and, if it is not root, a user")
@@ -35,6 +35,6 @@ struct FlagsTests {
       ["--sockets", "/g"],
     ])
   func invalidArguments(_ arguments: [String]) {
-    #expect(throws: SystemError.self) { try Flags(["vipguard"] + arguments) }
+    #expect(throws: SystemError.self) { try CommandLineOptions(["vipguard"] + arguments) }
   }
 }

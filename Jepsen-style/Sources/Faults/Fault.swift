@@ -68,7 +68,8 @@ public enum Fault: Hashable, Sendable {
   case fillDisk(NodeID, TimeSpan)
   /// The process is at its memory limit for the given duration.
   case shortMemory(NodeID, TimeSpan)
-  /// The wall clock jumps. It is only used to timestamp entries.
+  /// The node's wall clock jumps forward or backward. Nodes use the wall clock only to timestamp
+  /// log entries.
   case jumpWallClock(NodeID, milliseconds: Int64)
   /// An operator requests a leadership transfer from this node.
   case transfer(NodeID)

@@ -1,21 +1,21 @@
 /// The kinds of injected fault. `faultlab run` counts each by name, to reveal kinds that were never
 /// exercised.
 public enum FaultClass: Int, CaseIterable, Sendable {
-  // The network.
+  // Network faults.
   case loss, copy, reordering, clog, swizzle, cut, oneWayCut, coup, heal, reset
-  // Machines and processes.
+  // Machine and process faults.
   case kill, powerLoss, guardLoss, pause, restart, reformat
   // Effects of a power loss on unsynced writes.
   case lostWrite, tornWrite
-  // Disks.
+  // Disk faults.
   case bitRot, misdirectedWrite, staleBlock, readError
   case writeError, syncError, stall, lyingSync, fullDisk
-  // Clocks.
+  // Clock faults.
   case wallJump, drift
   // Client faults and operator actions.
   case lostReply, retry
   case transfer, snapshot, membership, oldCopy
-  // Processes.
+  // The process reaches its memory limit.
   case shortMemory
 
   /// The classes that are injected as individual events, chosen by weight. The others follow from
@@ -26,8 +26,8 @@ public enum FaultClass: Int, CaseIterable, Sendable {
     .lyingSync, .fullDisk, .wallJump, .transfer, .snapshot, .membership, .coup,
   ]
 
-  /// Weighted classes that use a separate random generator, so that adding one changes only the
-  /// seeds that enable it.
+  /// Fault classes whose weights are drawn from a separate random generator. Adding a class here
+  /// changes only the runs of seeds that enable that class.
   static let separatelyWeighted: [FaultClass] = [.oldCopy, .shortMemory]
 }
 

@@ -33,7 +33,8 @@ public struct FaultGenerator: Sendable {
     let victim = random.chance(1, in: 3) ? leader ?? nodes.pick(&random) : nodes.pick(&random)
     switch fault {
     case .kill:
-      // A supervisor may restart the process before its peers notice the crash.
+      // Sometimes keep the downtime very short, because a supervisor may restart the process before
+      // its peers notice the crash.
       return [
         .crash(victim, .process, downFor: randomDuration(random.chance(1, in: 3) ? 20 : 2000))
       ]
@@ -45,7 +46,8 @@ public struct FaultGenerator: Sendable {
       let cut = shape.paths(among: nodes, leader: leader, &random)
       return [.cut(fault == .cut ? cut : PartitionShape.halved(cut, &random))]
     case .coup:
-      // Healing first lets the previously isolated, stale nodes take part in the next election.
+      // End existing partitions before isolating the leader, so that previously isolated nodes with
+      // stale logs take part in the next election.
       return [
         .heal, .cut(PartitionShape.leaderAndFew.paths(among: nodes, leader: leader, &random)),
       ]
@@ -64,7 +66,8 @@ public struct FaultGenerator: Sendable {
     case .shortMemory: return [.shortMemory(leader ?? victim, randomDuration(3000))]
     case .fullDisk: return [.fillDisk(victim, randomDuration(3000))]
     case .wallJump:
-      // ± 262 s, far longer than short session TTLs and all timeouts.
+      // Jump the clock by up to 262 s in either direction, which is far longer than the short
+      // session TTLs and all timeouts.
       let jump = Int64(random.below(524_288)) - 262_144
       return [.jumpWallClock(victim, milliseconds: jump)]
     case .transfer:
@@ -91,7 +94,7 @@ public struct FaultGenerator: Sendable {
     return nodes.filter { $0 != leader }.map { .reset(leader, $0) }
   }
 
-  // Machines in one rack lose power together.
+  // Cuts power to `victim` or, one time in eight, to all nodes, as when a whole rack loses power.
   private mutating func powerLoss(_ victim: NodeID) -> [Fault] {
     guard random.chance(1, in: 8) else {
       return [.crash(victim, .power, downFor: randomDuration(2000))]

@@ -3,7 +3,7 @@ internal import Determinism
 /// The relative frequency of each fault class. A weight of zero disables the class for this seed.
 public struct FaultWeights: Hashable, Sendable {
   private static let order = FaultClass.weighted + FaultClass.separatelyWeighted
-  // Indexed like `order`.
+  // The weight of each fault class, at the same index as the class in `order`.
   private var weights: [UInt64] = []
   private(set) var total: UInt64 = 0
 
@@ -49,8 +49,9 @@ public struct FaultWeights: Hashable, Sendable {
     zip(Self.order, weights).contains { $0 == .oldCopy && $1 > 0 }
   }
 
-  // Healing ends all partitions, so it has the same weight as partitioning. Disk faults have low
-  // weights so that they do not mask other faults.
+  // The maximum weight of a fault class. Healing has the same maximum as partitioning, so that
+  // partitions do not accumulate. Disk faults have low weights so that they do not mask other
+  // faults.
   private static func weightLimit(_ fault: FaultClass) -> UInt64 {
     switch fault {
     case .cut, .heal: 8

@@ -38,7 +38,8 @@ public enum PartitionShape: CaseIterable, Sendable {
       let followerCount = random.below(UInt64(max(1, (nodes.count - 1) / 2)))
       return Self.isolate([center] + others.prefix(Int(followerCount)), shuffled)
     case .majoritiesRing:
-      // A majority, with the node itself in the middle of it.
+      // Each node reaches this many neighbors on either side of the ring, which together with the
+      // node itself form a majority.
       let reach = (nodes.count / 2 + 1) / 2
       return Self.pairs(shuffled).filter { path in
         guard let a = shuffled.firstIndex(of: path.from), let b = shuffled.firstIndex(of: path.to)

@@ -30,12 +30,12 @@ public struct SwarmConfiguration: Hashable, Sendable {
   public var nodes: Int
   /// The number of extra machines with empty disks, available to join the cluster.
   public var spares: Int
-  /// Heartbeat, and the bounds of the election timeout.
+  /// The heartbeat interval. The next two properties are the minimum and maximum election timeout.
   public var heartbeat: TimeSpan
   public var electionLeast: TimeSpan
   public var electionMost: TimeSpan
 
-  // The network.
+  // The minimum and mean one-way network delay.
   public var delayLeast: TimeSpan
   public var delayMean: TimeSpan
   /// Raft messages lost per thousand. Forwarded calls use streams, where loss appears as a broken
@@ -46,7 +46,7 @@ public struct SwarmConfiguration: Hashable, Sendable {
   /// The maximum delay before reconnecting.
   public var redialMost: TimeSpan
 
-  // The disks.
+  // The mean duration of a disk sync.
   public var syncMean: TimeSpan
   /// How much slower snapshots are written and read, on each machine.
   public var snapshotFactors: [UInt64]
@@ -65,15 +65,15 @@ public struct SwarmConfiguration: Hashable, Sendable {
   /// next.
   public var turnEvery: TimeSpan
 
-  // Per-node limits, small enough for a run to reach them.
+  // Per-node Raft size limits, set low enough that a short simulation run reaches them.
   public var appendBytes: Int
   public var appendsInFlight: Int
   public var tailBytes: Int
   public var markEntries: UInt64
   public var chunkBytes: Int
 
-  /// Whether the VIP is on a network interface and managed by vipguard. If false, it is a loopback
-  /// socket.
+  /// Whether the virtual IP is on a network interface and managed by the vipguard helper. If false,
+  /// it is a loopback socket.
   public var hasGuards: Bool
 
   /// Parts per million by which boot clocks may run fast or slow.
@@ -104,11 +104,13 @@ public struct SwarmConfiguration: Hashable, Sendable {
   public var watchers: Int
   /// The cluster's feature level during the run.
   public var levels: FeatureLevelScenario
-  /// The number of service addresses. They require guards and the newest feature level.
+  /// The number of service addresses (additional floating IPs). They require the vipguard helper
+  /// and the newest feature level.
   public var services: Int
   /// Whether authentication is enabled, with permissions that change throughout the run.
   public var hasUsers: Bool
-  /// Whether the first service address has a group and a managed unit, and the second a hook.
+  /// Whether the first service address has an address group and a systemd unit, and the second has
+  /// a hook command.
   public var hasServiceOptions = false
   /// The node index of the witness: a voter that holds no address and transfers leadership away.
   public var witness: Int?
@@ -154,8 +156,8 @@ public struct SwarmConfiguration: Hashable, Sendable {
     safety = .seconds([5, 10, 20].pick(&random))
     faultEvery = profile == .calm ? nil : .milliseconds([100, 400, 1500].pick(&random))
     weights = FaultWeights(profile, &random)
-    // Use a copy of the generator, so that these options do not change what existing seeds do
-    // otherwise.
+    // Draw the remaining options from a copy of the random generator, so that they do not shift the
+    // random sequence of existing seeds.
     var copy = random
     var separateRandom = copy.split()
     leaseReads =
@@ -167,7 +169,8 @@ public struct SwarmConfiguration: Hashable, Sendable {
     levels = [.newest, .newest, .newest, .newest, .newest, .first, .raised, .raised].pick(
       &separateRandom)
     let addressCount = [0, 0, 2, 6].pick(&separateRandom) as UInt64
-    // Service addresses involve guard crashes and node drains, so the calm profile has none.
+    // Runs with service addresses also crash the vipguard helper and drain nodes, so the fault-free
+    // `calm` profile has no service addresses.
     services = hasGuards && levels == .newest && profile != .calm ? Int(addressCount) : 0
     hasUsers = levels == .newest && profile != .calm && separateRandom.chance(1, in: 4)
     drawRoles(profile, &separateRandom)
@@ -175,7 +178,8 @@ public struct SwarmConfiguration: Hashable, Sendable {
 
   private mutating func drawRoles(_ profile: FaultProfile, _ random: inout SeededRandom) {
     hasServiceOptions = services > 0 && random.chance(1, in: 2)
-    // A witness that wins the first election causes a second one, so the calm profile has none.
+    // The fault-free `calm` profile has no witness: a witness that wins the first election
+    // transfers leadership, which causes an extra election.
     if nodes >= 3, levels == .newest, profile != .calm, random.chance(1, in: 4) {
       witness = Int(random.below(UInt64(nodes)))
     }
@@ -185,8 +189,8 @@ public struct SwarmConfiguration: Hashable, Sendable {
   static let driftBound: UInt64 = 10_000
 }
 
-/// Which simulated nodes serve lease reads. With `some`, it is chosen at random at each process
-/// start.
+/// Which simulated nodes serve lease reads. With `some`, each node enables them at random whenever
+/// its process starts.
 public enum LeaseReadMode: Hashable, Sendable {
   case none, all, some
 }

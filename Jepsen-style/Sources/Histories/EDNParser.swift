@@ -82,7 +82,8 @@ struct EDNParser {
     return stride(from: 0, to: flat.count, by: 2).map { .init(flat[$0], flat[$0 + 1]) }
   }
 
-  // A string ends at the first unescaped quote. Escapes are as in JSON and Java.
+  // Parses a string literal up to the first unescaped quote. Escape sequences are those of JSON and
+  // Java.
   private mutating func string() throws(HistorySyntaxError) -> String {
     position += 1
     var text: [UInt8] = []

@@ -2,7 +2,7 @@
 public struct History: Sendable {
   /// The operations in invocation order.
   public private(set) var operations: [HistoryOperation] = []
-  /// The number of events, including nemesis events, which also occupy positions.
+  /// The number of events appended so far, including fault-injection (nemesis) events.
   public private(set) var eventCount = 0
 
   private var open: [HistoryProcess: Int] = [:]
@@ -13,7 +13,7 @@ public struct History: Sendable {
     for event in events { try append(event, line: eventCount + 1) }
   }
 
-  /// Reads a whole file in any format.
+  /// Parses a complete history file, detecting its `HistoryFormat` automatically.
   public init(reading bytes: some Sequence<UInt8>) throws(HistoryError) {
     var reader = HistoryReader()
     try reader.read(bytes) { (event, line) throws(HistoryError) in

@@ -16,13 +16,14 @@ public struct HistoryEvent: Hashable, Sendable {
   public var kind: Kind
   /// The operation's name, such as "read", "write", "cas", "add" or "txn".
   public var function: String
-  /// The object operated on. Nil if the history has only one, or if `value` contains the keys.
+  /// The key that the operation accesses. Nil if the history covers a single object, or if `value`
+  /// contains the keys.
   public var key: HistoryValue?
   /// The argument in an invocation, the result in a completion.
   public var value: HistoryValue
   /// Nanoseconds since recording began. Checkers ignore this and use only event order.
   public var time: UInt64?
-  /// Why an operation failed or is unknown.
+  /// The error message of an operation that failed or whose outcome is unknown.
   public var error: String?
 
   public init(
@@ -45,7 +46,8 @@ public enum HistoryProcess: Hashable, Sendable {
   case client(Int64)
   case named(String)
 
-  /// The fault injector. Its events are annotations and are never paired.
+  /// The process that injects faults. Its events only annotate the history and do not form
+  /// operations.
   public static let nemesis = HistoryProcess.named("nemesis")
 }
 

@@ -19,9 +19,9 @@ public struct HistoryOperation: Hashable, Sendable {
   /// The returned value. Null unless the outcome is `ok`.
   public internal(set) var result = HistoryValue.null
   public internal(set) var outcome = Outcome.unknown
-  /// Position of the invocation among the events of the history, from zero.
+  /// The zero-based index of the invocation event in the history.
   public let invoked: Int
-  /// Position of the completion; nil while the outcome is unknown.
+  /// The index of the completion event in the history, or nil if the outcome is unknown.
   public internal(set) var completed: Int?
   /// The invocation time in nanoseconds, if recorded.
   public let invokedAt: UInt64?
@@ -45,7 +45,7 @@ public struct HistoryOperation: Hashable, Sendable {
 }
 
 extension HistoryOperation: CustomStringConvertible {
-  /// One line: `process 3: write x 4 → unknown (timed-out)`.
+  /// A one-line summary, such as `process 3: write x 4 → unknown (timed-out)`.
   public var description: String {
     var text = "process \(process): \(function)"
     if let key { text += " \(key)" }

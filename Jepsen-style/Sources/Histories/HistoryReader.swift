@@ -72,7 +72,7 @@ public struct HistoryReader {
     try receive(event, record.line)
   }
 
-  // Returns nil for an EDN form that is discarded or contains only a comment.
+  // Parses one record. Returns nil if it holds only an EDN comment or a form discarded with `#_`.
   private func event(of record: HistoryRecordSplitter.Record) throws(HistoryError) -> HistoryEvent?
   {
     guard let format else { return nil }

@@ -11,7 +11,7 @@ struct HistoryRecordSplitter {
 
   private enum LexerState { case plain, string, escaped, character, comment }
 
-  private let byForm: Bool
+  private let splitsByEDNForm: Bool
   private var bytes: [UInt8] = []
   private var line = 1
   private var firstLine = 1
@@ -19,18 +19,18 @@ struct HistoryRecordSplitter {
   private var depth = 0
   private var outermost: UInt8?
 
-  init(format: HistoryFormat) { byForm = format == .edn }
+  init(format: HistoryFormat) { splitsByEDNForm = format == .edn }
 
   /// Consumes one byte, and returns a record if the byte completes one.
   mutating func feed(_ byte: UInt8) throws(HistoryError) -> Record? {
-    let record = byForm ? try consumeFormByte(byte) : try consumeLineByte(byte)
+    let record = splitsByEDNForm ? try consumeFormByte(byte) : try consumeLineByte(byte)
     if byte == UInt8(ascii: "\n") { line += 1 }
     return record
   }
 
   /// Returns the final record at the end of the stream. Throws if an EDN form is truncated.
   mutating func finish() throws(HistoryError) -> Record? {
-    guard byForm else { return bytes.contains { !$0.isBlank } ? flush() : nil }
+    guard splitsByEDNForm else { return bytes.contains { !$0.isBlank } ? flush() : nil }
     guard depth == 0, outermost == nil, mode == .plain || mode == .comment else {
       throw .malformed(line: bytes.isEmpty ? line : firstLine, reason: "the form never ends")
     }
@@ -91,7 +91,8 @@ struct HistoryRecordSplitter {
       return try close(byte)
     case UInt8(ascii: ","), 0x20, 0x09...0x0d:
       guard !bytes.isEmpty else { return nil }
-      // A tag belongs to the form after it.
+      // Top-level whitespace ends the record, except after an EDN tag (`#name`), which belongs to
+      // the next form.
       if depth == 0, bytes.first != UInt8(ascii: "#") { return flush() }
     default: break
     }

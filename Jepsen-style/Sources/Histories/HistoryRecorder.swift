@@ -60,7 +60,7 @@ public struct HistoryRecorder: Sendable {
         process: .nemesis, kind: .info, function: function, value: value, time: time))
   }
 
-  /// The operations so far.
+  /// The history built from the events recorded so far.
   public var history: History {
     do throws(HistoryError) {
       return try History(events)

@@ -3,7 +3,8 @@
 /// Maps preserve their order, so that output is deterministic. EDN sets are read as lists, and each
 /// checker decides whether order matters.
 public enum HistoryValue: Hashable, Sendable {
-  /// JSON `null`, EDN `nil`: never written, not known, or no value.
+  /// JSON `null` or EDN `nil`. Represents an absent or unknown value, such as that of a key that
+  /// was never written.
   case null
   case boolean(Bool)
   case integer(Int64)
@@ -14,7 +15,7 @@ public enum HistoryValue: Hashable, Sendable {
   case list([HistoryValue])
   case map([Entry])
 
-  /// One key and its value.
+  /// A key-value pair of a map.
   public struct Entry: Hashable, Sendable {
     public var key: HistoryValue
     public var value: HistoryValue

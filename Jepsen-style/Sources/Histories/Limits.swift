@@ -1,7 +1,7 @@
 /// Limits that bound a history reader's memory use on any input.
 public enum Limits {
-  /// The maximum size of one event. A transaction of 128 operations (Quoin's limit) that each read
-  /// 1,000 eight-byte numbers takes 1 MiB.
+  /// The maximum size of one serialized event, in bytes. It fits a transaction of 128 operations
+  /// (Quoin's limit) that each read 1,000 eight-byte numbers.
   public static let recordBytes = 1 << 20
 
   /// The maximum nesting depth. An event needs five levels (event, transaction, micro-operation,

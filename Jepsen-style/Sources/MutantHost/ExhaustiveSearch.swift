@@ -1,10 +1,11 @@
 import SimulatedWorld
 import SmallWorlds
 
-/// An exhaustive search that runs before the seeds, for event sequences that random simulation
-/// rarely hits.
+/// An exhaustive search that runs before the randomized simulations, to cover event sequences that
+/// they rarely produce.
 enum ExhaustiveSearch: String {
-  /// Every interleaving of three nodes, with a disk write that outlasts an election.
+  /// Model-checks all event orders of three nodes, starting with a disk write still pending after
+  /// an election.
   case orders
   /// A process crash at every step of the write-ahead log, followed by a power loss.
   case deaths

@@ -11,6 +11,7 @@ struct MutantFileParser {
 
   private init(_ name: String) { self.name = name }
 
+  /// Parses the text of a mutant file.
   /// - Parameter name: The file name without its extension.
   static func read(_ text: String, name: String) throws(MutantError) -> Mutant {
     var parser = MutantFileParser(name)

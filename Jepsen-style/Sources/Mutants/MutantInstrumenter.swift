@@ -25,9 +25,10 @@ struct MutantInstrumenter {
     locator = FunctionBodyLocator(self.source)
   }
 
+  /// Returns the source text with the mutants inserted.
   /// - Parameters:
   ///   - path: The source file's path, relative to the package root.
-  ///   - mutants: The mutants and their activation numbers. 0 is reserved for no mutant.
+  ///   - mutants: Each mutant and the number that enables it. 0 is reserved for no mutant.
   static func instrument(
     _ path: String, _ source: String, _ mutants: [(number: Int, mutant: Mutant)]
   ) throws(MutantError) -> String {

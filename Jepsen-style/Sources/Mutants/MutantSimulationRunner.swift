@@ -21,7 +21,8 @@ public struct MutantSimulationRunner: ~Copyable {
   private var children: [RunningMutant] = []
 
   private static let concurrency = 2
-  // A seed takes under a second. The rest is margin for a loaded machine.
+  // The maximum time without output before a child process counts as hung. One simulation takes
+  // under a second; the rest is margin for a loaded machine.
   private static let outputTimeout = Duration.seconds(60)
 
   /// - Parameters:

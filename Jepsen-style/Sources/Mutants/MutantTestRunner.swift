@@ -1,6 +1,7 @@
 import Foundation
 
-/// Runs the test that a mutant names, in a test bundle that has all such mutants in it.
+/// Runs the unit test that is expected to detect a mutant, using a test bundle with the mutants
+/// compiled in.
 public struct MutantTestRunner {
   private let bundle: String
 
@@ -11,10 +12,11 @@ public struct MutantTestRunner {
 
   public init(bundle: String) { self.bundle = bundle }
 
-  /// - Parameter number: The mutant's activation number.
+  /// Runs the mutant's test with the mutant enabled.
+  /// - Parameter number: The value of the `MUTANT` environment variable that enables the mutant.
   public func run(_ mutant: Mutant, number: Int) throws(MutantError) -> MutationTestResult {
     let test = mutant.test ?? ""
-    // A test that is skipped as too slow would pass.
+    // Enable slow tests: a skipped test counts as passed, so the mutant would appear to survive.
     let status = try MutatedPackage.run(
       [
         "QUOIN_SLOW_TESTS=1", "\(MutatedPackage.variable)=\(number)", "timeout", "120", bundle,
@@ -27,6 +29,7 @@ public struct MutantTestRunner {
     return MutationTestResult(name: mutant.name, outcome: outcome, seeds: 1, replay: test)
   }
 
-  /// A filter that matches exactly `Target.Suite/function`, and no longer function name.
+  /// Returns a test filter that matches exactly `Target.Suite/function`, and not other functions
+  /// with that prefix.
   static func filter(_ test: String) -> String { "^\(test)\\(" }
 }

@@ -17,8 +17,8 @@ public struct MutatedPackage: Sendable {
     self.directory = directory
   }
 
-  /// Builds the simulator with its mutants.
-  /// - Returns: the program that runs seeds.
+  /// Builds the simulator with the mutants compiled in.
+  /// - Returns: The path of the executable.
   public func buildSimulator() throws(MutantError) -> String {
     try copy(["Sources", "Jepsen-style/Sources"], tested: false)
     try build([
@@ -28,8 +28,9 @@ public struct MutatedPackage: Sendable {
     return "\(directory)/.build/release/\(Self.host)"
   }
 
-  /// Builds the tests that mutants name, with those mutants, and checks that they pass without any.
-  /// - Returns: the test bundle.
+  /// Builds the tests that are expected to detect mutants, and checks that they pass with no mutant
+  /// enabled.
+  /// - Returns: The path of the test bundle.
   public func buildTests() throws(MutantError) -> String {
     try copy(
       ["Sources", "Tests", "Jepsen-style/Sources", "Jepsen-style/Tests", "scripts"], tested: true)
@@ -118,8 +119,9 @@ public struct MutatedPackage: Sendable {
 
     """
 
-  /// Appended to the product's manifest. For the simulator, QUOIN_EXECUTABLES leaves only the
-  /// targets that the host needs.
+  /// Returns the code to append to the copied Package.swift, which adds the mutant selection
+  /// module. The simulator build also drops external dependencies, since QUOIN_EXECUTABLES keeps
+  /// only the targets that `MutantHost` needs.
   private static func manifestSuffix(_ modules: [String], tested: Bool) -> String {
     """
 

@@ -5,7 +5,8 @@ public import Histories
 public enum BankChecker {
   public static let functions = ["read", "transfer"]
 
-  /// - Parameter total: The expected sum of all balances, or nil to use the first read's.
+  /// Checks that the balances in every read sum to `total`. If `total` is nil, the sum of the first
+  /// read is used.
   public static func check(
     _ history: History, total: Int64? = nil
   ) throws(PropertyError) -> PropertyResult {

@@ -24,7 +24,8 @@ extension ConsistencyProperty {
           self = .listAppend
           return
         }
-        // A read-only transaction is ambiguous, so a later transaction decides.
+        // A read-only transaction fits both properties. Assume list-append until a transaction that
+        // writes settles the question.
         self = names.contains { $0 != "r" } ? .transactions : .listAppend
         if self == .transactions { return }
       case "write", "cas":

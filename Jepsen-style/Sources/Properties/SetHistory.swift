@@ -31,8 +31,9 @@ struct SetHistory {
     }
   }
 
-  // Ranks the operations: adds get even steps, and the first reads that contain them get the next
-  // odd step.
+  // Returns a linearizability violation, if any. Reads are sorted by size and given odd step
+  // numbers; each add gets the even step before the first read that contains its element. This
+  // order is then checked against real time.
   func violation() -> PropertyViolation? {
     let order = reads.indices.sorted {
       (reads[$0].elements.count, $0) < (reads[$1].elements.count, $1)
@@ -81,7 +82,8 @@ struct SetHistory {
     return nil
   }
 
-  // No operation may begin after an operation at a later step has completed.
+  // Checks the inferred order against real time: an operation must not be ordered before one that
+  // completed before it began.
   private func realTimeViolation(
     _ steps: [(step: Int, operation: HistoryOperation)]
   ) -> PropertyViolation? {
@@ -101,7 +103,8 @@ struct SetHistory {
     return nil
   }
 
-  // `first` was complete before `second` began, but the reads put it after.
+  // Describes a violation in which `first` completed before `second` began, although the read
+  // results imply the opposite order.
   private static func reason(_ first: HistoryOperation, _ second: HistoryOperation) -> String {
     switch (first.function, second.function) {
     case ("add", "read"): "a read misses an element whose add was acknowledged before"

@@ -17,7 +17,9 @@ struct AddressesCommand: AsyncParsableCommand {
     @OptionGroup var location: LabCommand.LabDirectoryOptions
     @Option(help: "lan or lan-fast.") var profile = "lan-fast"
 
-    func run(watching count: Int, _ scenario: (AddressLab) async throws -> Void) async throws {
+    func run(watching count: Int, _ scenario: (ServiceAddressTestHarness) async throws -> Void)
+      async throws
+    {
       guard let plan = LabTopology(hosts: 5, profile: profile) else {
         throw ValidationError("--profile takes \(LabTopology.profiles.joined(separator: " or "))")
       }
@@ -25,11 +27,11 @@ struct AddressesCommand: AsyncParsableCommand {
         let directory = try location.directory()
         let lab = NetworkLab(plan, in: directory, try ExecutablePaths.find())
         try await lab.recreateAndEnter()
-        let addresses = try await AddressLab(lab, watched: count, emit: printLine)
+        let addresses = try await ServiceAddressTestHarness(lab, watched: count, emit: printLine)
         try await scenario(addresses)
         try await addresses.stop()
         try NetworkLab.down(in: directory)
-      } catch let violation as AddressGuaranteeError {
+      } catch let violation as ServiceAddressViolationError {
         printLine(
           "FAILED: \(violation)\nThe logs are in \(location.data); scripts/lab down removes the lab."
         )
@@ -45,12 +47,12 @@ struct AddressesCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       abstract: "Sets up each kind of cluster step by step, and makes it fail.")
 
-    @Option(help: "May be repeated.") var kind = DeploymentPattern.allCases
+    @Option(help: "May be repeated.") var kind = HighAvailabilityTopology.allCases
     @OptionGroup var setup: LabSetupOptions
 
     func run() async throws {
-      try await setup.run(watching: DeploymentScenario.watchedAddressCount) { lab in
-        for kind in kind { try await DeploymentScenario(lab).run(kind) }
+      try await setup.run(watching: HighAvailabilityScenario.watchedAddressCount) { lab in
+        for kind in kind { try await HighAvailabilityScenario(lab).run(kind) }
       }
     }
   }
@@ -121,5 +123,5 @@ struct AddressesCommand: AsyncParsableCommand {
   }
 }
 
-extension DeploymentPattern: ExpressibleByArgument {}
+extension HighAvailabilityTopology: ExpressibleByArgument {}
 extension AddressFaultKind: ExpressibleByArgument {}

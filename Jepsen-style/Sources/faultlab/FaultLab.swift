@@ -1,7 +1,7 @@
 import ArgumentParser
 import Glibc
 
-/// The command line of the fault harness.
+/// The root command of `faultlab`, the fault-injection test tool.
 @main
 struct FaultLab: AsyncParsableCommand {
   static let configuration = CommandConfiguration(

@@ -44,7 +44,7 @@ struct MutantsCommand: ParsableCommand {
     guard !mutants.isEmpty else { return }
     let program = try MutatedPackage(catalog, in: folder).buildSimulator()
     var control = MutantSimulationRunner(
-      program: program, [(0, nil)], seeds: min(seeds, Self.cleanSeeds))
+      program: program, [(0, nil)], seeds: min(seeds, Self.controlRunSeeds))
     if let result = try control.next(), result.outcome.isKill {
       print("the product itself fails: \(result.replay)    # \(result.outcome.text)")
       throw ExitCode(1)
@@ -62,8 +62,9 @@ struct MutantsCommand: ParsableCommand {
     for (number, mutant) in mutants { summary.report(try run.run(mutant, number: number), catalog) }
   }
 
-  // Seeds for the unmutated control run: enough to detect a broken harness.
-  private static let cleanSeeds = 48
+  // The maximum number of seeds to run on the unmutated code first. If that code fails too, killing
+  // a mutant proves nothing.
+  private static let controlRunSeeds = 48
 }
 
 /// The aggregated results of all mutants.

@@ -2,7 +2,8 @@ internal import ArgumentParser
 import Glibc
 internal import LiveCluster
 
-/// `faultlab probe`: runs the open-loop write prober until it is killed.
+/// `faultlab probe`: writes to an address at a fixed rate and prints each result, until it is
+/// killed.
 struct ProbeCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "probe",

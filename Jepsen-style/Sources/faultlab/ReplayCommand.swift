@@ -18,7 +18,7 @@ struct ReplayCommand: ParsableCommand {
   var tally = false
 
   @OptionGroup var world: SimulationOptions
-  @OptionGroup var reductionOptions: ReductionOptions
+  @OptionGroup var reductionOptions: SimulationReductionOptions
 
   func run() throws {
     var simulation = world.simulation(seed)
@@ -39,7 +39,8 @@ struct ReplayCommand: ParsableCommand {
     print(String(decoding: try JSONEncoder().encode(verdict), as: UTF8.self))
   }
 
-  // Unbuffered, so that a run that crashes still shows its last event.
+  // Writes a line to stdout without buffering, so that the last event is visible even if the
+  // simulation crashes.
   private static func printLine(_ line: String) {
     var line = line + "\n"
     line.withUTF8 { _ = write(STDOUT_FILENO, $0.baseAddress, $0.count) }

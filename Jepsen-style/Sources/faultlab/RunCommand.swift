@@ -6,7 +6,7 @@ import SimulatedWorld
 /// The options shared by the commands that run simulations.
 struct SimulationOptions: ParsableArguments {
   @Option(help: "Voters, as 3 or 3,5,7 or 1-7; without it 3, 5 or 7, as each seed has it.")
-  var nodes: NodeCounts?
+  var nodes: NodeCountsArgument?
 
   @Option(
     help: "Families of faults: \(FaultProfile.allCases.map(\.rawValue).joined(separator: ", ")).")
@@ -21,7 +21,7 @@ struct SimulationOptions: ParsableArguments {
 }
 
 /// A comma-separated list of voter counts and ranges, such as `3,5-7`.
-struct NodeCounts: ExpressibleByArgument {
+struct NodeCountsArgument: ExpressibleByArgument {
   let counts: [Int]
 
   init?(argument: String) {
@@ -101,9 +101,10 @@ struct RunCommand: ParsableCommand {
     print(run.summary)
     if hash { print("hash \(String(run.hash, radix: 16))") }
     if run.failed > 0 { throw ExitCode(1) }
-    // With this many swarm seeds, a fault class that was never injected indicates a gap in the
-    // harness.
-    if world.profile == .swarm, simulations.count >= Self.seedsForFullCoverage, !run.missing.isEmpty
+    // Fail on incomplete coverage: with this many seeds, the `swarm` profile should have injected
+    // every class of fault at least once.
+    if world.profile == .swarm, simulations.count >= Self.seedsForFullCoverage,
+      !run.uncoveredFaultClasses.isEmpty
     {
       throw ExitCode(1)
     }

@@ -16,7 +16,7 @@ struct ShrinkCommand: ParsableCommand {
   var limit = 400
 
   @OptionGroup var world: SimulationOptions
-  @OptionGroup var reductionOptions: ReductionOptions
+  @OptionGroup var reductionOptions: SimulationReductionOptions
 
   func run() throws {
     var simulation = world.simulation(seed)

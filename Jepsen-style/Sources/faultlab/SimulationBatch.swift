@@ -46,7 +46,7 @@ final class SimulationBatch: Sendable {
   var failed: Int { state.withLock { $0.failed } }
 
   /// The fault classes that no simulation injected.
-  var missing: [FaultClass] { state.withLock { $0.total.faults.missing } }
+  var uncoveredFaultClasses: [FaultClass] { state.withLock { $0.total.faults.missing } }
 
   /// A hash over the final hashes of all simulations, in input order.
   var hash: UInt64 {

@@ -92,7 +92,7 @@ struct FailoverTests {
         "ip", "netns", "exec", LabTopology.host(1), kvctl, "--endpoints", "10.77.0.11:7379",
         "address", "add", "10.77.0.200",
       ])
-      let node = LabDaemon("kvnode", in: directory + "/lab/h1")
+      let node = DaemonProcess("kvnode", in: directory + "/lab/h1")
       let pid = try #require(node.pid)
       _ = try ExternalCommand.run(["ip", "netns", "delete", LabTopology.host(1)])
       try NetworkLab.down(in: directory + "/lab")

@@ -58,7 +58,8 @@ struct FailoverReportTests {
     _ kind: FailoverKind, gap milliseconds: UInt64, evidence: String? = "seen"
   ) -> FailoverRound {
     FailoverRound(
-      kind: kind, number: 1, from: 1, to: 2, begin: 100, end: 200, gap: milliseconds * 1_000_000,
+      kind: kind, number: 1, from: 1, to: 2, begin: 100, end: 200,
+      downtime: milliseconds * 1_000_000,
       evidence: evidence)
   }
 

@@ -13,19 +13,19 @@ struct ClusterBootstrapTests {
     let voter = Member(
       id: endpoints.id, incarnation: DiskIncarnation(7), peerAddress: "p:1", clientAddress: "c:1")
     let proposals = (1...2).map { (number: UInt64) in
-      FoundingProposal(
+      BootstrapProposal(
         cluster: ClusterID(number, epoch: 1), membership: Membership(voters: [voter]), time: .zero,
         level: .newest, command: [1])
     }
     let disk = SimulatedDisk()
-    func start() throws -> ClusterFounder {
-      try ClusterFounder(
+    func start() throws -> ClusterBootstrapper {
+      try ClusterBootstrapper(
         endpoints.id, among: [endpoints], restores: false, on: disk, newDisk: voter.incarnation)
     }
     var founder = try start()
     for proposal in proposals { try founder.commit(to: proposal, on: disk) }
     let responses = SortedMap([
-      (NodeID(2), ClusterFounder.Response.member(of: proposals[0].cluster))
+      (NodeID(2), ClusterBootstrapper.PollResponse.member(of: proposals[0].cluster))
     ])
     #expect(try start().action(after: responses) == .found(proposals[0]))
   }
@@ -35,14 +35,14 @@ struct ClusterBootstrapTests {
     let endpoints = MemberEndpoints(id: NodeID(1), peerAddress: "p:1", clientAddress: "c:1")
     let voter = Member(
       id: endpoints.id, incarnation: DiskIncarnation(7), peerAddress: "p:1", clientAddress: "c:1")
-    let proposal = FoundingProposal(
+    let proposal = BootstrapProposal(
       cluster: ClusterID(1, epoch: 1), membership: Membership(voters: [voter]), time: .zero,
       level: .newest, command: [1])
     let disk = SimulatedDisk()
-    var founder = try ClusterFounder(
+    var founder = try ClusterBootstrapper(
       endpoints.id, among: [endpoints], restores: false, on: disk, newDisk: voter.incarnation)
-    let rejection = SortedMap([(NodeID(2), ClusterFounder.Response.inconclusive)])
-    for next in [ClusterFounder.Action.propose(proposal.membership), .found(proposal)] {
+    let rejection = SortedMap([(NodeID(2), ClusterBootstrapper.PollResponse.inconclusive)])
+    for next in [ClusterBootstrapper.NextAction.propose(proposal.membership), .found(proposal)] {
       #expect(founder.action(after: SortedMap()) == next)
       #expect(founder.action(after: rejection) == .wait(for: [NodeID(2)]))
       #expect(founder.action(after: SortedMap(), hasBackups: true) == .needsRestore)

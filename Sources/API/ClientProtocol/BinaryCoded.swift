@@ -6,7 +6,7 @@ public import BinaryCodec
 /// Equal values have equal bytes. Integers are little-endian; docs/internals/WIRE-FORMAT.md lists
 /// the fields.
 public protocol BinaryCoded {
-  /// Appends the value without its version.
+  /// Appends the encoded value to `writer`, without the leading format version byte.
   func write(to writer: inout ByteWriter)
   /// Decodes the output of `write`. The input is untrusted: lengths, counts and nesting are
   /// bounded, and decoding never traps.
@@ -40,7 +40,7 @@ extension BinaryCoded {
 /// An enum whose cases have fixed one-byte wire codes, independent of their order in the source.
 protocol ByteCodedEnum: CaseIterable {
   var code: UInt8 { get }
-  /// The name of the code in decoding errors.
+  /// The name that a decoding error uses for this enum when it reports an unknown code.
   static var codeName: String { get }
 }
 

@@ -2,7 +2,7 @@ public import BinaryCodec
 internal import RaftTypes
 
 extension ClientCall: BinaryCoded {
-  private enum Code {
+  private enum WireTag {
     static let write: UInt8 = 1
     static let read: UInt8 = 2
     static let transferLeadership: UInt8 = 3
@@ -14,7 +14,8 @@ extension ClientCall: BinaryCoded {
     static let watch: UInt8 = 9
     static let awaitChange: UInt8 = 10
     static let stateQuery: UInt8 = 11
-    /// Followed by the encoded caller, then the request.
+    /// Marks an authenticated call: this tag is followed by the encoded caller, then by the request
+    /// with its own tag.
     static let withCaller: UInt8 = 12
     static let serviceAddresses: UInt8 = 32
   }
@@ -41,42 +42,42 @@ extension ClientCall: BinaryCoded {
     writer.write(timeoutMilliseconds)
     writer.write(optional: minIndex) { $0.write($1.number) }
     if let caller {
-      writer.write(Code.withCaller)
+      writer.write(WireTag.withCaller)
       caller.write(to: &writer)
     }
     switch request {
     case .write(let command):
-      writer.write(Code.write)
+      writer.write(WireTag.write)
       writer.write(sized: command)
     case .read(let query, let consistency):
-      writer.write(Code.read)
+      writer.write(WireTag.read)
       writer.write(consistency.rawValue)
       query.write(to: &writer)
     case .transferLeadership(let node):
-      writer.write(Code.transferLeadership)
+      writer.write(WireTag.transferLeadership)
       writer.write(optional: node) { $0.write($1.number) }
-    case .takeSnapshot: writer.write(Code.takeSnapshot)
-    case .clusterStatus: writer.write(Code.clusterStatus)
+    case .takeSnapshot: writer.write(WireTag.takeSnapshot)
+    case .clusterStatus: writer.write(WireTag.clusterStatus)
     case .changeMembership(let change):
-      writer.write(Code.changeMembership)
+      writer.write(WireTag.changeMembership)
       change.write(to: &writer)
-    case .membership: writer.write(Code.membership)
-    case .examine(let stateQuery, let consistency):
-      writer.write(Code.stateQuery)
+    case .membership: writer.write(WireTag.membership)
+    case .examine(let addressRequest, let consistency):
+      writer.write(WireTag.stateQuery)
       writer.write(consistency.rawValue)
-      stateQuery.write(to: &writer)
+      addressRequest.write(to: &writer)
     case .watch(let query):
-      writer.write(Code.watch)
+      writer.write(WireTag.watch)
       query.write(to: &writer)
     case .awaitChange(let query, let after):
-      writer.write(Code.awaitChange)
+      writer.write(WireTag.awaitChange)
       query.write(to: &writer)
       writer.write(after.number)
-    case .services(let stateQuery):
-      writer.write(Code.serviceAddresses)
-      stateQuery.write(to: &writer)
+    case .services(let addressRequest):
+      writer.write(WireTag.serviceAddresses)
+      addressRequest.write(to: &writer)
     case .raiseLevel(let level):
-      writer.write(Code.raiseLevel)
+      writer.write(WireTag.raiseLevel)
       writer.write(optional: level) { $0.write($1.number) }
     }
   }
@@ -86,7 +87,7 @@ extension ClientCall: BinaryCoded {
     let minIndex = try reader.readBool() ? LogIndex(try reader.readUInt64()) : nil
     var code = try reader.readUInt8()
     var caller: Caller?
-    if code == Code.withCaller {
+    if code == WireTag.withCaller {
       caller = try Caller(from: &reader)
       code = try reader.readUInt8()
     }
@@ -109,27 +110,27 @@ extension ClientCall: BinaryCoded {
     _ code: UInt8, from reader: inout ByteReader
   ) throws(BinaryDecodingError) -> ClientRequest {
     switch code {
-    case Code.write: return .write(try reader.readSized(limit: Limits.bytes))
-    case Code.read:
+    case WireTag.write: return .write(try reader.readSized(limit: Limits.bytes))
+    case WireTag.read:
       let consistency = try readConsistency(from: &reader)
       return .read(try RangeQuery(from: &reader), consistency)
-    case Code.stateQuery:
+    case WireTag.stateQuery:
       let consistency = try readConsistency(from: &reader)
       return .examine(try StateQuery(from: &reader), consistency)
-    case Code.transferLeadership:
+    case WireTag.transferLeadership:
       return .transferLeadership(
         to: try reader.readBool() ? NodeID(try reader.readUInt64()) : nil)
-    case Code.takeSnapshot: return .takeSnapshot
-    case Code.clusterStatus: return .clusterStatus
-    case Code.changeMembership: return .changeMembership(try MembershipChange(from: &reader))
-    case Code.membership: return .membership
-    case Code.watch: return .watch(try WatchQuery(from: &reader))
-    case Code.awaitChange:
+    case WireTag.takeSnapshot: return .takeSnapshot
+    case WireTag.clusterStatus: return .clusterStatus
+    case WireTag.changeMembership: return .changeMembership(try MembershipChange(from: &reader))
+    case WireTag.membership: return .membership
+    case WireTag.watch: return .watch(try WatchQuery(from: &reader))
+    case WireTag.awaitChange:
       let query = try RangeQuery(from: &reader)
       return .awaitChange(query, after: Revision(try reader.readUInt64()))
-    case Code.raiseLevel:
+    case WireTag.raiseLevel:
       return .raiseLevel(to: try reader.readBool() ? FeatureLevel(try reader.readUInt8()) : nil)
-    case Code.serviceAddresses: return .services(try ServiceAddressRequest(from: &reader))
+    case WireTag.serviceAddresses: return .services(try ServiceAddressRequest(from: &reader))
     default: throw .unknown("request", value: UInt64(code))
     }
   }

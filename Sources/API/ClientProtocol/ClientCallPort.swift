@@ -1,17 +1,18 @@
 package import RaftTypes
 
-/// The interface from the API services to a replica. Only `Sendable` messages cross it, so the
-/// replica may run on another thread.
+/// The interface through which the API services submit client calls to a replica. Only `Sendable`
+/// messages cross it, so the replica may run on another thread.
 ///
-/// A port belongs to one `Services` instance; all calls and callbacks happen on that instance's
-/// thread. No method blocks on the replica, and callers must not rely on when a response arrives.
+/// All calls and callbacks happen on the thread of the API services that own the port. No method
+/// blocks on the replica, and callers must not rely on when a response arrives.
 package protocol ClientCallPort: AnyObject {
   /// Submits a call. `receiver.deliver` is called exactly once, possibly before this method
   /// returns. Responses may arrive in any order.
   func submit(_ call: ClientCall, from receiver: any ReplyReceiver, tag: UInt64)
   /// Opens a watch. The subscriber receives nothing before it requests the first event.
   func subscribe(_ call: ClientCall, for subscriber: any Subscriber) -> any Subscription
-  /// The node's term, index and revision as last reported: at least those of its last response.
+  /// The node's most recently reported term, applied index and revision. They are never older than
+  /// those in the last reply delivered.
   var header: ReplyHeader { get }
 
   /// The current leader, or nil if unknown.
@@ -23,7 +24,7 @@ package protocol ClientCallPort: AnyObject {
 }
 
 extension ClientCallPort {
-  /// The default, for ports without persistent state.
+  /// Defaults to false, for implementations that have no log to replay.
   package var isReplayingLog: Bool { false }
 }
 

@@ -1,5 +1,6 @@
 extension ClientError {
-  /// A distinction that callers act on and that `code` does not make.
+  /// A more specific classification than `ClientError.code`, for errors that callers handle
+  /// specially.
   package enum Cause: Hashable, Sendable {
     /// A plaintext request reached a TLS port.
     case tlsRequired
@@ -9,20 +10,24 @@ extension ClientError {
     case tlsProtocol
     /// The node responded, but could not check the credentials with the cluster.
     case credentialsUnverified
-    /// The route does not exist, as opposed to the object that it names.
+    /// The server has no such HTTP route. This distinguishes the error from a 404 for a missing key
+    /// or other resource.
     case unknownRoute
-    /// The write might be accepted without its idempotency key.
+    /// The server rejected the `Idempotency-Key` header, so the write might succeed if resent
+    /// without it.
     case idempotencyKey
-    /// A later recovery epoch has superseded the node.
+    /// The cluster was recovered into a later recovery epoch, and the node still belongs to the old
+    /// one.
     case superseded
   }
 }
 
 extension ClientError.Cause {
-  /// Classifies an error that a node has sent. Only decoders call this.
+  /// Derives the cause from the message text of an error received from a node. Only decoders call
+  /// this.
   ///
-  /// Released servers' error documents and the frozen peer format have no field for the cause, so
-  /// only the message carries it. Servers must keep these phrases.
+  /// Neither the JSON errors of released servers nor the peer wire format have a field for the
+  /// cause, so servers must not change the phrases matched here.
   package init?(decoding message: String, code: ClientError.Code) {
     switch code {
     case .stopping where message.contains(NodeStatus.supersededWarning): self = .superseded

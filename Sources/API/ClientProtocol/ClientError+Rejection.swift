@@ -53,8 +53,8 @@ extension ClientError {
         (.unauthenticated, "the user was removed or the password changed; log in again")
       case .forbidden(let privilege): (.permissionDenied, privilege.denialMessage)
       case .rights(let error): error.codeAndMessage
-      // Version 0.2.0 clients retry without their Idempotency-Key only if the message names that
-      // header.
+      // This message must mention `Idempotency-Key`: version 0.2.0 clients look for that text
+      // before they retry without the header.
       case .malformed:
         (
           .badRequest,

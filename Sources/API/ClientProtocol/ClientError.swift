@@ -44,8 +44,9 @@ public struct ClientError: Error, Hashable, Sendable {
   }
 
   public let code: Code
-  /// Declared after `code`, where it occupies padding.
-  private var annotation = Annotation()
+  /// Stores `cause`. Declared directly after the one-byte `code`, so that it fits into alignment
+  /// padding and does not enlarge the struct.
+  private var causeStorage = EqualityIgnoredCause()
   /// A one-sentence explanation for the user, including the next step.
   public let message: String
   public let outcome: Outcome
@@ -69,14 +70,15 @@ public struct ClientError: Error, Hashable, Sendable {
     cause: Cause?
   ) {
     self.init(code, message, outcome: outcome, retryable: retryable, leader: leader)
-    annotation.cause = cause
+    causeStorage.cause = cause
   }
 
-  /// Never encoded. An error that is derived from this one must pass it on.
-  package var cause: Cause? { annotation.cause }
+  /// A more specific classification than `code`. It is not sent over the wire. Code that wraps this
+  /// error in a new one must copy the cause.
+  package var cause: Cause? { causeStorage.cause }
 
   /// Keeps the cause out of equality and hashing, which depend only on the public properties.
-  private struct Annotation: Hashable {
+  private struct EqualityIgnoredCause: Hashable {
     var cause: Cause?
 
     static func == (_: Self, _: Self) -> Bool { true }
@@ -88,7 +90,8 @@ public struct ClientError: Error, Hashable, Sendable {
     .stopping, "this node was removed from the cluster, or has not been added; use another node",
     outcome: .notApplied, retryable: true)
 
-  /// A restarted node cannot open a watch yet. `WatchSubscription` waits and tries again.
+  /// The error for a watch opened while a restarted node is still replaying its log.
+  /// `WatchSubscription` waits and retries when it gets this error.
   package static let replayingLog = ClientError(
     .starting, "this node has restarted and is still applying its log; retry, or use another node",
     outcome: .notApplied, retryable: true)
@@ -102,7 +105,7 @@ public struct ClientError: Error, Hashable, Sendable {
 /// The leader's ID and client address.
 public struct LeaderHint: Hashable, Sendable {
   public let id: NodeID
-  /// `host:port` for clients.
+  /// The leader's client API endpoint, as `host:port`.
   public let client: String
 
   public init(id: NodeID, client: String) {

@@ -2,7 +2,7 @@ public import BinaryCodec
 internal import RaftTypes
 
 extension ClientReply: BinaryCoded {
-  private enum Code {
+  private enum WireTag {
     static let written: UInt8 = 1
     static let range: UInt8 = 2
     static let transferred: UInt8 = 3
@@ -39,45 +39,45 @@ extension ClientReply: BinaryCoded {
     writer.write(stamp.revision.number)
     switch body {
     case .written(let result):
-      writer.write(Code.written)
+      writer.write(WireTag.written)
       result.write(to: &writer)
     case .range(let result):
-      writer.write(Code.range)
+      writer.write(WireTag.range)
       result.write(to: &writer)
     case .transferred(let node):
-      writer.write(Code.transferred)
+      writer.write(WireTag.transferred)
       writer.write(node.number)
     case .snapshotTaken(let position, let bytes):
-      writer.write(Code.snapshotTaken)
+      writer.write(WireTag.snapshotTaken)
       writer.write(position.term.number)
       writer.write(position.index.number)
       writer.write(bytes)
     case .status(let status):
-      writer.write(Code.status)
+      writer.write(WireTag.status)
       status.write(to: &writer)
     case .membership(let view):
-      writer.write(Code.membership)
+      writer.write(WireTag.membership)
       view.write(to: &writer)
     case .found(let queryResult):
-      writer.write(Code.stateQueryResult)
+      writer.write(WireTag.stateQueryResult)
       queryResult.write(to: &writer)
     case .services(let response):
-      writer.write(Code.serviceAddresses)
+      writer.write(WireTag.serviceAddresses)
       response.write(to: &writer)
     case .watching(let revision):
-      writer.write(Code.watching)
+      writer.write(WireTag.watching)
       writer.write(revision.number)
     case .changes(let revisions):
-      writer.write(Code.changes)
+      writer.write(WireTag.changes)
       revisions.write(to: &writer)
     case .progress(let revision):
-      writer.write(Code.progress)
+      writer.write(WireTag.progress)
       writer.write(revision.number)
     case .levelRaised(let level):
-      writer.write(Code.levelRaised)
+      writer.write(WireTag.levelRaised)
       writer.write(level.number)
     case .failed(let error):
-      writer.write(Code.failed)
+      writer.write(WireTag.failed)
       error.write(to: &writer)
     }
   }
@@ -92,22 +92,22 @@ extension ClientReply: BinaryCoded {
   private static func readBody(from reader: inout ByteReader) throws(BinaryDecodingError) -> Body {
     let code = try reader.readUInt8()
     switch code {
-    case Code.written: return .written(try CommandResult(from: &reader))
-    case Code.range: return .range(try RangeResult(from: &reader))
-    case Code.transferred: return .transferred(to: NodeID(try reader.readUInt64()))
-    case Code.snapshotTaken:
+    case WireTag.written: return .written(try CommandResult(from: &reader))
+    case WireTag.range: return .range(try RangeResult(from: &reader))
+    case WireTag.transferred: return .transferred(to: NodeID(try reader.readUInt64()))
+    case WireTag.snapshotTaken:
       let position = LogPosition(
         term: Term(try reader.readUInt64()), index: LogIndex(try reader.readUInt64()))
       return .snapshotTaken(position, bytes: try reader.readUInt64())
-    case Code.status: return .status(try ClusterStatus(from: &reader))
-    case Code.membership: return .membership(try MembershipView(from: &reader))
-    case Code.stateQueryResult: return .found(try StateQueryResult(from: &reader))
-    case Code.watching: return .watching(from: Revision(try reader.readUInt64()))
-    case Code.changes: return .changes(try [RevisionEvents](from: &reader))
-    case Code.progress: return .progress(Revision(try reader.readUInt64()))
-    case Code.levelRaised: return .levelRaised(FeatureLevel(try reader.readUInt8()))
-    case Code.failed: return .failed(try ClientError(from: &reader))
-    case Code.serviceAddresses: return .services(try ServiceAddressResponse(from: &reader))
+    case WireTag.status: return .status(try ClusterStatus(from: &reader))
+    case WireTag.membership: return .membership(try MembershipView(from: &reader))
+    case WireTag.stateQueryResult: return .found(try StateQueryResult(from: &reader))
+    case WireTag.watching: return .watching(from: Revision(try reader.readUInt64()))
+    case WireTag.changes: return .changes(try [RevisionEvents](from: &reader))
+    case WireTag.progress: return .progress(Revision(try reader.readUInt64()))
+    case WireTag.levelRaised: return .levelRaised(FeatureLevel(try reader.readUInt8()))
+    case WireTag.failed: return .failed(try ClientError(from: &reader))
+    case WireTag.serviceAddresses: return .services(try ServiceAddressResponse(from: &reader))
     default: throw .unknown("reply", value: UInt64(code))
     }
   }

@@ -14,12 +14,14 @@ public enum Consistency: UInt8, Hashable, Sendable {
 
 /// A parsed and size-checked client request, independent of the wire protocol.
 public enum ClientRequest: Hashable, Sendable {
-  /// An encoded `Command`: encoded once, where the request was parsed.
+  /// A write, as an encoded `Command`. The node that parses the request encodes it, so that
+  /// forwarding and logging need not encode it again.
   case write(Bytes)
   case read(RangeQuery, Consistency)
   /// Transfers leadership to the given node, or to the best follower if nil.
   case transferLeadership(to: NodeID?)
-  /// Proposes a snapshot mark entry and responds once this node has written the snapshot.
+  /// Proposes a log entry that triggers a snapshot, and responds once this node has written the
+  /// snapshot.
   case takeSnapshot
   case clusterStatus
   /// Responds once the first configuration entry of the change is committed. The leader performs
@@ -27,7 +29,8 @@ public enum ClientRequest: Hashable, Sendable {
   case changeMembership(MembershipChange)
   /// Reads the leader's view of the cluster membership.
   case membership
-  /// Raises the cluster's feature level to the given one, or to the leader's newest if nil.
+  /// Raises the cluster's feature level to the given one, or, if nil, to the highest that the
+  /// leader supports.
   case raiseLevel(to: FeatureLevel?)
   /// A read-only query other than a key range.
   case examine(StateQuery, Consistency)
@@ -45,8 +48,8 @@ public struct ClientCall: Hashable, Sendable {
   public var request: ClientRequest
   /// The minimum applied index of the state that serves the request (`X-Min-Index`).
   public var minIndex: LogIndex?
-  /// Milliseconds the client will wait; after that it gets `timeout`, with outcome unknown for a
-  /// write that was proposed.
+  /// How long the client waits for a reply. After that the call fails with a `timeout` error, whose
+  /// outcome is unknown if the write was already proposed.
   public var timeoutMilliseconds: UInt32
   /// The authenticated user, or nil if anonymous. Preserved when the call is forwarded.
   public var caller: Caller?

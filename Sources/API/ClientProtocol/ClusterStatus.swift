@@ -38,7 +38,7 @@ public struct ClusterStatus: Hashable, Sendable {
 
 /// The cluster's virtual IP and its current holder.
 public struct VirtualAddressStatus: Hashable, Sendable {
-  /// `address:port`.
+  /// The virtual IP and its client port, as `address:port`.
   public var address: String
   public var holder: NodeID?
 
@@ -68,7 +68,7 @@ public struct NodeStatus: Hashable, Sendable {
   public var commitIndex: LogIndex
   public var appliedIndex: LogIndex
   public var snapshotIndex: LogIndex
-  /// Equal on all nodes of equal applied index.
+  /// A hash of the applied state. Nodes with the same applied index must have the same hash.
   public var stateHash: UInt64
   public var revision: Revision
   public var keys: UInt64
@@ -77,11 +77,13 @@ public struct NodeStatus: Hashable, Sendable {
   public var reachable: Bool
   /// Warnings for the operator, one sentence each. Empty if the node is healthy.
   public var remarks: [String] = []
-  /// Whether `backup.to` is configured, or nil if the node did not report it.
+  /// Whether the node has a backup destination (the `backup.to` setting), or nil if the node did
+  /// not report it.
   public var makesBackups: Bool?
-  /// Nil if the node did not report details.
+  /// Process and host information, or nil if the node did not report any.
   package var details: NodeDetails?
-  /// The term of the entry at `lastIndex`; only in a node's response about itself.
+  /// The term of the log entry at `lastIndex`. Nil unless this status describes the responding
+  /// node.
   package var lastTerm: Term?
 
   public init(
@@ -116,7 +118,7 @@ extension NodeStatus {
   package static let snapshotFailedWarning =
     "could not write its latest snapshot; check its log and its free disk space"
 
-  /// The prefix of the warning for a node that its peers reject.
+  /// The start of the status warning that is shown when a node's peers reject its connections.
   package static let rejectedWarning = "is rejected by"
 
   /// Whether the node is reachable and its disk can store log entries.

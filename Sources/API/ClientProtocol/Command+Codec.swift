@@ -8,14 +8,14 @@ public import BinaryCodec
 /// | [lock, sized | token u64] | operation u8 | operation fields
 /// ```
 extension Command: BinaryCoded {
-  enum Flag {
+  enum WireFlag {
     static let hasSession: UInt8 = 1
     static let hasIdempotencyKey: UInt8 = 2
     static let hasLock: UInt8 = 4
     static let hasCaller: UInt8 = 8
   }
 
-  private enum Code {
+  private enum WireTag {
     static let put: UInt8 = 1
     static let delete: UInt8 = 2
     static let transaction: UInt8 = 3
@@ -25,10 +25,10 @@ extension Command: BinaryCoded {
     static let add: UInt8 = 7
     static let settle: UInt8 = 8
     static let putWithTTL: UInt8 = 9
-    static let release: UInt8 = 10
-    static let permissions: UInt8 = 11
+    static let releaseLock: UInt8 = 10
+    static let authChanges: UInt8 = 11
     static let raiseRevision: UInt8 = 12
-    static let service: UInt8 = 32
+    static let serviceAddress: UInt8 = 32
   }
 
   public var encodedSize: Int {
@@ -49,8 +49,8 @@ extension Command: BinaryCoded {
 
   public func write(to writer: inout ByteWriter) {
     writer.write(
-      (stamp == nil ? 0 : Flag.hasSession) | (key == nil ? 0 : Flag.hasIdempotencyKey)
-        | (lock == nil ? 0 : Flag.hasLock) | (caller == nil ? 0 : Flag.hasCaller))
+      (stamp == nil ? 0 : WireFlag.hasSession) | (key == nil ? 0 : WireFlag.hasIdempotencyKey)
+        | (lock == nil ? 0 : WireFlag.hasLock) | (caller == nil ? 0 : WireFlag.hasCaller))
     caller?.write(to: &writer)
     if let stamp {
       writer.write(stamp.session)
@@ -63,72 +63,75 @@ extension Command: BinaryCoded {
     lock?.write(to: &writer)
     switch operation {
     case .put(let put):
-      writer.write(Code.put)
+      writer.write(WireTag.put)
       put.write(to: &writer)
     case .delete(let delete):
-      writer.write(Code.delete)
+      writer.write(WireTag.delete)
       delete.write(to: &writer)
     case .transaction(let transaction):
-      writer.write(Code.transaction)
+      writer.write(WireTag.transaction)
       transaction.write(to: &writer)
     case .compact(let revision):
-      writer.write(Code.compact)
+      writer.write(WireTag.compact)
       writer.write(revision.number)
     case .raiseRevision(let revision):
-      writer.write(Code.raiseRevision)
+      writer.write(WireTag.raiseRevision)
       writer.write(revision.number)
     case .session(let operation):
-      writer.write(Code.session)
+      writer.write(WireTag.session)
       operation.write(to: &writer)
     case .lease(let operation):
-      writer.write(Code.lease)
+      writer.write(WireTag.lease)
       operation.write(to: &writer)
     case .release(let lock):
-      writer.write(Code.release)
+      writer.write(WireTag.releaseLock)
       lock.write(to: &writer)
     case .putFor(let put, let timeToLive):
-      writer.write(Code.putWithTTL)
+      writer.write(WireTag.putWithTTL)
       writer.write(timeToLive)
       put.write(to: &writer)
     case .add(let increment):
-      writer.write(Code.add)
+      writer.write(WireTag.add)
       writer.write(sized: increment.key)
       writer.write(UInt64(bitPattern: increment.amount))
     case .settle(let name, let sentAgo):
-      writer.write(Code.settle)
+      writer.write(WireTag.settle)
       writer.write(sized: name)
       writer.write(sentAgo)
     case .service(let operation):
-      writer.write(Code.service)
+      writer.write(WireTag.serviceAddress)
       operation.write(to: &writer)
     case .rights(let changes):
-      writer.write(Code.permissions)
+      writer.write(WireTag.authChanges)
       changes.write(to: &writer)
     }
   }
 
   public init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let flags = try reader.readUInt8()
-    guard flags <= Flag.hasSession | Flag.hasIdempotencyKey | Flag.hasLock | Flag.hasCaller else {
+    guard
+      flags <= WireFlag.hasSession | WireFlag.hasIdempotencyKey | WireFlag.hasLock
+        | WireFlag.hasCaller
+    else {
       throw .unknown("flags of a command", value: UInt64(flags))
     }
-    let caller = flags & Flag.hasCaller == 0 ? nil : try Caller(from: &reader)
+    let caller = flags & WireFlag.hasCaller == 0 ? nil : try Caller(from: &reader)
     var sessionSequence: SessionSequence?
-    if flags & Flag.hasSession != 0 {
+    if flags & WireFlag.hasSession != 0 {
       sessionSequence = SessionSequence(
         session: try reader.readUInt64(), sequence: try reader.readUInt64())
     }
     var key: IdempotencyKey?
-    if flags & Flag.hasIdempotencyKey != 0 {
+    if flags & WireFlag.hasIdempotencyKey != 0 {
       key = IdempotencyKey(
         name: try reader.readSized(limit: Limits.name), fingerprint: try reader.readUInt64())
     }
     var lock: LockGuard?
-    if flags & Flag.hasLock != 0 {
+    if flags & WireFlag.hasLock != 0 {
       lock = try LockGuard(from: &reader)
     }
     let operation = try Self.readOperation(from: &reader)
-    if case .session = operation, flags & ~Flag.hasCaller != 0 {
+    if case .session = operation, flags & ~WireFlag.hasCaller != 0 {
       throw .inconsistent("a session operation carries options that it does not support")
     }
     self.init(operation, stamp: sessionSequence, key: key, lock: lock, caller: caller)
@@ -137,20 +140,21 @@ extension Command: BinaryCoded {
   /// Returns the transaction in an encoded command if it is read-only and therefore needs no log
   /// entry. A transaction with an idempotency key, a session or a lock is always logged.
   package static func readOnlyTransaction(in bytes: Bytes) -> Transaction? {
-    guard operationCodeIfNoFlags(of: bytes) == Code.transaction,
+    guard operationCodeIfNoFlags(of: bytes) == WireTag.transaction,
       case .transaction(let transaction)? = (try? Command(decoding: bytes))?.operation,
       transaction.isReadOnly
     else { return nil }
     return transaction
   }
 
-  /// Whether an encoded command is a put and nothing else. Cheaper than inspecting a decoded one,
-  /// which copies it.
+  /// Returns whether an encoded command is a put without a session, idempotency key, lock or
+  /// caller. Checking the bytes avoids the copy that matching on a decoded command makes.
   package static func isPlainPut(_ bytes: Bytes) -> Bool {
-    operationCodeIfNoFlags(of: bytes) == Code.put
+    operationCodeIfNoFlags(of: bytes) == WireTag.put
   }
 
-  /// The code of the operation, which follows the format version and the flags, if no flag is set.
+  /// Returns the operation's wire tag (the third byte, after the format version and the flags), or
+  /// nil if any flag is set.
   private static func operationCodeIfNoFlags(of bytes: Bytes) -> UInt8? {
     bytes.count > 2 && bytes[bytes.startIndex + 1] == 0 ? bytes[bytes.startIndex + 2] : nil
   }
@@ -160,27 +164,27 @@ extension Command: BinaryCoded {
   ) throws(BinaryDecodingError) -> Operation {
     let code = try reader.readUInt8()
     switch code {
-    case Code.put: return .put(try Put(from: &reader))
-    case Code.delete: return .delete(try Delete(from: &reader))
-    case Code.transaction:
+    case WireTag.put: return .put(try Put(from: &reader))
+    case WireTag.delete: return .delete(try Delete(from: &reader))
+    case WireTag.transaction:
       var budget = Limits.steps
       return .transaction(try Transaction(from: &reader, nesting: 1, budget: &budget))
-    case Code.compact: return .compact(Revision(try reader.readUInt64()))
-    case Code.raiseRevision: return .raiseRevision(Revision(try reader.readUInt64()))
-    case Code.session: return .session(try SessionOperation(from: &reader))
-    case Code.lease: return .lease(try LeaseOperation(from: &reader))
-    case Code.release: return .release(try LockGuard(from: &reader))
-    case Code.putWithTTL:
+    case WireTag.compact: return .compact(Revision(try reader.readUInt64()))
+    case WireTag.raiseRevision: return .raiseRevision(Revision(try reader.readUInt64()))
+    case WireTag.session: return .session(try SessionOperation(from: &reader))
+    case WireTag.lease: return .lease(try LeaseOperation(from: &reader))
+    case WireTag.releaseLock: return .release(try LockGuard(from: &reader))
+    case WireTag.putWithTTL:
       let timeToLive = try reader.readUInt64()
       return .putFor(try Put(from: &reader), timeToLive: timeToLive)
-    case Code.add:
+    case WireTag.add:
       let key = try reader.readSized(limit: Limits.bytes)
       return .add(Increment(key: key, amount: Int64(bitPattern: try reader.readUInt64())))
-    case Code.settle:
+    case WireTag.settle:
       let name = try reader.readSized(limit: Limits.name)
       return .settle(name, sentAgo: try reader.readUInt64())
-    case Code.service: return .service(try ServiceAddressOperation(from: &reader))
-    case Code.permissions: return .rights(try [AuthChange](from: &reader))
+    case WireTag.serviceAddress: return .service(try ServiceAddressOperation(from: &reader))
+    case WireTag.authChanges: return .rights(try [AuthChange](from: &reader))
     default: throw .unknown("operation", value: UInt64(code))
     }
   }
@@ -199,7 +203,7 @@ extension LockGuard {
 }
 
 extension Put {
-  private enum Flag {
+  private enum WireFlag {
     static let wantsPrevious: UInt8 = 1
     static let hasOrigin: UInt8 = 2
   }
@@ -208,7 +212,8 @@ extension Put {
 
   func write(to writer: inout ByteWriter) {
     lease.write(to: &writer)
-    writer.write((wantsPrevious ? Flag.wantsPrevious : 0) | (origin == nil ? 0 : Flag.hasOrigin))
+    writer.write(
+      (wantsPrevious ? WireFlag.wantsPrevious : 0) | (origin == nil ? 0 : WireFlag.hasOrigin))
     writer.write(sized: key)
     writer.write(sized: value)
     guard let origin else { return }
@@ -219,14 +224,14 @@ extension Put {
   init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let lease = try LeaseID?(from: &reader)
     let flags = try reader.readUInt8()
-    guard flags <= Flag.wantsPrevious | Flag.hasOrigin else {
+    guard flags <= WireFlag.wantsPrevious | WireFlag.hasOrigin else {
       throw .unknown("flags of a put", value: UInt64(flags))
     }
     self.init(
       key: try reader.readSized(limit: Limits.bytes),
       value: try reader.readSized(limit: Limits.bytes), lease: lease,
-      wantsPrevious: flags & Flag.wantsPrevious != 0)
-    guard flags & Flag.hasOrigin != 0 else { return }
+      wantsPrevious: flags & WireFlag.wantsPrevious != 0)
+    guard flags & WireFlag.hasOrigin != 0 else { return }
     origin = KeyOrigin(
       createRevision: Revision(try reader.readUInt64()), version: try reader.readUInt64())
   }
@@ -245,7 +250,7 @@ extension Delete {
 }
 
 extension SessionOperation {
-  private enum Code {
+  private enum WireTag {
     static let open: UInt8 = 1
     static let renew: UInt8 = 2
     static let close: UInt8 = 3
@@ -254,13 +259,13 @@ extension SessionOperation {
   func write(to writer: inout ByteWriter) {
     switch self {
     case .open(let timeToLive):
-      writer.write(Code.open)
+      writer.write(WireTag.open)
       writer.write(timeToLive)
     case .renew(let session):
-      writer.write(Code.renew)
+      writer.write(WireTag.renew)
       writer.write(session)
     case .close(let session):
-      writer.write(Code.close)
+      writer.write(WireTag.close)
       writer.write(session)
     }
   }
@@ -269,9 +274,9 @@ extension SessionOperation {
     let code = try reader.readUInt8()
     let number = try reader.readUInt64()
     switch code {
-    case Code.open: self = .open(timeToLive: number)
-    case Code.renew: self = .renew(number)
-    case Code.close: self = .close(number)
+    case WireTag.open: self = .open(timeToLive: number)
+    case WireTag.renew: self = .renew(number)
+    case WireTag.close: self = .close(number)
     default: throw .unknown("session operation", value: UInt64(code))
     }
   }

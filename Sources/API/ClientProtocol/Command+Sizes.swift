@@ -1,10 +1,10 @@
 package import BinaryCodec
 
 extension Command.Operation {
-  /// Rejects an operation that exceeds `SizeLimits`, or that the log's decoder would not read.
+  /// Throws if the operation exceeds `SizeLimits`, or is too large to be decoded from the log.
   ///
-  /// Only what an operation stores is limited: it must stay possible to remove what an earlier
-  /// release accepted.
+  /// The size limits apply only to data being stored, not to deletions, so that oversized keys
+  /// accepted by an earlier release can still be deleted.
   package func checkSizes() throws(ClientError) {
     switch self {
     case .put(let put), .putFor(let put, _): try SizeLimits.check(key: put.key, value: put.value)
@@ -22,7 +22,7 @@ extension Command.Operation {
 }
 
 extension SizeLimits {
-  /// Rejects a key and value that cannot be stored.
+  /// Throws if the key is empty, or if the key or the value exceeds its size limit.
   package static func check(key: Bytes, value: Bytes) throws(ClientError) {
     guard !key.isEmpty else {
       throw ClientError(.badRequest, "the key is empty", outcome: .notApplied, retryable: false)

@@ -4,27 +4,28 @@ package import RaftTypes
 // Per-operation metadata, shared by the feature level check, the authorizer, the memory limit and
 // the audit log.
 extension Command.Operation {
-  /// The properties of a kind of command.
+  /// The feature level requirement and audit log settings of an operation.
   package struct Traits {
     /// The lowest feature level at which all members can apply the operation.
     package let level: FeatureLevel
     /// The operation's name in the audit log.
     package let auditAction: StaticString
-    /// False for housekeeping that is frequent and changes no data.
+    /// Whether the operation is written to the audit log. False for frequent housekeeping, such as
+    /// lease renewals.
     package var isAudited = true
   }
 
   /// An access that a command may perform and therefore needs permission for.
-  package enum Access {
+  package enum RequiredAccess {
     case read(KeyRange)
-    /// Writes a key. Only this can make the store grow without bound.
+    /// Writes a key. This is the only kind of access that can grow the store without bound.
     case put(Bytes)
     case delete(KeyRange)
     /// Changes the lifetime of all keys that are attached to the lease.
     case lease(LeaseID)
     /// Deletes the key of a lock's holder, and revokes its lease.
     case release(LockGuard)
-    /// Affects all users.
+    /// A cluster-wide administrative action, such as compaction, that affects all users.
     case cluster
   }
 
@@ -53,15 +54,18 @@ extension Command.Operation {
     }
   }
 
-  /// Whether any access satisfies `predicate`. Both branches of a transaction count.
+  /// Returns whether any access that the operation may perform satisfies `predicate`, in either
+  /// branch of a transaction.
   ///
-  /// The order is fixed: it decides which missing permission a rejection names on every replica.
-  package func hasAccess(where predicate: (Access) -> Bool) -> Bool {
+  /// Do not reorder the checks: the order determines which missing permission is reported, and all
+  /// replicas must report the same one.
+  package func hasAccess(where predicate: (RequiredAccess) -> Bool) -> Bool {
     switch self {
     case .put(let put), .putFor(let put, _):
       predicate(.put(put.key)) || (put.wantsPrevious && predicate(.read(.key(put.key))))
         || put.lease.map { predicate(.lease($0)) } == true
-        // Setting the create revision could steal a lock from its holder.
+        // A put that sets its own create revision needs cluster-wide access: lock waiters are
+        // ordered by create revision, so such a put could steal a lock.
         || (put.origin != nil && predicate(.cluster))
     case .delete(let delete):
       predicate(.delete(delete.range)) || (delete.wantsPrevious && predicate(.read(delete.range)))
@@ -74,7 +78,8 @@ extension Command.Operation {
     case .lease(.renew(let leases)): leases.contains { predicate(.lease($0)) }
     case .lease(.revoke(let lease)): predicate(.lease(lease))
     case .release(let lock): predicate(.release(lock))
-    // Sessions and idempotency keys have an owner, which their tables check.
+    // These operations need no key permissions. The session and idempotency key tables check
+    // ownership themselves.
     case .lease(.grant), .session, .settle, Self.timePasses: false
     case .lease(.pass), .compact, .raiseRevision, .service, .rights: predicate(.cluster)
     }
@@ -109,7 +114,7 @@ extension Transaction {
 }
 
 extension Transaction.Step {
-  package func hasAccess(where predicate: (Command.Operation.Access) -> Bool) -> Bool {
+  package func hasAccess(where predicate: (Command.Operation.RequiredAccess) -> Bool) -> Bool {
     switch self {
     case .put(let put): Command.Operation.put(put).hasAccess(where: predicate)
     case .delete(let delete): Command.Operation.delete(delete).hasAccess(where: predicate)

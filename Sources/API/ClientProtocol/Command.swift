@@ -50,8 +50,8 @@ public struct Command: Hashable, Sendable {
     case transaction(Transaction)
     /// Discards the history before this revision.
     case compact(Revision)
-    /// Advances the store's revision to at least this one and treats earlier revisions as
-    /// compacted. For clients that remember the revisions of another store.
+    /// Advances the store's revision to at least the given one and treats earlier revisions as
+    /// compacted. This keeps revisions from going backward for clients migrated from another store.
     case raiseRevision(Revision)
     case session(SessionOperation)
     case lease(LeaseOperation)
@@ -69,8 +69,9 @@ public struct Command: Hashable, Sendable {
     /// Atomically changes users, roles and permissions.
     case rights([AuthChange])
 
-    /// A no-op that only advances the log time, encoded as a compaction that every version rejects.
-    /// The leader proposes it when some state has expired and there are no other writes.
+    /// A no-op command whose log entry only advances the replicated clock. The leader proposes it
+    /// to trigger pending expirations when there are no other writes. It is encoded as a compaction
+    /// to revision 0, which every release rejects harmlessly.
     public static let timePasses = Operation.compact(Revision(0))
   }
 }
@@ -93,7 +94,8 @@ public struct Put: Hashable, Sendable {
   public var lease: LeaseID?
   /// Whether to return the previous key-value pair.
   public var wantsPrevious: Bool
-  /// Replaces the create revision and version that the key would get. Needs level 4.
+  /// For an imported key, the create revision and version to store instead of newly assigned ones.
+  /// Requires feature level 4.
   package var origin: KeyOrigin?
 
   public init(key: Bytes, value: Bytes, lease: LeaseID? = nil, wantsPrevious: Bool = false) {
@@ -148,7 +150,7 @@ public struct Comparison: Hashable, Sendable {
     case less = 2
     case greater = 3
   }
-  /// Which property is compared, and with what.
+  /// The key property to compare, and the value to compare it with.
   public enum Target: Hashable, Sendable {
     case version(UInt64)
     case createRevision(Revision)
@@ -261,7 +263,8 @@ public enum StoreRejection: Error, Hashable, Sendable {
   case numberTooLarge
   /// The idempotency key was already used for a different write.
   case keyReused
-  /// The idempotency key was already finalized as not applied.
+  /// The write with this idempotency key was already declared not applied (by
+  /// `Command.Operation.settle`), so it must not be applied now.
   case settled
   /// The idempotency key table is full. The oldest key expires in `wait` milliseconds.
   case tooManyOperations(wait: UInt64)

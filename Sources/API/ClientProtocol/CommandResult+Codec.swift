@@ -1,7 +1,7 @@
 public import BinaryCodec
 
 extension CommandResult: BinaryCoded {
-  private enum Code {
+  private enum WireTag {
     static let put: UInt8 = 1
     static let deleted: UInt8 = 2
     static let transaction: UInt8 = 3
@@ -31,36 +31,36 @@ extension CommandResult: BinaryCoded {
     writer.write(revision.number)
     switch outcome {
     case .put(let previous):
-      writer.write(Code.put)
+      writer.write(WireTag.put)
       writer.write(optional: previous) { $1.write(to: &$0) }
     case .deleted(let count, let previous):
-      writer.write(Code.deleted)
+      writer.write(WireTag.deleted)
       writer.write(count)
       previous.write(to: &writer)
     case .transaction(let result):
-      writer.write(Code.transaction)
+      writer.write(WireTag.transaction)
       result.write(to: &writer)
-    case .compacted: writer.write(Code.compacted)
+    case .compacted: writer.write(WireTag.compacted)
     case .session(let id):
-      writer.write(Code.session)
+      writer.write(WireTag.session)
       writer.write(id)
     case .lease(let lease):
-      writer.write(Code.lease)
+      writer.write(WireTag.lease)
       lease.write(to: &writer)
     case .renewed(let ttls):
-      writer.write(Code.renewed)
+      writer.write(WireTag.renewed)
       writer.write(UInt32(ttls.count))
       for ttl in ttls { writer.write(ttl) }
     case .added(let number):
-      writer.write(Code.added)
+      writer.write(WireTag.added)
       writer.write(UInt64(bitPattern: number))
     case .settled(let status):
-      writer.write(Code.settled)
+      writer.write(WireTag.settled)
       status.write(to: &writer)
-    case .serviceChanged: writer.write(Code.serviceChanged)
-    case .rightsChanged: writer.write(Code.permissionsChanged)
+    case .serviceChanged: writer.write(WireTag.serviceChanged)
+    case .rightsChanged: writer.write(WireTag.permissionsChanged)
     case .refused(let rejection):
-      writer.write(Code.rejected)
+      writer.write(WireTag.rejected)
       rejection.write(to: &writer)
     }
   }
@@ -75,36 +75,36 @@ extension CommandResult: BinaryCoded {
   ) throws(BinaryDecodingError) -> Outcome {
     let code = try reader.readUInt8()
     switch code {
-    case Code.put:
+    case WireTag.put:
       return .put(previous: try reader.readBool() ? try KeyValue(from: &reader) : nil)
-    case Code.deleted:
+    case WireTag.deleted:
       let count = try reader.readUInt64()
       return .deleted(count: count, previous: try [KeyValue](from: &reader))
-    case Code.transaction:
+    case WireTag.transaction:
       var budget = Limits.steps
       return .transaction(
         try TransactionResult(from: &reader, nesting: 1, budget: &budget))
-    case Code.compacted: return .compacted
-    case Code.session: return .session(try reader.readUInt64())
-    case Code.rejected: return .refused(try StoreRejection(from: &reader))
-    case Code.lease: return .lease(try LeaseView(from: &reader))
-    case Code.renewed:
+    case WireTag.compacted: return .compacted
+    case WireTag.session: return .session(try reader.readUInt64())
+    case WireTag.rejected: return .refused(try StoreRejection(from: &reader))
+    case WireTag.lease: return .lease(try LeaseView(from: &reader))
+    case WireTag.renewed:
       var ttls: [UInt64] = []
       for _ in 0..<(try reader.readCount(limit: Limits.leases)) {
         ttls.append(try reader.readUInt64())
       }
       return .renewed(ttls)
-    case Code.added: return .added(Int64(bitPattern: try reader.readUInt64()))
-    case Code.settled: return .settled(try IdempotentWriteStatus(from: &reader))
-    case Code.serviceChanged: return .serviceChanged
-    case Code.permissionsChanged: return .rightsChanged
+    case WireTag.added: return .added(Int64(bitPattern: try reader.readUInt64()))
+    case WireTag.settled: return .settled(try IdempotentWriteStatus(from: &reader))
+    case WireTag.serviceChanged: return .serviceChanged
+    case WireTag.permissionsChanged: return .rightsChanged
     default: throw .unknown("outcome", value: UInt64(code))
     }
   }
 }
 
 extension TransactionResult {
-  private enum Code {
+  private enum WireTag {
     static let put: UInt8 = 1
     static let deleted: UInt8 = 2
     static let range: UInt8 = 3
@@ -128,17 +128,17 @@ extension TransactionResult {
     for step in steps {
       switch step {
       case .put(let previous):
-        writer.write(Code.put)
+        writer.write(WireTag.put)
         writer.write(optional: previous) { $1.write(to: &$0) }
       case .deleted(let count, let previous):
-        writer.write(Code.deleted)
+        writer.write(WireTag.deleted)
         writer.write(count)
         previous.write(to: &writer)
       case .range(let result):
-        writer.write(Code.range)
+        writer.write(WireTag.range)
         result.write(to: &writer)
       case .transaction(let inner):
-        writer.write(Code.transaction)
+        writer.write(WireTag.transaction)
         inner.write(to: &writer)
       }
     }
@@ -157,14 +157,14 @@ extension TransactionResult {
     for _ in 0..<count {
       let code = try reader.readUInt8()
       switch code {
-      case Code.put:
+      case WireTag.put:
         steps.append(
           .put(previous: try reader.readBool() ? try KeyValue(from: &reader) : nil))
-      case Code.deleted:
+      case WireTag.deleted:
         let deleted = try reader.readUInt64()
         steps.append(.deleted(count: deleted, previous: try [KeyValue](from: &reader)))
-      case Code.range: steps.append(.range(try RangeResult(from: &reader)))
-      case Code.transaction:
+      case WireTag.range: steps.append(.range(try RangeResult(from: &reader)))
+      case WireTag.transaction:
         steps.append(
           .transaction(
             try TransactionResult(from: &reader, nesting: nesting + 1, budget: &budget)))

@@ -38,13 +38,14 @@ public struct LockGuard: Hashable, Sendable {
   /// revision.
   public var places: KeyRange { .prefix(name + Array("/".utf8)) }
 
-  /// Returns whether a key in `places` belongs to this lock. The keys of lock `a/b` do not belong
-  /// to lock `a`.
+  /// Returns whether `key`, which starts with this lock's prefix, represents one of its holders or
+  /// waiters. Keys of a nested lock `a/b` do not belong to lock `a`.
   public func isPlace(_ key: some Collection<UInt8>) -> Bool {
     !key.dropFirst(name.count + 1).contains(UInt8(ascii: "/"))
   }
 
-  /// Parses the number of concurrent holders from the value of a lock's oldest key. Defaults to 1.
+  /// Returns the maximum number of concurrent lock holders, stored as `slots=N` in the value of the
+  /// lock's oldest key. Defaults to 1.
   public static func slots(_ value: Bytes) -> Int {
     let text = String(decoding: value, as: UTF8.self)
     guard text.hasPrefix("slots="), let count = Int(text.dropFirst(6)), count > 0 else { return 1 }

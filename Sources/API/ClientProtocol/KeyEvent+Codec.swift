@@ -1,7 +1,7 @@
 import BinaryCodec
 
 extension KeyEvent {
-  private enum Code {
+  private enum WireTag {
     static let put: UInt8 = 1
     static let delete: UInt8 = 2
   }
@@ -9,10 +9,10 @@ extension KeyEvent {
   func write(to writer: inout ByteWriter) {
     switch kind {
     case .put(let item):
-      writer.write(Code.put)
+      writer.write(WireTag.put)
       item.write(to: &writer)
     case .delete(let key):
-      writer.write(Code.delete)
+      writer.write(WireTag.delete)
       writer.write(sized: key)
     }
     writer.write(optional: previous) { $1.write(to: &$0) }
@@ -22,8 +22,8 @@ extension KeyEvent {
     let code = try reader.readUInt8()
     let kind: Kind
     switch code {
-    case Code.put: kind = .put(try KeyValue(from: &reader))
-    case Code.delete: kind = .delete(key: try reader.readSized(limit: Limits.bytes))
+    case WireTag.put: kind = .put(try KeyValue(from: &reader))
+    case WireTag.delete: kind = .delete(key: try reader.readSized(limit: Limits.bytes))
     default: throw .unknown("event", value: UInt64(code))
     }
     self.init(kind, previous: try reader.readBool() ? try KeyValue(from: &reader) : nil)

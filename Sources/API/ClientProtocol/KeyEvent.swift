@@ -37,7 +37,7 @@ public struct KeyEvent: Hashable, Sendable {
 /// The events of one revision that match a watch.
 public struct RevisionEvents: Hashable, Sendable {
   public let revision: Revision
-  /// Ascending by key, unless the watch asks for operation order.
+  /// The events, sorted by key, or in transaction order if `WatchQuery.inOperationOrder` is set.
   public let events: [KeyEvent]
   /// Whether this is a fragment, and more events of the same revision follow.
   public let isPart: Bool

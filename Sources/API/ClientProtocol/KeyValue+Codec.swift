@@ -46,7 +46,7 @@ extension [KeyValue] {
 }
 
 extension KeyRange {
-  private enum EndCode {
+  private enum RangeEndWireTag {
     static let single: UInt8 = 0
     static let before: UInt8 = 1
     static let unbounded: UInt8 = 2
@@ -62,11 +62,11 @@ extension KeyRange {
   func write(to writer: inout ByteWriter) {
     writer.write(sized: start)
     switch end {
-    case .single: writer.write(EndCode.single)
+    case .single: writer.write(RangeEndWireTag.single)
     case .before(let bound):
-      writer.write(EndCode.before)
+      writer.write(RangeEndWireTag.before)
       writer.write(sized: bound)
-    case .unbounded: writer.write(EndCode.unbounded)
+    case .unbounded: writer.write(RangeEndWireTag.unbounded)
     }
   }
 
@@ -74,10 +74,10 @@ extension KeyRange {
     let start = try reader.readSized(limit: Limits.bytes)
     let code = try reader.readUInt8()
     switch code {
-    case EndCode.single: self.init(start: start, end: .single)
-    case EndCode.before:
+    case RangeEndWireTag.single: self.init(start: start, end: .single)
+    case RangeEndWireTag.before:
       self.init(start: start, end: .before(try reader.readSized(limit: Limits.bytes)))
-    case EndCode.unbounded: self.init(start: start, end: .unbounded)
+    case RangeEndWireTag.unbounded: self.init(start: start, end: .unbounded)
     default: throw .unknown("range end", value: UInt64(code))
     }
   }

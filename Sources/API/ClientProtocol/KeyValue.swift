@@ -50,9 +50,9 @@ public struct KeyRange: Hashable, Sendable {
   public enum End: Hashable, Sendable {
     /// The range contains only the key `start`.
     case single
-    /// Every key from `start` that is less than this one.
+    /// The range extends from `start` up to, but not including, the given key.
     case before(Bytes)
-    /// Every key from `start` on.
+    /// The range contains `start` and all greater keys.
     case unbounded
   }
 

@@ -32,7 +32,7 @@ public struct LeaseView: Hashable, Sendable {
 }
 
 extension LeaseOperation {
-  private enum Code {
+  private enum WireTag {
     static let grant: UInt8 = 1
     static let renew: UInt8 = 2
     static let revoke: UInt8 = 3
@@ -51,17 +51,17 @@ extension LeaseOperation {
   func write(to writer: inout ByteWriter) {
     switch self {
     case .grant(let id, let timeToLive):
-      writer.write(Code.grant)
+      writer.write(WireTag.grant)
       writer.write(id?.number ?? 0)
       writer.write(timeToLive)
     case .renew(let leases):
-      writer.write(Code.renew)
+      writer.write(WireTag.renew)
       leases.write(to: &writer)
     case .revoke(let lease):
-      writer.write(Code.revoke)
+      writer.write(WireTag.revoke)
       writer.write(lease.number)
     case .pass(let clock, let leases):
-      writer.write(Code.expire)
+      writer.write(WireTag.expire)
       writer.write(clock)
       leases.write(to: &writer)
     }
@@ -70,12 +70,12 @@ extension LeaseOperation {
   init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let code = try reader.readUInt8()
     switch code {
-    case Code.grant:
+    case WireTag.grant:
       let id = try reader.readUInt64()
       self = .grant(id: id == 0 ? nil : LeaseID(id), timeToLive: try reader.readUInt64())
-    case Code.renew: self = .renew(try [LeaseID](from: &reader))
-    case Code.revoke: self = .revoke(LeaseID(try reader.readUInt64()))
-    case Code.expire:
+    case WireTag.renew: self = .renew(try [LeaseID](from: &reader))
+    case WireTag.revoke: self = .revoke(LeaseID(try reader.readUInt64()))
+    case WireTag.expire:
       self = .pass(clock: try reader.readUInt64(), ended: try [LeaseID](from: &reader))
     default: throw .unknown("lease operation", value: UInt64(code))
     }

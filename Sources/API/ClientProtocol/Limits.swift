@@ -5,9 +5,10 @@ internal import Determinism
 enum Limits {
   /// The only supported encoding version.
   static let formatVersion: UInt8 = 1
-  /// Longest key or value, in bytes: the longest payload of an entry.
+  /// Maximum size of a decoded key or value, in bytes. Equal to the maximum payload of a log entry.
   static let bytes = 16 << 20
-  /// Longest host:port or message, in bytes; a message may quote a key.
+  /// Maximum length of a decoded endpoint or error message, in bytes. It is large because a message
+  /// may quote a key.
   static let text = 64 << 10
   /// Maximum transaction nesting depth. Each level costs a few stack frames to decode and apply;
   /// etcd clients use one or two.
@@ -15,17 +16,19 @@ enum Limits {
   /// Maximum number of comparisons and steps in a command, across all nesting levels: eight times
   /// the API's default limit.
   static let steps = 1024
-  /// Minimum encoded size of a key-value pair, in bytes. Bounds the item count of a page by its
-  /// size.
+  /// Minimum encoded size of a key-value pair, in bytes. The decoder uses it to reject an item
+  /// count that cannot fit in the remaining input.
   static let itemBytes = 33
-  /// Number of virtual IP claims retained, so that operators can see recent failovers.
+  /// Maximum number of virtual IP claims kept in the history, which shows operators the recent
+  /// failovers.
   static let claims = 64
-  /// Maximum `linger` of a virtual IP claim. Kernel address lifetimes are on the order of seconds.
+  /// Maximum time a node may keep serving the virtual IP after it loses contact with a quorum.
+  /// Kernel address lifetimes are on the order of seconds.
   static let linger = TimeSpan.seconds(60)
-  /// Maximum number of service addresses in a cluster. Measured with 100; the guard process keeps
-  /// several file descriptors for each.
+  /// Maximum number of service addresses in a cluster. The vipguard helper keeps several file
+  /// descriptors open for each. Performance was measured with 100 addresses.
   static let services = 256
-  /// Number of past assignments of a service address retained for operators.
+  /// Maximum number of past assignments kept in the history of a service address.
   static let pastAssignments = 16
   /// Maximum time a node may keep serving a service address after its last renewal request.
   static let serviceLinger = TimeSpan.seconds(120)
@@ -34,7 +37,7 @@ enum Limits {
   static let leases = 10_000
   /// Maximum length of an idempotency key or lock name, in bytes.
   static let name = 1024
-  /// Longest name of a user or a role, in bytes.
+  /// Maximum length of a user or role name, in bytes.
   static let userName = 128
   /// Maximum length of the salt or key in a password hash, in bytes.
   static let secret = 64
@@ -42,11 +45,11 @@ enum Limits {
   static let authChanges = 1000
   /// Maximum number of nodes in a status response; larger than any real cluster.
   static let nodes = 256
-  /// Maximum number of additional addresses in a group. The guard process holds eight per
-  /// connection.
+  /// Maximum number of addresses grouped with a primary service address. The vipguard helper
+  /// manages at most eight addresses per connection, including the primary.
   static let groupedAddresses = 7
-  /// Maximum number of load balancer backends. Multiplied by `backendWeight`, this bounds the cost
-  /// of the bucket table.
+  /// Maximum number of load balancer backends. Together with the maximum weight, it bounds the cost
+  /// of building the table that maps hash buckets to backends.
   static let backends = 64
   static let backendWeight: UInt8 = 32
 }

@@ -9,8 +9,8 @@ public struct MembershipView: Hashable, Sendable {
   public let index: LogIndex
   /// Whether the configuration entry is committed.
   public let isCommitted: Bool
-  /// Nil if no leader is known, in which case this is the responding node's own, possibly stale,
-  /// view.
+  /// The current leader. If nil, no leader is known, and the view comes from the responding node's
+  /// own, possibly stale, state.
   public let leader: NodeID?
   /// The responding node's last log index.
   public let last: LogIndex

@@ -7,7 +7,8 @@ package enum SizeLimits {
   /// Maximum key size. Keys appear in URLs, cursors and tree nodes; 4 KiB fits the longest file
   /// path.
   package static let keyBytes = 4 << 10
-  /// Longest bound of a range. Clients page by appending a zero byte to the last key.
+  /// Maximum size of a range's start or end key. It is one byte more than a key, because clients
+  /// paginate by appending a zero byte to the last key.
   package static let boundBytes = keyBytes + 1
   /// Maximum value size. This is etcd's default limit for a whole request, so any value imported
   /// from etcd fits.

@@ -5,7 +5,7 @@ public import RaftTypes
 public enum StateQuery: Hashable, Sendable {
   /// A lease's remaining TTL and one page of its keys, starting after `keysAfter`.
   case lease(LeaseID, keysAfter: Bytes = [])
-  /// Leases with a greater ID, in ascending order.
+  /// Lists the leases whose ID is greater than `after`, in ascending order.
   case leases(after: LeaseID?)
   /// The status of the write with this idempotency key, first sent `sentAgo` milliseconds ago.
   case operation(Bytes, sentAgo: UInt64)
@@ -46,7 +46,7 @@ public struct RevisionTimestamp: Hashable, Sendable {
 }
 
 extension StateQuery {
-  private enum Code {
+  private enum WireTag {
     static let lease: UInt8 = 1
     static let leases: UInt8 = 2
     static let operation: UInt8 = 3
@@ -68,58 +68,58 @@ extension StateQuery {
   func write(to writer: inout ByteWriter) {
     switch self {
     case .lease(let lease, let key):
-      writer.write(Code.lease)
+      writer.write(WireTag.lease)
       writer.write(lease.number)
       writer.write(sized: key)
     case .leases(let after):
-      writer.write(Code.leases)
+      writer.write(WireTag.leases)
       writer.write(after?.number ?? 0)
     case .operation(let name, let sentAgo):
-      writer.write(Code.operation)
+      writer.write(WireTag.operation)
       writer.write(sized: name)
       writer.write(sentAgo)
     case .keys(let keys):
-      writer.write(Code.keys)
+      writer.write(WireTag.keys)
       writer.write(UInt32(keys.count))
       for key in keys { writer.write(sized: key) }
     case .revision(let time):
-      writer.write(Code.revision)
+      writer.write(WireTag.revision)
       writer.write(time.milliseconds)
     case .writing(let revision):
-      writer.write(Code.writeTime)
+      writer.write(WireTag.writeTime)
       writer.write(revision.number)
-    case .rights: writer.write(Code.permissions)
+    case .rights: writer.write(WireTag.permissions)
     }
   }
 
   init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let code = try reader.readUInt8()
     switch code {
-    case Code.lease:
+    case WireTag.lease:
       let lease = LeaseID(try reader.readUInt64())
       self = .lease(lease, keysAfter: try reader.readSized(limit: Limits.bytes))
-    case Code.leases:
+    case WireTag.leases:
       let after = try reader.readUInt64()
       self = .leases(after: after == 0 ? nil : LeaseID(after))
-    case Code.operation:
+    case WireTag.operation:
       let name = try reader.readSized(limit: Limits.name)
       self = .operation(name, sentAgo: try reader.readUInt64())
-    case Code.keys:
+    case WireTag.keys:
       var keys: [Bytes] = []
       for _ in 0..<(try reader.readCount(limit: Limits.steps)) {
         keys.append(try reader.readSized(limit: Limits.bytes))
       }
       self = .keys(keys)
-    case Code.revision: self = .revision(at: LogTime(milliseconds: try reader.readUInt64()))
-    case Code.writeTime: self = .writing(of: Revision(try reader.readUInt64()))
-    case Code.permissions: self = .rights
+    case WireTag.revision: self = .revision(at: LogTime(milliseconds: try reader.readUInt64()))
+    case WireTag.writeTime: self = .writing(of: Revision(try reader.readUInt64()))
+    case WireTag.permissions: self = .rights
     default: throw .unknown("question", value: UInt64(code))
     }
   }
 }
 
 extension StateQueryResult {
-  private enum Code {
+  private enum WireTag {
     static let lease: UInt8 = 1
     static let leases: UInt8 = 2
     static let operation: UInt8 = 3
@@ -142,28 +142,28 @@ extension StateQueryResult {
   func write(to writer: inout ByteWriter) {
     switch self {
     case .lease(let lease, let more):
-      writer.write(Code.lease)
+      writer.write(WireTag.lease)
       writer.write(more)
       lease.write(to: &writer)
     case .leases(let leases, let more):
-      writer.write(Code.leases)
+      writer.write(WireTag.leases)
       writer.write(more)
       writer.write(UInt32(leases.count))
       for lease in leases { lease.write(to: &writer) }
     case .operation(let status):
-      writer.write(Code.operation)
+      writer.write(WireTag.operation)
       status.write(to: &writer)
     case .keys(let found):
-      writer.write(Code.keys)
+      writer.write(WireTag.keys)
       found.write(to: &writer)
     case .moment(let timestamp):
-      writer.write(Code.timestamp)
+      writer.write(WireTag.timestamp)
       writer.write(optional: timestamp) {
         $0.write($1.revision.number)
         $0.write($1.time.milliseconds)
       }
     case .rights(let permissions):
-      writer.write(Code.permissions)
+      writer.write(WireTag.permissions)
       permissions.write(to: &writer)
     }
   }
@@ -171,20 +171,20 @@ extension StateQueryResult {
   init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let code = try reader.readUInt8()
     switch code {
-    case Code.lease:
+    case WireTag.lease:
       let more = try reader.readBool()
       self = .lease(try LeaseView(from: &reader), more: more)
-    case Code.leases:
+    case WireTag.leases:
       let more = try reader.readBool()
       var leases: [LeaseView] = []
       for _ in 0..<(try reader.readCount(limit: Limits.leases)) {
         leases.append(try LeaseView(from: &reader))
       }
       self = .leases(leases, more: more)
-    case Code.operation: self = .operation(try IdempotentWriteStatus(from: &reader))
-    case Code.keys: self = .keys(try RangeResult(from: &reader))
-    case Code.permissions: self = .rights(try AuthView(from: &reader))
-    case Code.timestamp:
+    case WireTag.operation: self = .operation(try IdempotentWriteStatus(from: &reader))
+    case WireTag.keys: self = .keys(try RangeResult(from: &reader))
+    case WireTag.permissions: self = .rights(try AuthView(from: &reader))
+    case WireTag.timestamp:
       guard try reader.readBool() else {
         self = .moment(nil)
         return

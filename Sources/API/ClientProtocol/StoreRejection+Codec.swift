@@ -1,7 +1,7 @@
 import BinaryCodec
 
 extension StoreRejection {
-  private enum Code {
+  private enum WireTag {
     static let compacted: UInt8 = 1
     static let futureRevision: UInt8 = 2
     static let duplicateKey: UInt8 = 3
@@ -23,7 +23,7 @@ extension StoreRejection {
     static let notSignedIn: UInt8 = 19
     static let signInAgain: UInt8 = 20
     static let forbidden: UInt8 = 21
-    static let permissions: UInt8 = 22
+    static let authChangeRejected: UInt8 = 22
     static let comparesTooMuch: UInt8 = 23
     static let serviceNotFound: UInt8 = 32
     static let tooManyServices: UInt8 = 33
@@ -33,32 +33,32 @@ extension StoreRejection {
   // Every rejection is encoded as a code and one number, which is 0 if unused.
   private var parts: (code: UInt8, number: UInt64) {
     switch self {
-    case .compacted(let oldest): (Code.compacted, oldest.number)
-    case .futureRevision(let current): (Code.futureRevision, current.number)
-    case .duplicateKey: (Code.duplicateKey, 0)
-    case .sessionExpired: (Code.sessionExpired, 0)
-    case .staleSequence(let last): (Code.staleSequence, last)
-    case .answerForgotten(let revision): (Code.responseForgotten, revision.number)
-    case .tooManySessions(let limit): (Code.tooManySessions, limit)
-    case .answerTooLong(let limit): (Code.responseTooLong, limit)
-    case .comparesTooMuch(let limit): (Code.comparesTooMuch, limit)
-    case .leaseNotFound(let lease): (Code.leaseNotFound, lease.number)
-    case .malformed: (Code.malformed, 0)
-    case .lockLost: (Code.lockLost, 0)
-    case .leaseExists(let lease): (Code.leaseExists, lease.number)
-    case .tooManyLeases(let limit): (Code.tooManyLeases, limit)
-    case .notANumber: (Code.notANumber, 0)
-    case .numberTooLarge: (Code.numberTooLarge, 0)
-    case .keyReused: (Code.keyReused, 0)
-    case .settled: (Code.settled, 0)
-    case .tooManyOperations(let wait): (Code.tooManyOperations, wait)
-    case .notSignedIn: (Code.notSignedIn, 0)
-    case .signInAgain: (Code.signInAgain, 0)
-    case .forbidden(let privilege): (Code.forbidden, UInt64(privilege.rawValue))
-    case .rights(let error): (Code.permissions, UInt64(error.rawValue))
-    case .serviceNotFound: (Code.serviceNotFound, 0)
-    case .serviceConflict: (Code.serviceConflict, 0)
-    case .tooManyServices(let limit): (Code.tooManyServices, limit)
+    case .compacted(let oldest): (WireTag.compacted, oldest.number)
+    case .futureRevision(let current): (WireTag.futureRevision, current.number)
+    case .duplicateKey: (WireTag.duplicateKey, 0)
+    case .sessionExpired: (WireTag.sessionExpired, 0)
+    case .staleSequence(let last): (WireTag.staleSequence, last)
+    case .answerForgotten(let revision): (WireTag.responseForgotten, revision.number)
+    case .tooManySessions(let limit): (WireTag.tooManySessions, limit)
+    case .answerTooLong(let limit): (WireTag.responseTooLong, limit)
+    case .comparesTooMuch(let limit): (WireTag.comparesTooMuch, limit)
+    case .leaseNotFound(let lease): (WireTag.leaseNotFound, lease.number)
+    case .malformed: (WireTag.malformed, 0)
+    case .lockLost: (WireTag.lockLost, 0)
+    case .leaseExists(let lease): (WireTag.leaseExists, lease.number)
+    case .tooManyLeases(let limit): (WireTag.tooManyLeases, limit)
+    case .notANumber: (WireTag.notANumber, 0)
+    case .numberTooLarge: (WireTag.numberTooLarge, 0)
+    case .keyReused: (WireTag.keyReused, 0)
+    case .settled: (WireTag.settled, 0)
+    case .tooManyOperations(let wait): (WireTag.tooManyOperations, wait)
+    case .notSignedIn: (WireTag.notSignedIn, 0)
+    case .signInAgain: (WireTag.signInAgain, 0)
+    case .forbidden(let privilege): (WireTag.forbidden, UInt64(privilege.rawValue))
+    case .rights(let error): (WireTag.authChangeRejected, UInt64(error.rawValue))
+    case .serviceNotFound: (WireTag.serviceNotFound, 0)
+    case .serviceConflict: (WireTag.serviceConflict, 0)
+    case .tooManyServices(let limit): (WireTag.tooManyServices, limit)
     }
   }
 
@@ -71,40 +71,40 @@ extension StoreRejection {
     let code = try reader.readUInt8()
     let number = try reader.readUInt64()
     switch code {
-    case Code.compacted: self = .compacted(oldest: Revision(number))
-    case Code.futureRevision: self = .futureRevision(current: Revision(number))
-    case Code.duplicateKey: self = .duplicateKey
-    case Code.sessionExpired: self = .sessionExpired
-    case Code.staleSequence: self = .staleSequence(last: number)
-    case Code.responseForgotten: self = .answerForgotten(Revision(number))
-    case Code.tooManySessions: self = .tooManySessions(limit: number)
-    case Code.responseTooLong: self = .answerTooLong(limit: number)
-    case Code.comparesTooMuch: self = .comparesTooMuch(limit: number)
-    case Code.leaseNotFound: self = .leaseNotFound(LeaseID(number))
-    case Code.malformed: self = .malformed
-    case Code.lockLost: self = .lockLost
-    case Code.leaseExists: self = .leaseExists(LeaseID(number))
-    case Code.tooManyLeases: self = .tooManyLeases(limit: number)
-    case Code.notANumber: self = .notANumber
-    case Code.numberTooLarge: self = .numberTooLarge
-    case Code.keyReused: self = .keyReused
-    case Code.settled: self = .settled
-    case Code.tooManyOperations: self = .tooManyOperations(wait: number)
-    case Code.notSignedIn: self = .notSignedIn
-    case Code.signInAgain: self = .signInAgain
-    case Code.forbidden:
+    case WireTag.compacted: self = .compacted(oldest: Revision(number))
+    case WireTag.futureRevision: self = .futureRevision(current: Revision(number))
+    case WireTag.duplicateKey: self = .duplicateKey
+    case WireTag.sessionExpired: self = .sessionExpired
+    case WireTag.staleSequence: self = .staleSequence(last: number)
+    case WireTag.responseForgotten: self = .answerForgotten(Revision(number))
+    case WireTag.tooManySessions: self = .tooManySessions(limit: number)
+    case WireTag.responseTooLong: self = .answerTooLong(limit: number)
+    case WireTag.comparesTooMuch: self = .comparesTooMuch(limit: number)
+    case WireTag.leaseNotFound: self = .leaseNotFound(LeaseID(number))
+    case WireTag.malformed: self = .malformed
+    case WireTag.lockLost: self = .lockLost
+    case WireTag.leaseExists: self = .leaseExists(LeaseID(number))
+    case WireTag.tooManyLeases: self = .tooManyLeases(limit: number)
+    case WireTag.notANumber: self = .notANumber
+    case WireTag.numberTooLarge: self = .numberTooLarge
+    case WireTag.keyReused: self = .keyReused
+    case WireTag.settled: self = .settled
+    case WireTag.tooManyOperations: self = .tooManyOperations(wait: number)
+    case WireTag.notSignedIn: self = .notSignedIn
+    case WireTag.signInAgain: self = .signInAgain
+    case WireTag.forbidden:
       guard let privilege = UInt8(exactly: number).flatMap({ Privilege(rawValue: $0) }) else {
         throw .unknown("right", value: number)
       }
       self = .forbidden(privilege)
-    case Code.permissions:
+    case WireTag.authChangeRejected:
       guard let error = UInt8(exactly: number).flatMap({ AuthChangeError(rawValue: $0) }) else {
         throw .unknown("auth change error", value: number)
       }
       self = .rights(error)
-    case Code.serviceNotFound: self = .serviceNotFound
-    case Code.serviceConflict: self = .serviceConflict
-    case Code.tooManyServices: self = .tooManyServices(limit: number)
+    case WireTag.serviceNotFound: self = .serviceNotFound
+    case WireTag.serviceConflict: self = .serviceConflict
+    case WireTag.tooManyServices: self = .tooManyServices(limit: number)
     default: throw .unknown("refusal", value: UInt64(code))
     }
     guard parts.number == number else { throw .inconsistent("refusal carries a number") }

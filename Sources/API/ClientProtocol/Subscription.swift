@@ -12,7 +12,7 @@ package protocol Subscription: AnyObject {
 }
 
 extension Subscription {
-  /// The default, for subscriptions without progress notifications.
+  /// Does nothing by default, for subscriptions without progress notifications.
   package func requestProgress() {}
 }
 
@@ -30,7 +30,8 @@ package enum WatchUpdate: Hashable, Sendable {
 }
 
 extension ClientCallPort {
-  /// The default, for ports that do not support streaming.
+  /// By default, returns a subscription that fails at once. Implementations that support watches
+  /// override this method.
   package func subscribe(
     _ call: ClientCall, for subscriber: any Subscriber
   ) -> any Subscription { UnavailableSubscription(for: subscriber) }

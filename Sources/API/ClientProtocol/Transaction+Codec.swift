@@ -1,7 +1,7 @@
 import BinaryCodec
 
 extension Transaction {
-  private enum Code {
+  private enum StepWireTag {
     static let put: UInt8 = 1
     static let delete: UInt8 = 2
     static let range: UInt8 = 3
@@ -72,16 +72,16 @@ extension Transaction {
   private static func write(_ step: Step, to writer: inout ByteWriter) {
     switch step {
     case .put(let put):
-      writer.write(Code.put)
+      writer.write(StepWireTag.put)
       put.write(to: &writer)
     case .delete(let delete):
-      writer.write(Code.delete)
+      writer.write(StepWireTag.delete)
       delete.write(to: &writer)
     case .range(let query):
-      writer.write(Code.range)
+      writer.write(StepWireTag.range)
       query.write(to: &writer)
     case .transaction(let inner):
-      writer.write(Code.transaction)
+      writer.write(StepWireTag.transaction)
       inner.write(to: &writer)
     }
   }
@@ -91,10 +91,10 @@ extension Transaction {
   ) throws(BinaryDecodingError) -> Step {
     let code = try reader.readUInt8()
     switch code {
-    case Code.put: return .put(try Put(from: &reader))
-    case Code.delete: return .delete(try Delete(from: &reader))
-    case Code.range: return .range(try RangeQuery(from: &reader))
-    case Code.transaction:
+    case StepWireTag.put: return .put(try Put(from: &reader))
+    case StepWireTag.delete: return .delete(try Delete(from: &reader))
+    case StepWireTag.range: return .range(try RangeQuery(from: &reader))
+    case StepWireTag.transaction:
       return .transaction(
         try Transaction(from: &reader, nesting: nesting + 1, budget: &budget))
     default: throw .unknown("step", value: UInt64(code))
@@ -103,7 +103,7 @@ extension Transaction {
 }
 
 extension Comparison {
-  private enum Code {
+  private enum TargetWireTag {
     static let version: UInt8 = 1
     static let createRevision: UInt8 = 2
     static let modRevision: UInt8 = 3
@@ -122,14 +122,15 @@ extension Comparison {
     range.write(to: &writer)
     writer.write(relation.rawValue)
     switch target {
-    case .version(let number): Self.write(Code.version, number, to: &writer)
+    case .version(let number): Self.write(TargetWireTag.version, number, to: &writer)
     case .createRevision(let revision):
-      Self.write(Code.createRevision, revision.number, to: &writer)
-    case .modRevision(let revision): Self.write(Code.modRevision, revision.number, to: &writer)
+      Self.write(TargetWireTag.createRevision, revision.number, to: &writer)
+    case .modRevision(let revision):
+      Self.write(TargetWireTag.modRevision, revision.number, to: &writer)
     case .value(let bytes):
-      writer.write(Code.value)
+      writer.write(TargetWireTag.value)
       writer.write(sized: bytes)
-    case .lease(let number): Self.write(Code.lease, number, to: &writer)
+    case .lease(let number): Self.write(TargetWireTag.lease, number, to: &writer)
     }
   }
 
@@ -152,11 +153,11 @@ extension Comparison {
   {
     let code = try reader.readUInt8()
     switch code {
-    case Code.version: return .version(try reader.readUInt64())
-    case Code.createRevision: return .createRevision(Revision(try reader.readUInt64()))
-    case Code.modRevision: return .modRevision(Revision(try reader.readUInt64()))
-    case Code.value: return .value(try reader.readSized(limit: Limits.bytes))
-    case Code.lease: return .lease(try reader.readUInt64())
+    case TargetWireTag.version: return .version(try reader.readUInt64())
+    case TargetWireTag.createRevision: return .createRevision(Revision(try reader.readUInt64()))
+    case TargetWireTag.modRevision: return .modRevision(Revision(try reader.readUInt64()))
+    case TargetWireTag.value: return .value(try reader.readSized(limit: Limits.bytes))
+    case TargetWireTag.lease: return .lease(try reader.readUInt64())
     default: throw .unknown("comparison target", value: UInt64(code))
     }
   }

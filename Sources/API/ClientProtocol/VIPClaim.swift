@@ -8,9 +8,10 @@ public enum FencingTier: String, CaseIterable, Hashable, Sendable {
   case none
   /// A loopback socket, which only one process can bind and which closes when that process exits.
   case loopback
-  /// The kernel's address lifetime, with a resolution of whole seconds.
+  /// The kernel removes the address when its lifetime expires. The resolution is one second.
   case lifetime
-  /// A packet filter with a timeout, with a resolution of milliseconds.
+  /// A packet filter blocks the address's traffic when a timeout expires. The resolution is one
+  /// millisecond.
   case gate
   /// An operator-supplied program moves the address. Assigning it to one node must remove it from
   /// all others.

@@ -18,7 +18,8 @@ public struct VIPRelease: Hashable, Sendable {
 /// later claim must not hide an earlier one: a leader that crashes before it may acquire the
 /// address proves nothing about the previous holder (pitfall 70).
 public struct VIPClaimHistory: Hashable, Sendable {
-  /// One leader's claim and the events logged for it.
+  /// One leader's claim of the virtual IP, with the times at which it acquired and released the
+  /// address.
   public struct Entry: Hashable, Sendable {
     public let term: Term
     public let claim: VIPClaim
@@ -41,8 +42,8 @@ public struct VIPClaimHistory: Hashable, Sendable {
 
   /// The newest `Limits.claims` claims, in ascending term order.
   public private(set) var entries: [Entry]
-  /// The longest `linger` among the claims that were evicted from `entries` and might still be
-  /// active.
+  /// The longest time (`VIPClaim.linger`) for which a claimant evicted from `entries` might still
+  /// serve the virtual IP.
   public private(set) var forgotten: TimeSpan
 
   public init(entries: [Entry] = [], forgotten: TimeSpan = .zero) {
@@ -50,12 +51,13 @@ public struct VIPClaimHistory: Hashable, Sendable {
     self.forgotten = forgotten
   }
 
-  /// Records the claim in the first entry of `term`.
+  /// Records the virtual IP claim that the leader logged in the first entry of `term`.
   public mutating func claim(_ claim: VIPClaim, in term: Term, at time: LogTime) {
     entries.append(Entry(term: term, claim: claim, claimedAt: time))
     guard entries.count > Limits.claims else { return }
     let dropped = entries.removeFirst()
-    // Acquiring the address proves that all earlier claims had ended.
+    // A leader acquires the virtual IP only after all earlier claims have ended, so claims evicted
+    // before this one no longer matter.
     if dropped.heldAt != nil { forgotten = .zero }
     if dropped.releasedAt == nil { forgotten = max(forgotten, dropped.claim.linger) }
   }
@@ -82,7 +84,8 @@ public struct VIPClaimHistory: Hashable, Sendable {
   ) -> TimeSpan {
     var longest = TimeSpan.zero
     for entry in entries.reversed() where entry.term < term {
-      // A release implies that the address was acquired.
+      // A released claim must have been acquired first, so it also proves that all earlier claims
+      // had ended.
       let isReleased =
         entry.releasedAt != nil
         || released == VIPRelease(term: entry.term, by: entry.claim.node)

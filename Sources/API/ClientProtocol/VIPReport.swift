@@ -30,7 +30,7 @@ public struct VIPReport: Hashable, Sendable {
   /// Why a stronger fencing tier is unavailable, or why the address cannot be held. Empty if there
   /// is no problem.
   public var remark: String
-  /// The interface's MAC address, or nil until the guard process has reported it.
+  /// The interface's MAC address, or nil until the vipguard helper has reported it.
   public var hardware: String?
   /// The term in which this node holds the address, or nil if it does not hold it.
   public var heldTerm: Term?

@@ -1,8 +1,9 @@
 internal import Determinism
 
-/// Bounds and intervals of the services.
+/// Size limits, timeouts and retry intervals for handling client requests.
 enum Limits {
-  /// Generated lease IDs are below this, so that JSON readers with doubles keep them exact.
+  /// Exclusive upper bound of generated lease IDs, so that JSON parsers that use doubles represent
+  /// them exactly.
   static let leaseID: UInt64 = 1 << 53
   /// How long a node tries to catch up before it checks a credential or permission. Long enough for
   /// an election.
@@ -10,22 +11,23 @@ enum Limits {
   /// Maximum attempts to verify one credential. Each retry follows a concurrent change to users or
   /// roles.
   static let authenticationAttempts = 3
-  /// Number of users whose tokens one log entry revokes; the maximum number of auth changes in a
-  /// command.
+  /// Maximum number of users whose tokens are revoked by one log entry. Equals the limit on auth
+  /// changes per command.
   static let tokensRevokedAtOnce = 1000
-  /// The pause before a step is repeated while the cluster has no leader.
+  /// Delay before retrying a call that failed because the cluster has no leader.
   static let retryDelay = TimeSpan.milliseconds(100)
   /// A lock waiter rereads the queue at least this often, to detect that its own key was deleted.
   static let queueCheckInterval = TimeSpan.seconds(10)
-  /// The longest interval between renewals of a waiter's lease: a day.
+  /// Maximum interval between lease renewals for lock waiters and web sessions: one day.
   static let renewalMilliseconds: UInt64 = 86_400_000
   /// How long a disconnected client has to retry its request and keep its position in the lock
   /// queue.
   static let reconnectGrace = TimeSpan.seconds(1)
-  /// How long a node tries to remove the key of a waiter that gave up. The lease may be the
-  /// client's own and never expire, so this outlasts an ordinary outage.
+  /// How long a node keeps retrying to delete the queue key of a client that stopped waiting for a
+  /// lock. Longer than a typical outage, because the key never expires if the client keeps renewing
+  /// its lease.
   static let cleanupTimeout = TimeSpan.seconds(600)
-  /// Number of web sessions deleted in one transaction. Each has three keys.
+  /// Maximum number of web sessions deleted in one transaction. Each session has up to three keys.
   static let sessionsEndedAtOnce: UInt32 = 200
   /// Maximum number of web sessions whose renewal time a node tracks (about 2 MB).
   static let sessionRenewals = 100_000

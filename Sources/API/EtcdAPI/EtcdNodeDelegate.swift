@@ -2,7 +2,7 @@ package import ClientProtocol
 package import KeyValueStore
 package import RaftTypes
 
-/// The node operations that the etcd API needs in addition to `Services`.
+/// The node operations that the etcd API needs in addition to `ClientRequestDispatcher`.
 package protocol EtcdNodeDelegate: AnyObject {
   /// The node's latest term, applied index and revision.
   var header: ReplyHeader { get }
@@ -16,7 +16,8 @@ package protocol EtcdNodeDelegate: AnyObject {
   var leader: NodeID? { get }
   /// Whether clients must use TLS.
   var isEncrypted: Bool { get }
-  /// The node's state, at least as new as its last response.
+  /// A permission-checked view of the store, at least as recent as any response that this node has
+  /// sent.
   var view: AccessControlledView { get }
   /// The bytes that count against `memory.limit`, and that limit.
   var memory: (used: UInt64, limit: UInt64) { get }
@@ -35,13 +36,15 @@ package protocol EtcdNodeDelegate: AnyObject {
 package protocol SnapshotContent: Sendable {
   /// The length before compression.
   var estimatedSize: Int { get }
-  /// The next bytes; nil at the end. It takes a millisecond, so call it on another thread.
+  /// Returns the next chunk of the snapshot, or nil at the end. Each call takes about a
+  /// millisecond, so run it off the event loop.
   mutating func next() -> [UInt8]?
 }
 
 /// The operator-configurable settings of the etcd API.
 package struct EtcdSettings: Sendable {
-  /// A request must fit into a log entry, together with the values that `ignore_value` keeps.
+  /// The allowed values of `requestBytes`. The upper bound ensures that a request fits into one log
+  /// entry, together with any existing values preserved by etcd's `ignore_value` option.
   package static let requestRange = Limits.configuredRequestBytes
   package static let progressRange = Limits.configuredProgress
 

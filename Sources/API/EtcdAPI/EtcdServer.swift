@@ -11,10 +11,11 @@ internal import RaftTypes
 /// under `/v3`.
 package final class EtcdServer {
   let node: any EtcdNodeDelegate
-  let services: Services
+  let services: ClientRequestDispatcher
   let settings: EtcdSettings
   private let loop: any EventLoop
-  /// A variable, so that tests can lower it.
+  /// Maximum bytes of range results in one transaction response. Mutable so that tests can lower
+  /// it.
   var transactionResponseBytes = Limits.transactionResponseBytes
   var connections: [ObjectIdentifier: GRPCConnection] = [:]
   /// The buffered bytes of incomplete requests, bounded by `Limits.partialRequestBytes`.
@@ -28,7 +29,7 @@ package final class EtcdServer {
   var eventBudget = WeightedSemaphore(capacity: Limits.nodeEventBytes)
   let chunkScheduler: ChunkScheduler
   /// Per-method statistics, in the order of `RPCMethods.all`.
-  package let statistics = RPCMethods.all.map(MethodStatistics.init)
+  package let statistics = RPCMethods.all.map(RPCMethodStatistics.init)
   /// The total size of the gRPC messages received since startup.
   package internal(set) var receivedBytes: UInt64 = 0
   package internal(set) var sentBytes: UInt64 = 0
@@ -37,7 +38,7 @@ package final class EtcdServer {
 
   /// - Parameter services: Must belong to the same node as `port` and run on `loop`.
   package init(
-    on loop: any EventLoop, port: any EtcdNodeDelegate, services: Services,
+    on loop: any EventLoop, port: any EtcdNodeDelegate, services: ClientRequestDispatcher,
     settings: EtcdSettings = EtcdSettings()
   ) {
     self.settings = settings
@@ -54,7 +55,7 @@ package final class EtcdServer {
     return cluster.number &+ (cluster.epochWord &- 1) &* 0x9e37_79b9_7f4a_7c15
   }()
 
-  /// Counted only while there are open connections.
+  /// How long this node has had no leader. Updated only while there are open connections.
   private var secondsWithoutLeader = 0
   private var timer: RepeatedTask?
 
@@ -90,12 +91,13 @@ package final class EtcdServer {
       HTTP2Setting(parameter: .maxConcurrentStreams, value: Limits.streams),
       HTTP2Setting(parameter: .initialWindowSize, value: Limits.streamWindow),
     ]
-    // A fixed rate cannot tell a busy client from a flood: `GRPCConnection` counts pings itself.
+    // Relax NIO's control-frame rate limit, which would mistake a busy client's pings for a flood.
+    // `GRPCConnection` enforces its own ping budget instead.
     connection.controlFrameRateLimit.maximumCount = Limits.streams
     connection.controlFrameRateLimit.windowLength = .microseconds(100)
     connection.maximumBufferedControlFrames = Limits.controlFrames
-    // These checks protect proxies that translate to HTTP/1.1. This server only compares a few
-    // fields, and gRPC messages carry their own lengths.
+    // Disable header and content-length validation, which protects proxies that translate to
+    // HTTP/1.1. This server only compares a few headers, and gRPC messages carry their own lengths.
     connection.headerBlockValidation = .disabled
     connection.contentLengthValidation = .disabled
     var stream = NIOHTTP2Handler.StreamConfiguration()
@@ -112,23 +114,24 @@ package final class EtcdServer {
   ///   - path: `/package.Service/Method`.
   ///   - timeout: the client's deadline in milliseconds, if it has one.
   func open(
-    _ path: String, timeout: UInt32?, _ credential: Credential? = nil, to output: any CallOutput
-  ) throws(GRPCStatus) -> ActiveCall {
+    _ path: String, timeout: UInt32?, _ credential: Credential? = nil,
+    to output: any RPCResponseSink
+  ) throws(GRPCStatus) -> ActiveRPC {
     guard let index = RPCMethods.indexByPath[path] else {
       throw GRPCStatus(.unimplemented, "unknown service or method \(path)")
     }
     let timeout = timeout.map { TimeSpan.milliseconds(UInt64($0)) }
-    return ActiveCall(
+    return ActiveRPC(
       RPCMethods.all[index], statistics[index], on: self, timeout: timeout, credential, to: output)
   }
 
   /// Starts a JSON gateway call.
   /// - Parameter path: The request path after `/v3`.
   package func startGatewayCall(_ path: String, _ body: Bytes, _ credential: Credential? = nil)
-    -> GatewayCall?
+    -> JSONGatewayCall?
   {
     guard let method = RPCMethods.byGatewayPath[path] else { return nil }
-    let call = GatewayCall(method, on: self)
+    let call = JSONGatewayCall(method, on: self)
     call.begin(body) { output throws(GRPCStatus) in
       guard self.services.pendingCalls < Limits.inFlight else { throw .tooManyRequests }
       return try self.open(method.path, timeout: nil, credential, to: output)

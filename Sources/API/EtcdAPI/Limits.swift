@@ -18,26 +18,29 @@ enum Limits {
   /// Maximum size of a request including the values that `ignore_value` preserves. Matches the /v1
   /// body limit; a larger configured request size overrides it.
   static let resolvedRequestBytes = 4 << 20
-  /// With `ignore_value`, a value up to this size is guarded by comparing its content, so that
-  /// clients preserving the same value do not conflict. A larger one would double the log entry,
-  /// and is guarded by revision.
+  /// Maximum size of a value that an `ignore_value` put compares by content to detect concurrent
+  /// changes, so that clients preserving the same value do not conflict. Larger values are compared
+  /// by revision, because a second copy would double the log entry.
   static let comparedValueBytes = 16 << 10
-  /// Attempts of a transaction whose guards fail. Each conflict means that another client's write
-  /// succeeded, so this many competing clients all get through.
+  /// Maximum attempts of a transaction that conflicts with concurrent writes. Each conflict means
+  /// that another client succeeded, so up to this many competing clients all succeed.
   static let writeAttempts = 32
-  /// Attempts of a read-only transaction whose revision is compacted before its ranges are read.
+  /// Maximum attempts of a read-only transaction whose revision is compacted before its ranges are
+  /// read.
   static let readAttempts = 3
-  /// Longest response to a range: what gRPC clients can receive, less room for the header.
+  /// Maximum size of a range response: the largest message that gRPC clients can receive, minus
+  /// room for the header.
   static let responseBytes = Int(Int32.max) - 1024
-  /// Maximum bytes that a transaction may read in addition to the store's result. Its ranges may
-  /// overlap, so the store's size is not a bound. Enough for `transactionSteps` values of the
+  /// Maximum bytes read from history to complete one transaction's response. A transaction's ranges
+  /// may overlap, so the store's size is not a bound. Enough for `transactionSteps` values of the
   /// largest size.
   static let transactionResponseBytes = 256 << 20
   /// A response with stored keys up to this size is encoded at once, without reserving memory.
   static let smallResponseBytes = 32 << 10
-  /// A longer response is encoded and sent in chunks of this size, one at a time for each stream.
+  /// Size of the chunks in which large responses are encoded and sent. Each stream has one chunk in
+  /// flight.
   static let chunkBytes = 256 << 10
-  /// Bytes encoded across all streams before yielding to the event loop.
+  /// Maximum bytes encoded across all streams before yielding to the event loop.
   static let chunkBytesPerIteration = 1 << 20
   /// Memory that large responses may reserve per connection and per node. Further responses wait.
   static let connectionResponseBytes = 32 << 20
@@ -50,21 +53,26 @@ enum Limits {
   /// catch up from history.
   static let streamEventBytes = 16 << 20
   static let nodeEventBytes = 256 << 20
-  /// Event bytes that each stream may buffer outside the shared limits.
+  /// Maximum bytes of watch events that each stream may buffer without counting against
+  /// `streamEventBytes` or `nodeEventBytes`.
   static let streamEventAllowance = 128 << 10
-  /// A response up to this size is not counted: each watch has at most one.
+  /// Maximum size of a watch response that needs no memory reservation. This is safe because each
+  /// watch has at most one response in flight.
   static let smallEventBytes = 2 << 10
-  /// The reservation for a lagging watch when it resumes: one page of store history.
+  /// Memory reserved before a paused watch resumes: enough for one page of events from the store's
+  /// history.
   static let eventPageBytes = 4 << 20
-  /// A stream whose client has received nothing for 20 to 30 s is reset if others wait for memory.
+  /// Interval between checks for stalled watch streams. A stream whose client has read nothing for
+  /// three checks (20 to 30 s) is reset if other streams are waiting for memory.
   static let eventCheckInterval = TimeSpan.seconds(10)
   static let eventChecksUntilStalled = 3
-  /// Keys and values in one message of `RangeStream`; clients accept 4 MiB by default.
+  /// Maximum bytes of keys and values in one `RangeStream` message. gRPC clients accept 4 MiB by
+  /// default.
   static let rangeStreamBytes = 1 << 20
   /// Maximum number of short ranges in a request that are read directly on the event loop.
   static let inlineRanges = 16
-  /// A sorted range read is re-sorted and truncated whenever it has collected twice its limit, or
-  /// twice this number if larger.
+  /// Minimum batch size for sorting a limited range read. The collected keys are sorted and
+  /// truncated whenever their count exceeds twice the larger of this value and the request's limit.
   static let minSortBatch: Int64 = 1024
   /// Maximum transaction nesting depth: the log format's limit, minus one level for the wrapper
   /// that `ignore_value` needs.
@@ -77,7 +85,8 @@ enum Limits {
   /// Maximum concurrent streams per connection. Kubernetes uses hundreds, and a proxy in front of
   /// it thousands.
   static let streams = 10_000
-  /// JSON gateway calls are rejected while this many calls are waiting for the node.
+  /// Maximum number of pending calls to the node, at which etcd's JSON gateway rejects new
+  /// requests.
   static let inFlight = 5000
   /// Maximum total request size of running gRPC calls; half of the leader's limit on uncommitted
   /// bytes. Each call counts as at least `callBytes`, which admits 4,096. Further calls wait.
@@ -98,14 +107,17 @@ enum Limits {
   static let unsentOverhead = 512
   /// Maximum total size of partially received requests, across all clients.
   static let partialRequestBytes = 128 << 20
-  /// The HTTP/2 flow-control windows. A complete message must fit.
+  /// The HTTP/2 flow-control window sizes, per stream and per connection. Each must hold a complete
+  /// request message.
   static let streamWindow = 4 << 20
   static let connectionWindow = 16 << 20
-  /// grpc-go sends a ping for nearly every message it receives, to estimate bandwidth. Each call
-  /// and each message therefore earns one ping, and each second earns this many, up to `pingBurst`.
+  /// Pings added to a connection's ping budget each second, up to `pingBurst`. Each call and each
+  /// response also adds one, because grpc-go pings after nearly every message to estimate
+  /// bandwidth.
   static let pingsPerSecond = 100
   static let pingBurst = 2 * streams
-  /// Headers and other frames without flow control that may wait for the socket.
+  /// Maximum number of buffered outbound HTTP/2 frames that are exempt from flow control, such as
+  /// headers.
   static let controlFrames = 10 * streams
   /// Maximum number of stream resets in 30 seconds.
   static let resets = 100_000
@@ -117,13 +129,13 @@ enum Limits {
   static let configuredProgress: ClosedRange<UInt32> = 100...3_600_000
   /// How often `Health/Watch` looks for a change.
   static let healthInterval = TimeSpan.milliseconds(250)
-  /// How often, and how many times, a member call reads the membership while a change completes:
-  /// three seconds, in which an election fits.
+  /// Polling interval and maximum number of polls while waiting for a membership change to
+  /// complete. Together they allow three seconds, enough for an election.
   static let membershipInterval = TimeSpan.milliseconds(20)
   static let membershipReads = 150
   /// The share of the leader's log, in percent, that a learner needs to be promoted, as in etcd.
   static let learnerReadyPercent: UInt64 = 90
-  /// Longest time of a lease, in seconds.
+  /// Maximum lease TTL, in seconds.
   static let leaseSeconds: Int64 = 9_000_000_000
   /// TTL in seconds of the lease that the lock and election services grant if the client supplies
   /// none.

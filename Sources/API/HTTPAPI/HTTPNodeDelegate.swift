@@ -1,33 +1,36 @@
 package import ClientProtocol
 package import RaftTypes
 
-/// The node operations that the HTTP API needs in addition to `Services`. Called on the server's
-/// event loop. Every result is `Sendable`, so a server on a different thread from the replica can
-/// be given copies.
+/// The node operations that the HTTP API needs in addition to `ClientRequestDispatcher`. Called on
+/// the server's event loop. Every result is `Sendable`, so a server on a different thread from the
+/// replica can be given copies.
 package protocol HTTPNodeDelegate: AnyObject {
   /// The node's latest term, applied index and revision.
   var header: ReplyHeader { get }
 
   /// The node's local view of its health, obtained without contacting peers.
   var condition: NodeHealth { get }
-  /// The Base64 bootstrap state that a founding node shares with the other founders until the
-  /// cluster exists.
+  /// The Base64-encoded state that the initial members exchange while bootstrapping a new cluster.
+  /// Nil once the cluster exists.
   var foundingState: String? { get }
-  /// Whether this node holds that service address, or for `vip` the cluster's virtual IP; nil if
-  /// the name is neither.
+  /// Returns whether this node holds the named service address, or the cluster's virtual IP if
+  /// `name` is "vip". Returns nil for an unknown name.
   func holds(_ name: String) -> Bool?
   /// Reads the next chunk of a snapshot file off the event loop. `receiver` is called exactly once,
   /// on the event loop, possibly before this method returns.
   func read(_ request: SnapshotReadRequest, for receiver: any SnapshotChunkReceiver)
   /// This node's virtual IP status.
   var vipReport: VIPReport { get }
-  /// The virtual IP claims in the entries that this node has applied.
+  /// The history of which nodes claimed the virtual IP, according to the log entries that this node
+  /// has applied.
   var vipClaimHistory: VIPClaimHistory { get }
   /// Announces the virtual IP on the local network again, if this node holds it.
   func announceAddress()
-  /// Nil while the node belongs to no cluster.
+  /// This node's recovery epoch and the other recovery epochs that it has detected. Nil if the node
+  /// belongs to no cluster.
   var epochReport: EpochReport? { get }
-  /// Dismisses another recovery epoch. `completion` gets nil once that is durable.
+  /// Permanently ignores another recovery epoch of this cluster. `completion` receives nil once the
+  /// decision is on disk, or else an error.
   func dismiss(_ epoch: ClusterID, _ completion: @escaping (ClientError?) -> Void)
   /// Appends the node's own metrics.
   func writeMetrics(to page: inout MetricsPage)
@@ -40,7 +43,8 @@ extension HTTPNodeDelegate {
   package var vipClaimHistory: VIPClaimHistory { VIPClaimHistory() }
   package func announceAddress() {}
   package var epochReport: EpochReport? { nil }
-  /// A node without a cluster has no epoch to compare with.
+  /// The default implementation, which fails because a node without a cluster has no recovery
+  /// epochs.
   package func dismiss(_ epoch: ClusterID, _ completion: @escaping (ClientError?) -> Void) {
     completion(.noCluster)
   }
@@ -73,11 +77,12 @@ package struct NodeHealth: Hashable, Sendable {
   /// The oldest revision that has not been compacted.
   package let oldestRevision: Revision
   package let leader: LeaderHint?
-  /// Entries that the cluster has committed and this node has not applied.
+  /// The number of committed log entries that this node has not applied yet.
   package let lag: Int
   /// The node is ready when all of these checks pass.
   package let checks: [Check]
-  /// Whether even stale reads have to wait; `caught_up` fails then.
+  /// Whether the node is still replaying its log after a restart. Meanwhile even stale reads wait,
+  /// and the `caught_up` readiness check fails.
   package let isReplayingLog: Bool
 
   /// - Parameter lag: If nil, it is computed from the commit and applied indexes in `status`.

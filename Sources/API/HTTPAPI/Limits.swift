@@ -9,12 +9,13 @@ package struct Limits: Hashable, Sendable {
   package var valueBytes = SizeLimits.valueBytes
   /// Maximum number of comparisons and steps in a transaction, including nested ones.
   package var transactionOperations = SizeLimits.transactionOperations
-  /// Maximum body size. Fits the largest value in Base64, but not 128 of them, because a log entry
-  /// must stay a fraction of a segment.
+  /// Maximum request body size. Fits the largest value in Base64, but not a transaction with 128
+  /// such values, because a log entry must be much smaller than a log segment file.
   package var bodyBytes = 4 << 20
 
-  /// Longest request line and longest single header. A key of `keyBytes` is three times as long
-  /// when every byte is percent-encoded; the rest is for the query, whose cursor holds a key too.
+  /// Maximum length of the request line or of one header. Fits the longest key fully
+  /// percent-encoded (three times `keyBytes`), plus a query whose pagination cursor also contains a
+  /// key.
   package var headerFieldBytes = 32 << 10
   /// Maximum total size of the request line and headers.
   package var headerBytes = 48 << 10
@@ -67,7 +68,8 @@ package struct Limits: Hashable, Sendable {
   /// The interval of the server's timeout sweep. The timeouts below count these ticks and fire at
   /// most one tick late.
   package var tickMilliseconds: Int64 = 500
-  /// Timeout from a request's first byte to the end of its head. A slow network needs one tick.
+  /// Timeout for receiving the request line and headers, in ticks from the first byte. Even a slow
+  /// network needs only one tick.
   package var headTicks: UInt64 = 20
   /// Timeout for receiving a request body; enough for `bodyBytes` at 1 Mbit/s.
   package var bodyTicks: UInt64 = 70
@@ -87,7 +89,7 @@ package struct Limits: Hashable, Sendable {
   /// for the date, 20 for each of up to nine numbers, and 190 for the dashboard's
   /// Content-Security-Policy.
   static let responseHeadBytes = 768
-  /// Longest value that the OpenAPI document keeps on one line: with its name, it fits a screen.
+  /// Maximum width of a JSON array or object that the OpenAPI document prints on a single line.
   static let openAPIColumns = 88
   /// Maximum length of an `Idempotency-Key`, or of a lock, election or user name.
   static let nameBytes = 1024
@@ -101,9 +103,9 @@ package struct Limits: Hashable, Sendable {
   static let waitMilliseconds: UInt64 = 86_400_000
   /// How long a lock waiter without `timeout_ms` tolerates a cluster with no leader.
   static let lockOutage = TimeSpan.seconds(15)
-  /// Longest wait for the next value of a key.
+  /// Maximum duration of a long poll for a change to a key.
   static let keyWaitMilliseconds: UInt64 = 60_000
-  /// A web session without a `ttl` ends half an hour after its last use.
+  /// Default idle timeout of a web session that is created without a `ttl`: 30 minutes.
   static let sessionMilliseconds: UInt64 = 1_800_000
   /// Maximum number of individually listed keys in one read; etcd's limit for a transaction.
   static let keysPerRead = 128

@@ -21,7 +21,7 @@ package struct SnapshotFileChunk: Hashable, Sendable {
   package let position: LogPosition
   /// Length of the whole file.
   package let size: UInt64
-  /// Shorter than requested only at the end of the file.
+  /// The bytes read. There are fewer than requested only at the end of the file.
   package let bytes: Bytes
 
   package init(position: LogPosition, size: UInt64, bytes: Bytes) {
@@ -39,7 +39,7 @@ package protocol SnapshotChunkReceiver: AnyObject {
 }
 
 extension HTTPNodeDelegate {
-  /// The default, for a node without snapshots.
+  /// The default implementation, which reports that the node has no snapshot.
   package func read(_ request: SnapshotReadRequest, for receiver: any SnapshotChunkReceiver) {
     receiver.receive(nil)
   }

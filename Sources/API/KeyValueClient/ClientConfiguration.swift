@@ -4,7 +4,7 @@ package import ClientProtocol
 public struct ClientConfiguration: Sendable {
   /// The endpoints in order of preference: the virtual IP first, then the nodes. Never empty.
   public var endpoints: [Endpoint]
-  /// How long one operation may take in all, retries included.
+  /// The maximum total time for one operation, including retries.
   public var deadline: Duration
   /// The connect timeout of one attempt. It is short because a live node on a local network accepts
   /// within a round trip, and an unreachable one must not use up the deadline.
@@ -16,10 +16,11 @@ public struct ClientConfiguration: Sendable {
   public var encryption = ClientEncryption()
   /// If nil, the process-wide default credentials are used, or none if there is no default.
   public var credentials: ClientCredentials?
-  /// Replaces `encryption`, and is called for each new connection.
+  /// Supplies the TLS settings for each new connection, so that renewed certificates take effect.
+  /// If set, it overrides `encryption`.
   package var encryptionSource: (@Sendable () -> ClientEncryption)?
-  /// Called with the cause when a watch or a wait has been failing for `deadline` and is still
-  /// retrying, and with nil when it has recovered.
+  /// Called with the underlying error when a watch or a blocking request has been failing for
+  /// longer than `deadline` and is still retrying. Called again with nil when it recovers.
   package var onOutage: (@Sendable (ClientError?) -> Void)?
 
   /// - Precondition: `endpoints` is not empty.
@@ -37,20 +38,21 @@ public struct ClientConfiguration: Sendable {
     self.credentials = credentials
   }
 
-  /// Used when `credentials` is nil.
+  /// Shared fallback credentials, used when `credentials` is nil.
   package var defaultCredentials: DefaultCredentials?
 
   var effectiveCredentials: ClientCredentials? {
     credentials ?? (isExternalCluster ? nil : defaultCredentials?.current)
   }
-  /// The `Authorization` header.
+  /// The `Authorization` header value for the effective credentials, or nil if there are none.
   var authorization: String? { effectiveCredentials?.authorization }
-  /// Whether the endpoints belong to another system, which must not receive this process's
-  /// password.
+  /// Whether the endpoints belong to another system, such as an etcd cluster being imported. If so,
+  /// the default credentials are never sent.
   var isExternalCluster = false
 
-  /// Whether `error` rejects the default credentials, and different ones are available now.
-  /// - Parameter used: `authorization` as it was before the request.
+  /// Reloads the default credentials if `error` says that they were rejected. Returns true if they
+  /// changed, so that a retry may succeed.
+  /// - Parameter used: the `Authorization` header value of the failed request.
   func reloadsCredentials(after error: ClientError, used: String?) -> Bool {
     guard error.code == .unauthenticated, credentials == nil, !isExternalCluster else {
       return false

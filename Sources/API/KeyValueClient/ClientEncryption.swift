@@ -6,7 +6,7 @@ public struct ClientEncryption: Hashable, Sendable {
   /// The PEM client certificate for mutual TLS. `key` is its private key.
   public var certificate: String?
   public var key: String?
-  /// The name to ask nodes for (SNI) and to accept in their certificates, in place of the host's.
+  /// Overrides the endpoint's host name for SNI and for verifying the server's certificate.
   package var serverName: String?
 
   public init(authority: String? = nil, certificate: String? = nil, key: String? = nil) {

@@ -12,7 +12,8 @@ package final class DefaultCredentials: Sendable {
     set { stored.withLock { $0 = newValue } }
   }
 
-  /// Sets how `current` is reloaded when a node rejects it. If `reload` returns nil, it is kept.
+  /// Sets the closure that reloads the credentials after a node rejects them. If the closure
+  /// returns nil, the current credentials are kept.
   package func setSource(_ reload: @escaping @Sendable () -> ClientCredentials?) {
     source.withLock { $0 = reload }
   }

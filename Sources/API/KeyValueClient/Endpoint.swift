@@ -13,8 +13,8 @@ public struct Endpoint: Hashable, Sendable, CustomStringConvertible {
     self.port = port
   }
 
-  /// Reads `host:port` or `[v6]:port`, with or without `http://` or `https://` before it; nil when
-  /// it is neither.
+  /// Parses `host:port` or `[IPv6]:port`, with an optional `http://` or `https://` prefix. Returns
+  /// nil for any other text.
   public init?(_ text: some StringProtocol) {
     var rest = Substring(text)
     let isSecure = rest.hasPrefix("https://")

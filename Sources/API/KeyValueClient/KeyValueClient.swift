@@ -28,7 +28,7 @@ public final class KeyValueClient: Sendable {
   let pool: ConnectionPool
   let encryption: TLSConnector
   let group: any EventLoopGroup
-  let preference = PreferredEndpointCache()
+  let preferredEndpoint = PreferredEndpointCache()
   let idempotencyKeys = IdempotencyKeyGenerator()
   let tokens = TokenCache()
   private let inFlight = Mutex(0)
@@ -49,7 +49,7 @@ public final class KeyValueClient: Sendable {
 
   deinit { pool.close() }
 
-  /// Closes the idle connections; those in use close when their reply has come.
+  /// Closes idle connections now. A connection in use is closed after its reply arrives.
   public func close() { pool.close() }
 
   /// Counts a request as in flight. Throws `overloaded` if `Limits.inFlight` has been reached.

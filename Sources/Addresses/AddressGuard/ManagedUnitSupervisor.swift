@@ -30,7 +30,7 @@ package final class ManagedUnitSupervisor {
 
   package init(_ unit: String) {
     self.unit = unit
-    permit = ManagedUnitPaths.permit(of: unit)
+    permit = SystemdUnitPaths.permit(of: unit)
   }
 
   /// Serves the connection on standard input. The unit is stopped when this returns.

@@ -6,7 +6,7 @@ package import RaftTypes
 package struct GuardHello: Hashable, Sendable {
   /// One address and the interface that it belongs on.
   package struct InterfaceAddress: Hashable, Sendable {
-    /// Held as /32 or /128, whatever networks the interface has.
+    /// The address is always added as a /32 or /128, regardless of the interface's subnets.
     package let address: IPAddress
     /// The interface's name, as `ip link` shows it.
     package let interface: String
@@ -23,7 +23,8 @@ package struct GuardHello: Hashable, Sendable {
     }
   }
 
-  /// Terms are compared only within one cluster, so they restart if the node joins another.
+  /// The node's cluster. vipguard compares Raft terms only within one cluster, because terms start
+  /// over when the node joins another.
   package let cluster: ClusterID
   package let node: NodeID
   /// These addresses are claimed and released together. The guard reports on them in this order.

@@ -4,7 +4,7 @@ internal import NetworkTypes
 internal import RaftTypes
 
 extension GuardReply {
-  private enum Kind: UInt8 {
+  private enum WireTag: UInt8 {
     case ready = 1, unusable, claimed, refused, released, lost, announced, conflict, carrier,
       detected
   }
@@ -38,7 +38,7 @@ extension GuardReply {
     return writer.bytes
   }
 
-  private var kind: Kind {
+  private var kind: WireTag {
     switch self {
     case .ready: .ready
     case .unusable: .unusable
@@ -58,7 +58,7 @@ extension GuardReply {
     var reader = ByteReader(packet)
     try reader.expectVersion()
     let byte = try reader.readUInt8()
-    guard let kind = Kind(rawValue: byte) else { throw .unknown("reply", value: UInt64(byte)) }
+    guard let kind = WireTag(rawValue: byte) else { throw .unknown("reply", value: UInt64(byte)) }
     switch kind {
     case .ready:
       let count = Int(try reader.readUInt8())
@@ -138,9 +138,9 @@ extension GuardRejection {
 }
 
 extension AddressLossReason {
-  enum Code: UInt8 { case carrier = 1, deleted, expired }
+  enum WireTag: UInt8 { case carrier = 1, deleted, expired }
 
-  var code: Code {
+  var code: WireTag {
     switch self {
     case .carrier: .carrier
     case .deleted: .deleted
@@ -150,7 +150,7 @@ extension AddressLossReason {
 
   init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let byte = try reader.readUInt8()
-    guard let code = Code(rawValue: byte) else { throw .unknown("loss", value: UInt64(byte)) }
+    guard let code = WireTag(rawValue: byte) else { throw .unknown("loss", value: UInt64(byte)) }
     switch code {
     case .carrier: self = .carrier
     case .deleted: self = .deleted

@@ -8,7 +8,7 @@ package enum GuardReply: Hashable, Sendable {
   case ready([GuardedAddressStatus])
   /// The guard cannot serve the request, for this reason, and closes the connection.
   case unusable(String)
-  /// The addresses are held in that term.
+  /// The claim for the given term succeeded, and this host now holds the addresses.
   case claimed(Term)
   /// The claim for that term was rejected.
   case refused(Term, GuardRejection)
@@ -40,11 +40,11 @@ package struct GuardedAddressStatus: Hashable, Sendable {
 
 /// The kernel mechanism that ends a lease if both kvnode and vipguard are frozen.
 package enum GuardFencingTier: Hashable, Sendable {
-  /// The nftables fence closes to the millisecond, and the address is removed within a second after
-  /// its lifetime.
+  /// An nftables rule blocks the address's traffic at lease expiry, with millisecond precision. The
+  /// kernel also removes the address within a second after its lifetime ends.
   case fence
-  /// Only the address lifetime applies, up to a second late. Carries the reason that there is no
-  /// fence.
+  /// Only the kernel's address lifetime ends the lease, up to a second late. The string explains
+  /// why the nftables fence is unavailable.
   case lifetimeOnly(String)
 }
 
@@ -52,9 +52,10 @@ package enum GuardFencingTier: Hashable, Sendable {
 package enum GuardRejection: Hashable, Sendable {
   /// The address was already claimed in term `known`, by a more recent leader.
   case staleTerm(known: Term)
-  /// The deadline passed before the fence could be opened.
+  /// The lease deadline passed before vipguard could unblock traffic to the address.
   case late
-  /// Another host uses the address, and no earlier lease accounts for it.
+  /// Another host is using the address and cannot be a previous holder whose lease is still
+  /// running.
   case conflict(HardwareAddress)
   /// This host lacks a prerequisite, described by the message.
   case unavailable(String)

@@ -3,9 +3,10 @@ internal import Determinism
 internal import NetworkTypes
 internal import RaftTypes
 
-// A packet is: version, kind, body; integers little-endian. Nothing follows the body.
+// Packet layout: a version byte, a message type byte, then the body. Integers are little-endian,
+// and trailing bytes are an error.
 extension GuardRequest {
-  private enum Kind: UInt8 {
+  private enum WireTag: UInt8 {
     case hello = 1, probe, claim, renew, release, announce, tickle, releaseNotice, serve, detect,
       forward
   }
@@ -34,7 +35,7 @@ extension GuardRequest {
     return writer.bytes
   }
 
-  private var kind: Kind {
+  private var kind: WireTag {
     switch self {
     case .hello: .hello
     case .serve: .serve
@@ -55,7 +56,7 @@ extension GuardRequest {
     var reader = ByteReader(packet)
     try reader.expectVersion()
     let byte = try reader.readUInt8()
-    guard let kind = Kind(rawValue: byte) else {
+    guard let kind = WireTag(rawValue: byte) else {
       throw .unknown("request", value: UInt64(byte))
     }
     switch kind {

@@ -29,8 +29,9 @@ package enum GuardRequest: Hashable, Sendable {
   case tickle([Flow])
   /// Run RFC 5227 conflict detection. The reply is `detected`, unless a claim arrives first.
   case detect
-  /// Forward a port of the first address, or stop forwarding if nil. The fence still applies. The
-  /// only reply is `unusable`.
+  /// Install load-balancer forwarding for a port of the first address in the handshake, or remove
+  /// it if nil. Forwarded traffic is still subject to the nftables fence. There is no reply on
+  /// success, and `unusable` on failure.
   case forward(PortForwardingRule?)
 }
 

@@ -5,7 +5,7 @@ internal import RaftTypes
 // Encodings shared by requests and replies.
 
 extension IPAddress {
-  /// The family's length, then that many bytes.
+  /// Writes a length byte (4 for IPv4, 16 for IPv6) followed by the address bytes.
   func write(to writer: inout ByteWriter) {
     writer.write(UInt8(bytes.count))
     writer.write(raw: bytes)

@@ -4,10 +4,11 @@ package enum Limits {
   /// The only supported protocol version. A guard left running across an upgrade uses it to reject
   /// an incompatible kvnode.
   static let version: UInt8 = 1
-  /// Addresses of one node. A cluster has one, or one of each family; eight leave room for a few
-  /// networks and keep every answer short.
+  /// Maximum number of addresses in one handshake. A cluster typically has one VIP, or one per IP
+  /// version; eight allows for several networks and keeps replies small.
   package static let addresses = 8
-  /// Longest name of an interface: IFNAMSIZ of linux/if.h is 16 with its terminator.
+  /// Maximum length of an interface name in bytes: IFNAMSIZ (16, linux/if.h) minus the NUL
+  /// terminator.
   static let interfaceBytes = 15
   /// Maximum length of an error message; longer ones are truncated.
   static let textBytes = 512
@@ -21,9 +22,10 @@ package enum Limits {
   package static let requestBytes = 40 << 10
   /// Maximum reply size: `addresses` statuses, each with an error message.
   package static let replyBytes = 8 << 10
-  /// The kernel counts lifetimes in whole seconds and may be 0.36 s late; one second would end
-  /// between two renewals of a slow machine.
+  /// The allowed range of an address's kernel lifetime. The kernel counts whole seconds and may
+  /// expire an address 0.36 s late. The minimum is 2 because on a slow machine a one-second
+  /// lifetime could expire between renewals.
   package static let lifetimeSeconds: ClosedRange<UInt8> = 2...60
-  /// Backends of a balancer; each costs a rule.
+  /// Maximum number of backends per load balancer. Each backend needs its own nftables rule.
   static let targets = 64
 }

@@ -1,10 +1,10 @@
 package import Determinism
 import Glibc
 
-/// The clock of leases and deadlines.
+/// The monotonic clock used for address leases and deadlines.
 package enum BootClock {
-  /// CLOCK_BOOTTIME: never jumps, and counts while the machine is suspended, as a lease must
-  /// (clock_gettime(2)).
+  /// Reads CLOCK_BOOTTIME, which is monotonic and keeps counting while the machine is suspended, so
+  /// that leases also expire during a suspend (clock_gettime(2)).
   package static func now() -> Instant { Instant(nanoseconds: read(CLOCK_BOOTTIME)) }
 
   static func read(_ clock: clockid_t) -> UInt64 {

@@ -37,7 +37,8 @@ package enum HostInterface {
     }
   }
 
-  /// The address follows the family and port, and in IPv6 also the flow label (ip(7), ipv6(7)).
+  /// Extracts the IP address bytes from a `sockaddr`. They follow the family and port fields, and
+  /// in IPv6 also the flow label (ip(7), ipv6(7)).
   private static func bytes(of address: UnsafeMutablePointer<sockaddr>) -> [UInt8]? {
     let raw = UnsafeRawPointer(address)
     switch Int32(address.pointee.sa_family) {

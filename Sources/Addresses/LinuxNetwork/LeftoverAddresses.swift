@@ -3,7 +3,8 @@ package import NetworkTypes
 
 /// Finds the addresses and nftables fences that Quoin processes have left on this host.
 package enum LeftoverAddresses {
-  /// All tagged or fenced addresses, sorted. Their owning process may still be running.
+  /// Returns, sorted, all addresses that Quoin added to an interface or installed an nftables fence
+  /// for. The owning process may still be running.
   package static func addresses() throws(NetworkError) -> [IPAddress] {
     var found = try fencedAddresses()
     let socket = try NetlinkSocket(.route)
@@ -17,7 +18,8 @@ package enum LeftoverAddresses {
     return found.sorted()
   }
 
-  /// NFT_MSG_GETTABLE of linux/netfilter/nf_tables.h; none where the kernel has no nf_tables.
+  /// Returns the addresses that have a fence table (NFT_MSG_GETTABLE), or an empty array if the
+  /// kernel lacks nf_tables.
   private static func fencedAddresses() throws(NetworkError) -> [IPAddress] {
     do {
       let socket = try NetlinkSocket(.netfilter)

@@ -4,7 +4,8 @@ package import Determinism
 /// The fencing that this host can enforce for the VIP, and the resulting lease durations.
 package struct AddressLeasePolicy: Hashable, Sendable {
   package let tier: FencingTier
-  /// The lease duration, counted from when the latest quorum-acknowledged round was sent.
+  /// The VIP lease duration, measured from when the leader sent the latest heartbeat round that a
+  /// quorum acknowledged.
   package let lease: TimeSpan
   /// How long after the last quorum acknowledgement the host may still serve the VIP, even if its
   /// processes crash or freeze.

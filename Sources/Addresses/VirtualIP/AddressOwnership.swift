@@ -6,7 +6,7 @@ package enum AddressEvent: Hashable, Sendable {
   /// This node leads the term and has applied its first entry. All earlier VIP leases expire by
   /// `from`.
   case mayHold(Term, from: Instant)
-  /// A quorum acknowledged a round of this term, which renews the lease until that instant.
+  /// A quorum acknowledged a heartbeat round of this term, which extends the VIP lease to `until`.
   case leased(Term, until: Instant)
   /// This node is no longer the leader, or is about to step down.
   case mustRelease
@@ -47,7 +47,8 @@ package struct AddressOwnership: Hashable, Sendable {
   package private(set) var lease = Instant(nanoseconds: 0)
   // The lease deadline last sent to the host.
   private var lastSentDeadline = Instant(nanoseconds: 0)
-  // Leases that end earlier stem from acknowledgements before a process pause, and are ignored.
+  // Lease renewals that end before this instant are ignored, because they are based on heartbeats
+  // sent before the process was last paused.
   private var minLeaseDeadline = Instant(nanoseconds: 0)
   private var rejections: UInt64 = 0
   private var lastTick: Instant
@@ -78,9 +79,13 @@ package struct AddressOwnership: Hashable, Sendable {
     }
   }
 
-  /// Advances time. Call it first in each event-loop iteration. After a process pause, older quorum
-  /// acknowledgements renew nothing. A held VIP still ends with its lease: if the clock kept
-  /// running both expire, and if it stopped no pause is visible (decision 26).
+  /// Advances time, releasing the VIP if its lease has expired. Call it first in each event-loop
+  /// iteration.
+  ///
+  /// A long gap between calls indicates a process pause, after which earlier quorum
+  /// acknowledgements no longer renew the lease. The pause itself does not release the VIP: the
+  /// lease expires here and in the kernel by the same clock, and a pause that also stops that clock
+  /// cannot be detected (decision 26).
   package mutating func tick(at now: Instant) -> AddressAction? {
     if now.since(lastTick) > leaseDuration / 2 {
       minLeaseDeadline = now + leaseDuration
@@ -120,7 +125,7 @@ package struct AddressOwnership: Hashable, Sendable {
       lease = Instant(nanoseconds: 0)
       rejections = 0
     case .waitingToClaim(let wanted, let until) where wanted == term && rejections == 0:
-      // The previous holder released the VIP early.
+      // Move the claim earlier if the previous holder released the VIP before its lease expired.
       state = .waitingToClaim(term, from: min(from, until))
     case .waitingToClaim, .claiming, .cancelingClaim, .holding: break
     }
@@ -131,8 +136,8 @@ package struct AddressOwnership: Hashable, Sendable {
   {
     guard term == self.term, until > max(lease, now), until >= minLeaseDeadline else { return nil }
     lease = until
-    // There may be thousands of rounds a second, so update the kernel only when the lease has grown
-    // enough.
+    // Renew the kernel's lease only once it has grown by 1/16 of its duration, because a quorum may
+    // acknowledge thousands of heartbeat rounds per second.
     if case .holding = state, until >= lastSentDeadline + leaseDuration / 16 {
       lastSentDeadline = until
       return .renew(term, until: until)
@@ -192,8 +197,8 @@ package struct AddressOwnership: Hashable, Sendable {
     }
   }
 
-  /// One second of fast retries. A holder that takes longer is unlikely to release within
-  /// milliseconds.
+  /// The maximum number of claim retries at 10 ms intervals (one second in total). Later retries
+  /// are slower, because a previous holder that still has the VIP is unlikely to release it soon.
   private static let fastRetryCount: UInt64 = 100
 
   // Transient failures are retried quickly; those that need an operator back off exponentially.

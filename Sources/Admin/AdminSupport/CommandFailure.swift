@@ -7,13 +7,13 @@ package struct CommandFailure: Error, CustomStringConvertible {
     case done = 0
     case failed = 1
     case usage = 2
-    /// Not found, or a comparison failed.
+    /// The requested object was not found, a comparison failed, or a lock is not held.
     case negative = 3
     case unavailable = 4
   }
 
   package let status: Status
-  /// One line with the object, the cause and the next step.
+  /// A one-line error message that names the affected object, the cause and the user's next step.
   package let message: String
   /// The cause of the client error that `message` reports, if any.
   package let cause: ClientError.Cause?

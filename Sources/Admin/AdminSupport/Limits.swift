@@ -1,5 +1,6 @@
-/// The bounds of this module.
+/// Resource limits of the AdminSupport module.
 enum Limits {
-  /// Symbolic links that are followed to an output file: as many as Linux follows.
+  /// The maximum number of symbolic links followed when resolving an output path. Matches Linux's
+  /// limit.
   static let symbolicLinks = 40
 }

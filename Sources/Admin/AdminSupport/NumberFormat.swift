@@ -1,6 +1,6 @@
 /// Formats numbers for display, without Foundation.
 package enum NumberFormat {
-  /// 1234567 as `1,234,567`.
+  /// Formats an integer with thousands separators, such as `1,234,567`.
   package static func grouped(_ number: some BinaryInteger) -> String {
     let digits = Array(String(number))
     var text = ""
@@ -24,7 +24,7 @@ package enum NumberFormat {
     return String(repeating: "0", count: 16 - digits.utf8.count) + digits
   }
 
-  /// Rounded to `places` decimals.
+  /// Formats a number rounded to `places` decimal places.
   package static func fixed(_ number: Double, _ places: Int) -> String {
     guard number.isFinite, abs(number) < 1e15 else { return "-" }
     var scale = 1.0
@@ -37,7 +37,7 @@ package enum NumberFormat {
     return "\(sign)\(scaled / Int64(scale)).\(padding)\(fraction)"
   }
 
-  /// `1.5 s`, `2.0 min` or `3.0 h`.
+  /// Formats a duration in seconds, minutes or hours, such as `1.5 s`, `2.0 min` or `3.0 h`.
   package static func seconds(_ seconds: Double) -> String {
     if seconds >= 5400 { return "\(fixed(seconds / 3600, 1)) h" }
     if seconds >= 90 { return "\(fixed(seconds / 60, 1)) min" }
@@ -61,7 +61,7 @@ package enum NumberFormat {
     return "\(fixed(value / 1e3, 0)) µs"
   }
 
-  /// `512 B`, `1.5 KiB`, and so on up to GiB.
+  /// Formats a byte count in binary units up to GiB, such as `512 B` or `1.5 KiB`.
   package static func bytes(_ count: UInt64) -> String {
     let value = Double(count)
     if count >= 1 << 30 { return "\(fixed(value / 1_073_741_824, 1)) GiB" }

@@ -1,15 +1,17 @@
-/// Receives the progress of a long operation, and tells it when to stop.
+/// Receives progress updates from a long-running operation, and reports user interruptions to it.
 package protocol ProgressMonitor: Sendable {
   /// Reports progress. It is called often, so `text` is evaluated only if it is shown.
   /// - Parameter share: how much is done, from 0 to 1; nil if that is unknown.
   func update(share: Double?, _ text: @autoclosure () -> String)
-  /// The phase that `update` reported is over.
+  /// Clears the progress display at the end of a phase.
   func clear()
   /// Reports a non-fatal problem.
   func warn(_ message: String)
-  /// Polled by the operation, which then cleans up and ends.
+  /// Whether the user has interrupted the operation. The operation polls this, then cleans up and
+  /// exits.
   var isInterrupted: Bool { get }
-  /// The operation stops polling `isInterrupted`. What follows may block, and needs no cleanup.
+  /// Declares that the operation no longer polls `isInterrupted`. The remaining work may block and
+  /// needs no cleanup, so a signal may terminate the process directly.
   func stopPolling()
 }
 

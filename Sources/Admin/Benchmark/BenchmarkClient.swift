@@ -15,7 +15,7 @@ final class BenchmarkClient {
   private var connection: Connection?
   /// The index of the current endpoint. It advances after a connection failure.
   private var endpoint = 0
-  /// When the request that waits for its reply was sent.
+  /// The send time of the in-flight request, or nil if there is none.
   private var sent: NIODeadline?
 
   init(_ plan: BenchmarkPlan, number: Int, on loop: any EventLoop, driver: BenchmarkDriver) {

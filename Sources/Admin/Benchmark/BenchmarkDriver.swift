@@ -65,16 +65,16 @@ final class BenchmarkDriver {
     if case .time(let duration) = plan.length { end = start + TimeAmount(duration) }
     idle = clients
     dispatch()
-    checkTimeout(at: clients)
+    checkTimeouts(of: clients)
   }
 
-  // Checks all clients for timeouts periodically. A timer per request would add a tenth to its
-  // cost, and timeouts need not be precise.
-  private func checkTimeout(at clients: [BenchmarkClient]) {
+  // Checks all clients for timeouts periodically. A timer per request would make each request about
+  // 10% more expensive, and timeouts need not be precise.
+  private func checkTimeouts(of clients: [BenchmarkClient]) {
     guard open > 0 else { return }
     let now = NIODeadline.now()
     for client in clients { client.checkTimeout(at: now) }
-    loop.assumeIsolated().scheduleTask(in: .milliseconds(100)) { self.checkTimeout(at: clients) }
+    loop.assumeIsolated().scheduleTask(in: .milliseconds(100)) { self.checkTimeouts(of: clients) }
   }
 
   /// Makes a client available for the next request.

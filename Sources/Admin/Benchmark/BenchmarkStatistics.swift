@@ -2,25 +2,25 @@
 package struct BenchmarkStatistics: Sendable {
   package var puts = LatencyHistogram()
   package var gets = LatencyHistogram()
-  /// Gets of keys that do not exist; they count as gets.
+  /// The number of get requests for keys that do not exist. They are also included in `gets`.
   package var missing: UInt64 = 0
   /// Requests rejected with status 429 because the server was overloaded.
   package var busy: UInt64 = 0
-  /// Requests rejected for any other reason.
+  /// The number of requests rejected with an HTTP status other than 429.
   package var refused: UInt64 = 0
   /// The error message of one rejected request.
   package var rejection: String?
   /// Requests that timed out or lost their connection.
   package var lost: UInt64 = 0
-  /// Requests that were due by `rate` and could not be sent, because every connection was busy to
-  /// the end.
+  /// The number of requests scheduled at the target rate but never sent, because all connections
+  /// were busy.
   package var notSent: UInt64 = 0
   package var seconds: Double = 0
   /// The longest time in which an event loop received no response, and when it ended relative to
   /// the start, in nanoseconds.
   package var longestPause: UInt64 = 0
   package var longestPauseEnd: UInt64 = 0
-  /// The response gaps that are long enough to compare with system pauses.
+  /// Intervals without any response that lasted at least `SystemPauseDetector.minPause`.
   private var pauses: [SystemPauseDetector.Pause] = []
   /// The longest response gap after subtracting system pauses, in nanoseconds.
   package private(set) var longestServerPause: UInt64 = 0

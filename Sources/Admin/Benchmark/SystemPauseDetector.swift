@@ -29,7 +29,8 @@ final class SystemPauseDetector: Sendable {
   private let state = Mutex(State())
   private let threads: NIOThreadPool
 
-  /// Shorter pauses cannot be distinguished from timer slack. In nanoseconds.
+  /// The minimum length of a recorded pause, in nanoseconds. Shorter pauses cannot be distinguished
+  /// from timer slack.
   static let minPause: UInt64 = 2_000_000
 
   init() {

@@ -12,8 +12,8 @@ extension CertificateAuthority {
 }
 
 extension CertificateDirectory {
-  /// The membership index in the certificate of a node that does not know the current one. It is
-  /// higher than any real index.
+  /// A placeholder for the membership log index in a node's certificate, used when the real index
+  /// is unknown. It is higher than any real index.
   package static let unknownMembership = UInt64.max >> 2
 
   /// Issues a new node's certificate, so that it uses TLS from its first start.

@@ -6,8 +6,8 @@ internal import RaftTypes
 internal import WriteAheadLog
 
 extension ClusterCreation {
-  /// Finishes a creation that was interrupted after the first node was activated, when the data of
-  /// all others is completely staged. Does nothing in any other state.
+  /// Finishes a cluster creation that was interrupted after the first node's staged data was moved
+  /// into place. By then, all other nodes' data is fully staged. Does nothing in any other state.
   package static func finishInterrupted(_ directory: String) throws(CommandFailure) {
     var staged: [(path: String, cluster: ClusterID)] = []
     var activated: [ClusterID] = []
@@ -42,8 +42,8 @@ extension ClusterCreation {
     }
   }
 
-  /// The cluster whose data is staged in an otherwise empty directory. Nil if a recovery has moved
-  /// old data aside, which `recover apply` finishes.
+  /// Returns the ID of the cluster whose data is staged in an otherwise empty directory. Returns
+  /// nil for an interrupted recovery, which `kvctl recover apply` must finish instead.
   private static func stagedCluster(_ files: PosixFileSystem) throws(CommandFailure) -> ClusterID? {
     do throws(LogError) {
       guard let change = try EpochChange.found(on: files), try change.stage() == .interrupted,

@@ -28,20 +28,20 @@ package struct ClusterCreation {
   package let nodes: [BasicNodeConfiguration]
   /// The CA; nil for plaintext connections.
   private let ca: CertificateAuthority?
-  private let authentication: Authentication
+  private let authentication: InitialAuthentication
 
   /// Whether authentication is enabled by the first entries of the log, and with which password.
-  package enum Authentication {
+  package enum InitialAuthentication {
     case disabled
     /// The password of root is generated and stored as a `RootPassword`.
     case generatedPassword
-    /// The caller keeps the password of root.
+    /// The root user gets the given password, which is not saved to a file.
     case password(String)
   }
 
   package init(
     directory: String, nodes: [BasicNodeConfiguration], ca: CertificateAuthority? = nil,
-    authentication: Authentication = .disabled
+    authentication: InitialAuthentication = .disabled
   ) {
     self.directory = directory
     self.nodes = nodes
@@ -53,7 +53,7 @@ package struct ClusterCreation {
     case free
     /// The node directories in `full` contain data; those in `empty` do not.
     case occupied(full: [String], empty: [String])
-    /// Files that kvctl did not make.
+    /// The directory contains these files, which kvctl did not create.
     case foreign([String])
   }
 
@@ -99,7 +99,8 @@ package struct ClusterCreation {
       for path in nodes.map(path) { try Self.clear(path) }
       for node in nodes { try prepare(node, epoch, format) }
     } catch {
-      // Free the disk space and the directory names again.
+      // Remove the partly staged data and its directories, so that a failed creation leaves nothing
+      // behind.
       for path in nodes.map(path).prefix(locks.count) { try? Self.clear(path, withLock: true) }
       try? DirectoryRemoval.removeDirectory(directory)
       throw error
@@ -169,7 +170,8 @@ package struct ClusterCreation {
     }
   }
 
-  /// Removes what an earlier creation prepared in a directory that holds nothing else.
+  /// Removes staged data left by an earlier creation attempt. With `withLock`, also removes the
+  /// lock file, the certificates and the directory itself.
   private static func clear(_ path: String, withLock: Bool = false) throws(CommandFailure) {
     try DirectoryRemoval.empty(path) { name in
       NodeDirectory.isStaging(name)

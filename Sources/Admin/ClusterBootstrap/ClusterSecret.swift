@@ -14,7 +14,7 @@ package struct ClusterSecret: Hashable, Sendable {
   private var keyFile: String { directory + "/tls.key" }
   package var passwordFile: String { directory + "/" + RootPassword.name }
 
-  /// Throws unless the files hold a CA that can sign now.
+  /// Loads the CA. Throws if its files are invalid or it cannot currently issue certificates.
   package func loadCA() throws(CommandFailure) -> CertificateAuthority {
     let certificate = try read(certificateFile, isSecret: false)
     let key = try read(keyFile, isSecret: true)

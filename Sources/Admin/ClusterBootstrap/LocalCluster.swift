@@ -64,21 +64,22 @@ package struct LocalCluster: Sendable {
     }
   }
 
-  /// Every directory that a node of the cluster may run on: DIR/nK, whatever it contains, and those
-  /// that `node.data` names.
+  /// Returns all possible data directories: every `n<ID>` subdirectory, even if empty, and any path
+  /// configured as `node.data`.
   package static func dataDirectories(_ directory: String) throws(CommandFailure) -> [String] {
     let moved = try LocalCluster(directory: directory).nodes.map(\.data)
     let own = try nodeDirectories(directory)
     return own + moved.filter { !own.contains($0) }
   }
 
-  /// Whether a node's directory has more than certificates and leftovers. Data without a readable
-  /// identity counts too.
+  /// Whether a node's directory contains anything other than certificates, the lock file and staged
+  /// files. The data need not have a readable identity file.
   package static func hasData(_ path: String) throws(CommandFailure) -> Bool {
     try !names(in: path).allSatisfy(NodeDirectory.isNonData)
   }
 
-  /// Every DIR/n<number>, whatever is in it; none when DIR does not exist.
+  /// Returns the paths of all `n<ID>` entries in `directory`, or an empty array if it does not
+  /// exist.
   static func nodeDirectories(_ directory: String) throws(CommandFailure) -> [String] {
     try names(in: directory).filter { name in
       name.first == "n" && UInt64(name.dropFirst()) != nil

@@ -20,7 +20,7 @@ enum NodeDirectory {
     return isNonData(name) || names.contains(name) || name.hasPrefix("before-epoch-")
   }
 
-  /// Made by mkfs in the root of ext2 to ext4, for fsck.
+  /// The directory that mkfs creates for fsck at the root of an ext2, ext3 or ext4 file system.
   static let lostAndFound = "lost+found"
 
   /// Whether the entry is a staging directory of `EpochChange`.

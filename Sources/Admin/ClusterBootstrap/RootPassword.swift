@@ -15,13 +15,13 @@ package struct RootPassword {
 
   package var exists: Bool { access(file, F_OK) == 0 }
 
-  /// 120 random bits, without characters that look alike.
+  /// Generates a password with 120 bits of entropy, avoiding characters that look alike.
   package static func generate() -> String {
     let letters = Array("abcdefghijkmnpqrstuvwxyz23456789")
     return String((0..<24).map { _ in letters[Int.random(in: 0..<32)] })
   }
 
-  /// The command that creates root and enables authentication.
+  /// Returns the encoded log command that creates the root user and enables authentication.
   package static func enablingCommand(_ password: String) throws(CommandFailure) -> Bytes {
     guard let record = PasswordRecord.make(Bytes(password.utf8)) else {
       throw CommandFailure("cannot hash the root password: 16 MiB of free memory is required")
@@ -32,7 +32,7 @@ package struct RootPassword {
     return Command(.rights(changes)).encoded()[...]
   }
 
-  /// Replaces the file, if there is one.
+  /// Writes the password file, replacing any existing one.
   package func replace(with password: String) throws(CommandFailure) {
     unlink(file)
     try write(password)

@@ -70,8 +70,8 @@ package struct LockProtectedCommand {
     lock.lease.renewalError.map { ": \($0.code.rawValue): \($0.message)" } ?? "; see kvctl status"
   }
 
-  /// When SIGTERM is due. Like `killTime`, it precedes the earliest moment at which the lease can
-  /// expire, moves with each renewal, and is in the past once the lock is known to be lost.
+  /// The time at which the command gets SIGTERM: a quarter of the TTL before the lease can first
+  /// expire. Each renewal postpones it, and it is in the past once the lock is known to be lost.
   private var terminationTime: ContinuousClock.Instant {
     lock.lease.end - lock.lease.timeToLive / 4
   }
@@ -94,8 +94,8 @@ package struct LockProtectedCommand {
       .start(deadline: killTime)
   }
 
-  /// Returns when the whole tree has ended. The lease is renewed meanwhile.
-  /// - Returns: whether the command was ended because the lock was lost or about to be.
+  /// Waits until the command and all its descendants have exited. The lease is renewed meanwhile.
+  /// - Returns: Whether the command was terminated because the lock was lost or about to expire.
   private func supervise(_ command: RunningCommand) async -> Bool {
     var wasCutShort = false
     var deadline: ContinuousClock.Instant?
@@ -113,7 +113,8 @@ package struct LockProtectedCommand {
       if let status = command.state.exitStatus {
         let since = exitTime ?? .now
         exitTime = since
-        // Remaining child processes may still be flushing output, as in `tee >(gzip > log.gz)`.
+        // Unless a signal stopped the command, give its remaining child processes the grace period.
+        // They may still be flushing output, as in `tee >(gzip > log.gz)`.
         let wasStopped = wasSignaled && status != .exited(0)
         if wasStopped || .now >= since + gracePeriod { terminateLeftovers(of: command) }
       }
@@ -126,8 +127,8 @@ package struct LockProtectedCommand {
     return wasCutShort || command.state.hasExpired
   }
 
-  /// Forwards a signal. Ctrl-C and SIGHUP do not start the grace period, because a shell continues
-  /// after the former and a service reloads on the latter.
+  /// Forwards a signal to the command. Ctrl-C and SIGHUP do not start the countdown to SIGKILL,
+  /// because interactive shells survive Ctrl-C and daemons reload on SIGHUP.
   private func forward(_ signal: StopSignals.ReceivedSignal, to command: RunningCommand) {
     if signal.number == SIGHUP { return command.tree.signalCommand(SIGHUP) }
     if !signal.isKeystroke { command.stop(with: signal.number) }

@@ -25,23 +25,24 @@ final class RunningCommand {
     state.isGone || state.isAbandoned || killedAt.map { .now > $0 + Limits.killTimeout } == true
   }
 
-  /// Whether the grace period has begun.
+  /// Whether a stop was requested, which starts the grace period before SIGKILL.
   var isStopping: Bool { killTime != nil }
 
-  /// Begins the grace period.
-  /// - Parameter number: the signal for the whole tree; nil if the terminal has sent one.
+  /// Signals the process tree and starts the grace period before SIGKILL.
+  /// - Parameter number: The signal to send, or nil if the terminal has already delivered one.
   func stop(with number: Int32?) {
     if let number { tree.signal(number) }
     wasTerminated = wasTerminated || number == SIGTERM
     killTime = killTime ?? .now + gracePeriod
   }
 
-  /// Stops the tree with SIGTERM, unless it has been sent one.
+  /// Sends SIGTERM to the process tree, at most once.
   func terminate() {
     if !wasTerminated { stop(with: SIGTERM) }
   }
 
-  /// Waits briefly for a change, also in a cancelled task.
+  /// Sends SIGKILL if the grace period has ended, then waits briefly for the process state to
+  /// change. Waits even if the task is canceled.
   func poll() async {
     if killedAt == nil, let killTime, .now >= killTime {
       tree.signal(SIGKILL)

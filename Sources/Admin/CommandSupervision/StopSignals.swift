@@ -5,7 +5,8 @@ internal import Synchronization
 package enum StopSignals {
   struct ReceivedSignal {
     let number: Int32
-    /// Ctrl-C or Ctrl-\, which the terminal has sent to the command too.
+    /// Whether the signal came from the keyboard, such as Ctrl-C. The terminal has then also
+    /// delivered it to the child command.
     let isKeystroke: Bool
   }
 
@@ -17,8 +18,8 @@ package enum StopSignals {
   package static func installHandlers() {
     // Both lazy statics must be initialized before a signal handler accesses them.
     last.store(0, ordering: .relaxed)
-    // Shell scripts start background jobs with SIGINT ignored. Honor that for Ctrl-C, but not for
-    // kill(1).
+    // Shell scripts start background jobs with SIGINT ignored. In that case, keep ignoring Ctrl-C,
+    // but still handle signals sent by kill(1).
     ignoresKeystrokes.store(isIgnored(SIGINT), ordering: .relaxed)
     var action = sigaction()
     action.sa_flags = SA_SIGINFO | SA_RESTART
@@ -43,7 +44,8 @@ package enum StopSignals {
     // Do not re-raise SIGQUIT, which would dump core after a graceful stop.
     if number != SIGQUIT {
       signal(number, SIG_DFL)
-      // Worker threads block signals, and another thread might take it only after `exit` below.
+      // Unblock and raise the signal on this thread. Worker threads block signals, and delivery to
+      // another thread could come after the `exit` below.
       var unblocked = sigset_t()
       sigaddset(&unblocked, number)
       pthread_sigmask(SIG_UNBLOCK, &unblocked, nil)

@@ -35,7 +35,8 @@ struct UserCommand {
     value.utf8.count <= Limits.variableBytes && !value.utf8.contains(0) ? value : nil
   }
 
-  /// An unnamed file with these bytes: unlike a pipe, it needs no writer while the command reads.
+  /// Creates an unnamed temporary file containing `bytes`, for the command's standard input. A pipe
+  /// would require writing concurrently while the command reads.
   private static func file(
     of bytes: Bytes
   ) throws(CommandFailure) -> UnsafeMutablePointer<FILE> {

@@ -87,7 +87,8 @@ package struct WatchCommandRunner: Sendable {
     }
     while commands.contains(where: { !$0.isFinished }) {
       for command in commands where !command.isFinished {
-        // Background processes of a shell ignore SIGINT and SIGQUIT.
+        // Once the command has exited, send SIGTERM to its remaining processes, because a shell's
+        // background jobs ignore SIGINT and SIGQUIT.
         if command.state.exitStatus != nil { command.terminate() }
         await command.poll()
       }

@@ -8,45 +8,51 @@ enum Limits {
   /// The maximum key and value bytes that `load` has in flight: a quarter of a node's budget for
   /// all clients.
   static let loadBytes = 16 << 20
-  /// The maximum key and value bytes in a batched transaction. In base64, this is a third of a
-  /// node's `body_bytes`.
+  /// The maximum total size of the keys and values in a batched transaction. Encoded in base64,
+  /// this is a third of a node's request body limit.
   static let batchBytes = 1 << 20
-  /// The number of keys in the first page read from etcd. Eight maximum-size values in base64 are
-  /// half of the client's response limit.
+  /// The number of keys in the first page read from etcd. Even eight maximum-size values, encoded
+  /// in base64, fit within the client's response size limit.
   static let firstPageKeys = 8
-  /// The maximum key count and the target byte size of later pages.
+  /// The maximum number of keys in a page read from etcd. `pageBytes` is the target size of a page.
   static let pageKeys = 500
   static let pageBytes = 4 << 20
-  /// Bytes of a key that an error message shows.
+  /// The maximum number of bytes of a key that are shown in an error message.
   static let shownKeyBytes = 100
   /// The number of CSV rows sampled to detect the separator. Parsing them takes about a
   /// millisecond.
   static let separatorSampleRows = 200
-  /// The number of a lease's keys that are looked up in the source, one request each, to recognize
-  /// an earlier copy.
+  /// The maximum number of a lease's keys that are looked up in etcd, one request each, to
+  /// determine whether an earlier import created the lease.
   static let comparedLeaseKeys = 100
-  /// The minimum gap between etcd's revision and the destination's: 11 days at 10,000 writes per
-  /// second.
+  /// The minimum distance by which the destination's revision is raised above etcd's. At 10,000
+  /// writes per second, etcd would need 11 days to catch up.
   static let revisionGap: UInt64 = 10_000_000_000
-  /// The number of keys that a message lists. Further keys are only counted.
+  /// The maximum number of keys listed in a message. Further keys are only counted.
   static let shownKeys = 10
-  /// Concurrent requests of an import: enough to share commits, and within the client's pool.
+  /// The maximum number of concurrent requests during an import: enough for the server to batch
+  /// their commits, and within the size of the client's connection pool.
   static let importRequests = 32
-  /// Attempts at a step of an import that a concurrent change can undo. One repair normally
-  /// suffices, so more failures mean that the cause persists.
+  /// The maximum number of attempts at an import step that a concurrent change can undo. One retry
+  /// normally suffices, so repeated failures indicate a persistent cause.
   static let importAttempts = 5
-  /// The longest TTL that a node grants, a hundred years; etcd allows 285.
+  /// The maximum lease TTL that a node grants: 100 years. etcd allows 285 years, so longer TTLs are
+  /// capped on import.
   static let leaseSeconds: UInt64 = 3_155_760_000
-  /// Leases in one renewal: a fifth of what a node accepts, so that other writes do not wait long.
-  static let renewedLeases = 2000
+  /// The maximum number of leases per renewal request. It is a fifth of the server's limit, so that
+  /// a renewal does not delay other writes for long.
+  static let leasesPerRenewal = 2000
   /// How often an import looks for leases to renew: a tenth of the shortest TTL.
-  static let leaseScan: Duration = .milliseconds(100)
-  /// The longest time between renewals, and so the longest that a lost lease goes unnoticed.
-  static let leaseRenewal: Duration = .seconds(10)
-  /// The shortest time between two listings of the source's leases.
-  static let leaseListing: Duration = .seconds(1)
-  /// How long an import waits for further changes: about the time of a commit.
-  static let changePoll: Duration = .milliseconds(10)
-  /// How long a watch may withhold changes that the source is known to have.
-  static let watchStall: Duration = .seconds(60)
+  static let leaseScanInterval: Duration = .milliseconds(100)
+  /// The maximum time between renewals of a copied lease, which also bounds how long its loss can
+  /// go unnoticed.
+  static let leaseRenewalInterval: Duration = .seconds(10)
+  /// The minimum time between two requests for etcd's list of leases.
+  static let leaseListInterval: Duration = .seconds(1)
+  /// How long an import sleeps before it checks the watch buffer again: about the duration of one
+  /// commit.
+  static let changePollInterval: Duration = .milliseconds(10)
+  /// An import fails if etcd's watch delivers nothing for this long although etcd is known to have
+  /// newer revisions.
+  static let watchStallTimeout: Duration = .seconds(60)
 }

@@ -1,13 +1,13 @@
 /// A failure to decode bytes. The caller must reject the whole message or record and never use part
 /// of it.
 public enum BinaryDecodingError: Error, Equatable, Sendable {
-  /// The bytes end before the value does.
+  /// The input ended in the middle of a value.
   case truncated(needed: Int, available: Int)
   /// A length or count exceeds the limit that the reader set for it.
   case tooLong(length: Int, limit: Int)
-  /// A value that this version does not know; a newer peer or file wrote it, or it is damaged.
+  /// An unrecognized code or tag. Either a newer version wrote the data, or the data is corrupt.
   case unknown(String, value: UInt64)
-  /// Well-formed parts that contradict each other.
+  /// The fields decoded successfully, but their values are invalid or contradict each other.
   case inconsistent(String)
   /// Bytes remain after the last value.
   case trailing(Int)
@@ -29,8 +29,8 @@ public struct ByteReader: Sendable {
   /// The number of unread bytes.
   public var remaining: Int { bytes.endIndex - offset }
 
-  /// The next one, two, four or eight bytes as a little-endian number; throws `truncated` when
-  /// there are fewer.
+  /// Reads one byte. Like the wider, little-endian integer reads below, it throws `truncated` if
+  /// too few bytes remain.
   public mutating func readUInt8() throws(BinaryDecodingError) -> UInt8 { try readInteger() }
   public mutating func readUInt16() throws(BinaryDecodingError) -> UInt16 { try readInteger() }
   public mutating func readUInt32() throws(BinaryDecodingError) -> UInt32 { try readInteger() }
@@ -43,7 +43,7 @@ public struct ByteReader: Sendable {
     return byte == 1
   }
 
-  /// The next `count` bytes, sharing the buffer.
+  /// Reads `count` bytes and returns them as a slice of the input, without copying.
   public mutating func readRaw(_ count: Int) throws(BinaryDecodingError) -> Bytes {
     guard count >= 0, count <= remaining else {
       throw .truncated(needed: count, available: remaining)
@@ -53,7 +53,8 @@ public struct ByteReader: Sendable {
     return bytes[start..<offset]
   }
 
-  /// A 32-bit length of at most `limit`, then that many bytes, sharing the buffer.
+  /// Reads a 32-bit length prefix and that many bytes, without copying. Throws if the length
+  /// exceeds `limit`.
   public mutating func readSized(limit: Int) throws(BinaryDecodingError) -> Bytes {
     let count = Int(try readUInt32())
     guard count <= limit else { throw .tooLong(length: count, limit: limit) }
@@ -70,14 +71,14 @@ public struct ByteReader: Sendable {
     return text
   }
 
-  /// A 32-bit count of at most `limit` items.
+  /// Reads a 32-bit item count. Throws if it exceeds `limit`.
   public mutating func readCount(limit: Int) throws(BinaryDecodingError) -> Int {
     let count = Int(try readUInt32())
     guard count <= limit else { throw .tooLong(length: count, limit: limit) }
     return count
   }
 
-  /// A presence byte, then the value when there is one.
+  /// Reads a one-byte presence flag and, if it is set, decodes the value with `body`.
   public mutating func readOptional<Value>(
     _ body: (inout ByteReader) throws(BinaryDecodingError) -> Value
   ) throws(BinaryDecodingError) -> Value? {

@@ -3,7 +3,7 @@ public struct ByteWriter: Sendable {
   /// The bytes written so far.
   public private(set) var bytes: [UInt8]
 
-  /// - Parameter capacity: bytes to reserve; a hint.
+  /// - Parameter capacity: the number of bytes to reserve initially. The buffer grows as needed.
   public init(capacity: Int = 0) {
     bytes = []
     if capacity > 0 { bytes.reserveCapacity(capacity) }
@@ -26,27 +26,27 @@ public struct ByteWriter: Sendable {
   /// Appends the bytes without a length prefix.
   public mutating func write(raw: UnsafeRawBufferPointer) { bytes.append(contentsOf: raw) }
 
-  /// A 32-bit length, then the bytes.
+  /// Appends the bytes with a 32-bit length prefix.
   public mutating func write(sized: [UInt8]) { write(sized: sized[...]) }
 
   // Not generic over collections, so that the payload is copied in bulk even when called from
   // another module.
-  /// A 32-bit length, then the bytes.
+  /// Appends the bytes with a 32-bit length prefix.
   public mutating func write(sized: Bytes) {
     write(length: sized.count)
     bytes.append(contentsOf: sized)
   }
 
-  /// A 32-bit length, then the text as UTF-8.
+  /// Appends the text as UTF-8 with a 32-bit length prefix.
   public mutating func write(text: String) { write(sized: Array(text.utf8)) }
 
-  /// A 32-bit length, then the bytes.
+  /// Appends the bytes with a 32-bit length prefix.
   public mutating func write(sized: UnsafeRawBufferPointer) {
     write(length: sized.count)
     bytes.append(contentsOf: sized)
   }
 
-  /// A presence byte, then the value when there is one.
+  /// Appends a one-byte presence flag and, if `value` is not nil, encodes it with `body`.
   public mutating func write<Value>(
     optional value: Value?, _ body: (inout ByteWriter, Value) -> Void
   ) {

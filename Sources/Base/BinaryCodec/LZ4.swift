@@ -38,8 +38,8 @@ public enum LZ4 {
     return block.isEmpty ? nil : block
   }
 
-  /// Exactly `length` raw bytes from `block`. `length` is checked against `limit` before any
-  /// allocation, because it comes from a header that may be damaged or hostile.
+  /// Decompresses `block` into exactly `length` bytes. `length` is checked against `limit` before
+  /// any allocation, because it comes from a header that may be corrupt or malicious.
   public static func decompressBlock(
     _ block: Bytes, length: Int, limit: Int
   ) throws(DecompressionError) -> [UInt8] {
@@ -111,7 +111,8 @@ public enum LZ4 {
     let length = Int(info.contentSize)
     let body = frame.dropFirst(consumed)
     var options = LZ4F_decompressOptions_t()
-    // Promises LZ4 that the decompressed bytes do not move between its calls.
+    // Declare that the output buffer stays in place between calls, so that LZ4 need not keep its
+    // own copy of recent output.
     options.stableDst = 1
     var isComplete = false
     let raw = [UInt8](unsafeUninitializedCapacity: length) { target, written in

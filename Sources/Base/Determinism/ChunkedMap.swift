@@ -27,14 +27,15 @@
     }
   }
 
-  /// Changes the value of a key in place; nil when there is none.
+  /// Modifies the value for `key` in place. Returns the result of `change`, or nil if the key is
+  /// absent.
   @inlinable @discardableResult
   public mutating func update<Result>(_ key: Key, _ change: (inout Value) -> Result) -> Result? {
     guard let position = find(key), position.exists else { return nil }
     return change(&chunks[position.chunk][position.entry].value)
   }
 
-  /// Returns the value that the key had.
+  /// Removes `key` and returns its value, or nil if the key is absent.
   @inlinable @discardableResult
   public mutating func remove(_ key: Key) -> Value? {
     guard let position = find(key), position.exists else { return nil }

@@ -6,7 +6,8 @@
 ///
 /// Inlinable because every log entry and every superseded version passes through such a queue.
 @frozen public struct ChunkedQueue<Element> {
-  // Chunks of `chunkCount` elements, the last one shorter; never an empty one.
+  // Every chunk holds `chunkCount` elements, except that the last may hold fewer. No chunk is
+  // empty.
   @usableFromInline var chunks: [[Element]] = []
   // The number of already removed elements at the start of the first chunk. Less than `chunkCount`.
   @usableFromInline var head = 0
@@ -58,7 +59,8 @@
     precondition(count <= self.count, "ChunkedQueue: \(count) of \(self.count) shall go")
     head += count
     let consumedChunks = head / Self.chunkCount
-    // When the queue is empty now, its last chunk may be partly filled.
+    // Check separately whether all elements were removed, because `consumedChunks` does not count a
+    // partly filled last chunk.
     let isEmpty = head == (chunks.count - 1) * Self.chunkCount + (chunks.last?.count ?? 0)
     if isEmpty || consumedChunks > 0 {
       let retiredCount = isEmpty ? chunks.count : consumedChunks

@@ -29,7 +29,8 @@ package struct DurationText: Sendable {
 
   package init(_ text: some StringProtocol) { self.init(Array(text.utf8)[...]) }
 
-  /// The number, if it consists of decimal digits and fits 64 bits.
+  /// The numeric part as an integer, or nil unless it consists of decimal digits and fits in 64
+  /// bits.
   package var integer: UInt64? {
     guard !number.isEmpty else { return nil }
     var value: UInt64 = 0
@@ -41,7 +42,8 @@ package struct DurationText: Sendable {
     return value
   }
 
-  /// The number, which may have a sign, a fraction or an exponent.
+  /// The numeric part as a floating-point value, allowing a sign, fraction and exponent. Nil if it
+  /// is not a number.
   package var real: Double? { Double(String(decoding: number, as: UTF8.self)) }
 
   /// The duration in milliseconds; nil unless the number is an integer and the result fits 64 bits.

@@ -17,7 +17,7 @@
   /// The values in key order.
   @inlinable public var values: [Value] { sortedValues }
 
-  /// Later pairs win over earlier ones of the same key.
+  /// Creates a map from key-value pairs. If a key is repeated, its last value is kept.
   @inlinable public init(_ pairs: some Sequence<(Key, Value)>) {
     for (key, value) in pairs { self[key] = value }
   }
@@ -48,8 +48,8 @@
     }
   }
 
-  /// Changes the value at `key` in place; returns nil, and does not call `change`, when there is
-  /// none.
+  /// Modifies the value for `key` in place. Returns the result of `change`, or nil if the key is
+  /// absent.
   @inlinable public mutating func update<Result>(
     _ key: Key, _ change: (inout Value) -> Result
   ) -> Result? {

@@ -1,7 +1,7 @@
-/// A length of time in nanoseconds, never negative.
+/// A non-negative duration in nanoseconds, up to 584 years.
 ///
-/// The standard library's `Duration` counts attoseconds in 128 bits; the core adds and compares
-/// times on every input, so it uses one machine word. 2^64 ns is 584 years.
+/// It fits in one machine word, unlike the standard library's 128-bit `Duration`, because the Raft
+/// core adds and compares times for every event.
 public struct TimeSpan: Comparable, Hashable, Sendable {
   public let nanoseconds: UInt64
 

@@ -4,7 +4,7 @@ extension JSONScanner {
     String(decoding: try readBytes(), as: UTF8.self)
   }
 
-  /// A string as its UTF-8 bytes, which share the buffer unless the text has escapes.
+  /// Reads a JSON string as UTF-8 bytes. The bytes are copied only if the string contains escapes.
   public mutating func readBytes() throws(JSONError) -> ArraySlice<UInt8> {
     try consume(UInt8(ascii: "\""), "a string")
     let start = cursor
@@ -102,7 +102,8 @@ extension JSONScanner {
     }
   }
 
-  /// The text of a number by the grammar of RFC 8259, section 6, or of a string that holds one.
+  /// Reads a JSON number (RFC 8259, section 6) or a quoted number, and returns its offset and
+  /// unparsed text.
   mutating func numberText() throws(JSONError) -> (start: Int, digits: String) {
     skipSpace()
     let start = offset

@@ -71,7 +71,7 @@ public struct JSONScanner: Sendable {
     try advance(closing: UInt8(ascii: "]"), "a comma or a closing bracket")
   }
 
-  /// The literal true or false.
+  /// Reads the JSON literal `true` or `false`.
   public mutating func readBool() throws(JSONError) -> Bool {
     skipSpace()
     if consumeLiteral("true") { return true }
@@ -79,7 +79,8 @@ public struct JSONScanner: Sendable {
     throw .expected("true or false", at: offset)
   }
 
-  /// Whether the next value is null; if so it is read.
+  /// Consumes the next value and returns true if it is `null`. Otherwise leaves it unread and
+  /// returns false.
   public mutating func readNull() throws(JSONError) -> Bool {
     guard try peek() == .null else { return false }
     guard consumeLiteral("null") else { throw .expected("null", at: offset) }
@@ -103,7 +104,7 @@ public struct JSONScanner: Sendable {
     return number
   }
 
-  /// A number with or without a fraction, as the nearest double.
+  /// Reads any JSON number, rounded to the nearest `Double`.
   public mutating func readDouble() throws(JSONError) -> Double {
     guard try peek() == .number else { throw .expected("a number", at: offset) }
     let (start, digits) = try numberText()
@@ -182,7 +183,8 @@ public struct JSONScanner: Sendable {
     depth += 1
   }
 
-  /// Moves to the next item of the innermost container; false when `bracket` closed it.
+  /// Moves to the next item of the innermost object or array. Returns false after consuming its
+  /// closing `bracket`.
   private mutating func advance(
     closing bracket: UInt8, _ expected: String
   ) throws(JSONError) -> Bool {

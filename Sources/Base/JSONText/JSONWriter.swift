@@ -7,7 +7,7 @@ public struct JSONWriter: Sendable {
   public private(set) var bytes: [UInt8]
   private var needsComma = false
 
-  /// - Parameter capacity: bytes to reserve; a hint.
+  /// - Parameter capacity: the number of bytes to reserve initially. The buffer grows as needed.
   public init(capacity: Int = 256) {
     bytes = []
     bytes.reserveCapacity(capacity)
@@ -25,7 +25,7 @@ public struct JSONWriter: Sendable {
   public mutating func beginArray() { open(UInt8(ascii: "[")) }
   public mutating func endArray() { close(UInt8(ascii: "]")) }
 
-  /// The name of the member whose value comes next.
+  /// Writes the name of an object member. The caller must write its value next.
   public mutating func name(_ name: StaticString) { self.name(name, suffix: "") }
 
   /// Writes the number in decimal. Many parsers keep only 53 bits; use `value(hexadecimal:)` for
@@ -50,26 +50,26 @@ public struct JSONWriter: Sendable {
     bytes.append(contentsOf: number.description.utf8)
   }
 
-  /// The literal true or false.
+  /// Writes the JSON literal `true` or `false`.
   public mutating func value(_ flag: Bool) {
     appendSeparator()
     append(literal: flag ? "true" : "false")
   }
 
-  /// The literal null.
+  /// Writes the JSON literal `null`.
   public mutating func null() {
     appendSeparator()
     append(literal: "null")
   }
 
-  /// A string, with the escapes that JSON demands and no others.
+  /// Writes a JSON string, escaping only the characters that JSON requires.
   public mutating func value(_ text: String) {
     appendSeparator()
     var text = text
     text.withUTF8 { append(quoted: UnsafeRawBufferPointer($0)) }
   }
 
-  /// A string of UTF-8 bytes.
+  /// Writes the bytes as a JSON string. They must be valid UTF-8.
   public mutating func value(text: ArraySlice<UInt8>) {
     precondition(UTF8Text.isWellFormed(text), "JSONWriter: \(text.count) bytes are not UTF-8")
     appendSeparator()
@@ -82,8 +82,8 @@ public struct JSONWriter: Sendable {
     bytes.append(contentsOf: document)
   }
 
-  /// Sixteen hexadecimal digits as a string: 64 bits that most JSON readers would round to a
-  /// double.
+  /// Writes the number as a string of 16 hexadecimal digits, because most JSON parsers would round
+  /// a 64-bit number to a double.
   public mutating func value(hexadecimal number: UInt64) {
     appendSeparator()
     bytes.append(UInt8(ascii: "\""))
@@ -94,7 +94,8 @@ public struct JSONWriter: Sendable {
     bytes.append(UInt8(ascii: "\""))
   }
 
-  /// The member `name` as a string when `data` is UTF-8, else `name_b64` in Base64.
+  /// Writes `data` as a string member if it is valid UTF-8. Otherwise writes it in Base64, with
+  /// `_b64` appended to the member's name.
   public mutating func member(_ name: StaticString, data: ArraySlice<UInt8>) {
     if UTF8Text.isWellFormed(data) {
       self.name(name)
@@ -109,7 +110,7 @@ public struct JSONWriter: Sendable {
     }
   }
 
-  /// A name and its value in one call.
+  /// Writes an object member: its name, followed by its value.
   public mutating func member(_ name: StaticString, _ number: UInt64) {
     self.name(name)
     value(number)
@@ -135,8 +136,8 @@ public struct JSONWriter: Sendable {
   }
 
   private mutating func name(_ name: StaticString, suffix: StaticString) {
-    // One append for the whole name: a document has many names, and each append checks the array's
-    // capacity.
+    // Append the name and its punctuation in one call, so that the array's capacity is checked only
+    // once per name.
     bytes.append(addingCapacity: name.utf8CodeUnitCount + suffix.utf8CodeUnitCount + 4) { text in
       if needsComma { text.append(UInt8(ascii: ",")) }
       text.append(UInt8(ascii: "\""))

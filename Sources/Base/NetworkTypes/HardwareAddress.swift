@@ -1,4 +1,4 @@
-/// The address of an Ethernet interface: six bytes, compared as bytes.
+/// A six-byte Ethernet MAC address.
 public struct HardwareAddress: Hashable, Comparable, Sendable, CustomStringConvertible {
   /// The six bytes of the MAC address.
   public let bytes: [UInt8]

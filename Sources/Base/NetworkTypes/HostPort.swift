@@ -8,13 +8,13 @@ package struct HostPort: Hashable, Sendable, CustomStringConvertible {
 
     /// An IPv6 address without brackets, as in `::1:7379`. The last colon starts the port.
     package static let unbracketedIPv6 = ParseOptions(rawValue: 1)
-    /// Hosts that contain slashes, spaces or characters outside printable ASCII.
+    /// Accepts host names that contain slashes, spaces or characters outside printable ASCII.
     package static let anyCharacters = ParseOptions(rawValue: 2)
-    /// Port 0, for which a listener gets a free port.
+    /// Accepts port 0, which makes the kernel choose a free port for a listener.
     package static let portZero = ParseOptions(rawValue: 4)
   }
 
-  /// The part of a text that is missing or invalid.
+  /// Identifies which part of a `host:port` string is missing or invalid.
   package enum ParseError: Error {
     case host, port
   }

@@ -1,11 +1,12 @@
 extension IPAddress: CustomStringConvertible {
-  /// Reads dotted decimal without leading zeros (RFC 6943 §3.1.1, the strict form), or the text of
-  /// RFC 4291 §2.2. Nil for anything else: no ports, no prefixes, no zones, no white space.
+  /// Parses an IPv4 address in strict dotted decimal without leading zeros (RFC 6943 §3.1.1), or an
+  /// IPv6 address (RFC 4291 §2.2). Returns nil if the text has a port, prefix length, zone or
+  /// whitespace, or is otherwise invalid.
   public init?(_ text: String) {
     let text = Array(text.utf8)
-    if let bytes = Self.dottedDecimal(text[...]) {
+    if let bytes = Self.parseIPv4(text[...]) {
       self.init(.v4, bytes)
-    } else if let bytes = Self.hexadecimal(text[...]) {
+    } else if let bytes = Self.parseIPv6(text[...]) {
       self.init(.v6, bytes)
     } else {
       return nil
@@ -22,7 +23,7 @@ extension IPAddress: CustomStringConvertible {
 
   // MARK: Parsing
 
-  private static func dottedDecimal(_ text: ArraySlice<UInt8>) -> [UInt8]? {
+  private static func parseIPv4(_ text: ArraySlice<UInt8>) -> [UInt8]? {
     let parts = text.split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
     guard parts.count == 4 else { return nil }
     var bytes: [UInt8] = []
@@ -40,7 +41,7 @@ extension IPAddress: CustomStringConvertible {
     return bytes
   }
 
-  private static func hexadecimal(_ text: ArraySlice<UInt8>) -> [UInt8]? {
+  private static func parseIPv6(_ text: ArraySlice<UInt8>) -> [UInt8]? {
     let colon = UInt8(ascii: ":")
     let gap = text.indices.dropLast().first { text[$0] == colon && text[$0 + 1] == colon }
     guard let gap else {
@@ -62,7 +63,7 @@ extension IPAddress: CustomStringConvertible {
     guard parts.count <= 8 else { return nil }
     var bytes: [UInt8] = []
     for (index, part) in parts.enumerated() {
-      if index == parts.count - 1, endsAddress, let ipv4Bytes = dottedDecimal(part) {
+      if index == parts.count - 1, endsAddress, let ipv4Bytes = parseIPv4(part) {
         bytes += ipv4Bytes
         continue
       }

@@ -68,7 +68,7 @@ public struct IPAddress: Hashable, Comparable, Sendable {
     }
   }
 
-  /// IPv4 first, then by bytes.
+  /// Orders IPv4 addresses before IPv6 addresses, and addresses of the same family by their bytes.
   public static func < (a: Self, b: Self) -> Bool {
     a.family == b.family ? a.bytes.lexicographicallyPrecedes(b.bytes) : a.family < b.family
   }

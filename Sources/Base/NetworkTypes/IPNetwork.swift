@@ -4,7 +4,7 @@ public struct IPNetwork: Hashable, Sendable, CustomStringConvertible {
   /// The prefix length in bits.
   public let length: Int
 
-  /// Nil when the prefix is longer than an address.
+  /// Returns nil if the prefix `length` is negative or exceeds the number of bits in the address.
   public init?(_ address: IPAddress, length: Int) {
     guard (0...address.bytes.count * 8).contains(length) else { return nil }
     self.address = address

@@ -9,16 +9,17 @@ package struct PortForwardingRule: Hashable, Sendable {
     package init(_ address: IPAddress, port: UInt16) { (self.address, self.port) = (address, port) }
   }
 
-  /// Large enough to match backend weights within a few percent, and small enough for one netlink
-  /// message.
+  /// The number of hash buckets that are divided among the backends. It is large enough to match
+  /// backend weights within a few percent, and small enough to fit in one netlink message.
   package static let bucketCount = 1024
 
   package let port: UInt16
   package let isUDP: Bool
   package let seed: UInt32
-  /// All backends, including those without buckets, which may still have connections.
+  /// All backends, including those that get no new connections but may still have established ones.
   package let targets: [Target]
-  /// Indexes into `targets`: `bucketCount` of them, or none if no backend is available.
+  /// Maps each of the `bucketCount` hash buckets to an index in `targets`. Empty if no backend is
+  /// available.
   package let buckets: [UInt8]
 
   package init(port: UInt16, isUDP: Bool, seed: UInt32, targets: [Target], buckets: [UInt8]) {

@@ -81,6 +81,6 @@ struct Kvctl: AsyncParsableCommand {
 
   /// Parses the arguments, excluding the program name, into a command.
   static func parsed(_ arguments: [String]) throws -> any ParsableCommand {
-    try parseAsRoot(PutArgumentSanitizer.ordered(LeadingOptions.moved(arguments)))
+    try parseAsRoot(PutArgumentSanitizer.ordered(LeadingOptionReorderer.moved(arguments)))
   }
 }

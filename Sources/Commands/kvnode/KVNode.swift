@@ -14,7 +14,7 @@ import UnixSignals
 @main
 enum KVNode {
   // Logging must not block the event loop when the log's reader is slow.
-  private static let lines = BackgroundLogWriter(program: "kvnode")
+  private static let logWriter = BackgroundLogWriter(program: "kvnode")
   private static let checkFlag = "--check-config"
 
   static func main() async {
@@ -47,10 +47,11 @@ enum KVNode {
       return print("the configuration is valid")
     }
     configuration.version = String(cString: build_version())
-    configuration.processMetrics = Heap.write
+    configuration.processMetrics = HeapStatistics.write
     do {
       try ProcessUser.dropPrivileges(configuration) { warning in
-        // Unbuffered, because the process is about to be replaced.
+        // Write the warning directly to standard error, because the upcoming exec would discard
+        // buffered log output.
         let line = Array("kvnode: \(warning)\n".utf8)
         _ = write(STDERR_FILENO, line, line.count)
       }
@@ -59,7 +60,7 @@ enum KVNode {
     } catch {
       terminate(1, "kvnode: \(error)")
     }
-    lines.finish()
+    logWriter.finish()
   }
 
   /// Replaces this process with `kvctl member join`, which joins the cluster and then starts
@@ -67,7 +68,7 @@ enum KVNode {
   private static func join() -> Never {
     let command = ["kvctl", "member"] + CommandLine.arguments.dropFirst()
     let arguments = command.map { strdup($0) } + [nil]
-    if let sibling = Executable.sibling("kvctl") { execv(sibling, arguments) }
+    if let sibling = ExecutableLocator.sibling("kvctl") { execv(sibling, arguments) }
     execvp("kvctl", arguments)
     terminate(
       1, "kvnode: join requires kvctl, which was not found in kvnode's directory or in PATH")
@@ -75,24 +76,26 @@ enum KVNode {
 
   private static func run(_ configuration: NodeConfiguration) async throws {
     let format = configuration.logFormat
-    LoggingSystem.bootstrap { NodeLogHandler(label: $0, format: format, stream: lines) }
-    // Trapped first, so that a signal during startup stops the node cleanly once it has started.
+    LoggingSystem.bootstrap { NodeLogHandler(label: $0, format: format, stream: logWriter) }
+    // Trap the signals before starting the server, so that a signal during startup causes a clean
+    // shutdown afterwards.
     let signals = await UnixSignalsSequence(trapping: .sigterm, .sigint)
-    // Further signals must not interrupt the shutdown.
+    // Keep the signals trapped until this function returns, so that a second signal cannot
+    // interrupt the shutdown.
     defer { withExtendedLifetime(signals) {} }
     let server = try await Server(configuration, logger: nil, ownsProcess: true)
-    ServiceManager.serving(on: server.eventLoop)
+    SystemdNotifier.notifyReady(on: server.eventLoop)
     Task {
       var iterator = signals.makeAsyncIterator()
       guard await iterator.next() != nil else { return }
-      ServiceManager.stopping()
+      SystemdNotifier.notifyStopping()
       server.requestStop()
     }
     try await server.waitUntilStopped()
   }
 
   private static func terminate(_ code: Int32, _ reason: String) -> Never {
-    lines.finish(reason)
+    logWriter.finish(reason)
     exit(code)
   }
 

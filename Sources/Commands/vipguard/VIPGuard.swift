@@ -8,15 +8,15 @@ import Glibc
 @main
 enum VIPGuard {
   static func main() {
-    let flags: Flags
+    let flags: CommandLineOptions
     do throws(SystemError) {
-      flags = try Flags(CommandLine.arguments)
+      flags = try CommandLineOptions(CommandLine.arguments)
     } catch {
       GuardLog.terminate(2, "\(error)")
     }
     do {
       switch flags.mode {
-      case .help: print(Flags.usage)
+      case .help: print(CommandLineOptions.usage)
       case .version: print("vipguard " + String(cString: build_version()))
       case .hold(let unit): try ManagedUnitSupervisor(unit).run()
       case .clean(let addresses): try GuardService.clean(addresses)

@@ -1,20 +1,20 @@
 public import BinaryCodec
 public import RaftTypes
 
-/// The bytes of one entry: encoded alike in the log and between peers.
+/// The binary encoding of a log entry, used both in the log files and between peers.
 ///
 /// ```
 /// term u64 | index u64 | log time u64 | kind u8 | length u32 | payload
 /// ```
-/// Integers are little-endian. Checksums belong to what surrounds the entry: the log's record, the
-/// peers' frame. Formats: docs/internals/ON-DISK-FORMAT.md, docs/internals/WIRE-FORMAT.md.
+/// Integers are little-endian. The enclosing log record or peer frame provides the checksum. See
+/// docs/internals/ON-DISK-FORMAT.md and docs/internals/WIRE-FORMAT.md.
 public enum EntryFormat {
   /// Bytes before the payload.
   public static let headerSize = 29
   /// The longest payload that is ever read or written, in bytes.
   public static let payloadLimit = 16 << 20
 
-  enum Kind: UInt8 {
+  enum PayloadTag: UInt8 {
     case genesis = 1
     case termStart = 2
     case membership = 3
@@ -35,7 +35,8 @@ public enum EntryFormat {
     }
   }
 
-  // These payloads are rare and complex, so they are measured by encoding them.
+  // Measures an entry by encoding it. Used only for membership and genesis entries, which are rare
+  // and have a complex layout.
   private static func encodedSize(of entry: Entry) -> Int {
     var writer = ByteWriter()
     write(entry, to: &writer)
@@ -63,7 +64,7 @@ public enum EntryFormat {
   // Hot path: runs once for the log and once per peer, so the header is written with a single
   // append.
   private static func write(
-    _ entry: Entry, _ kind: Kind, _ payload: Bytes, to writer: inout ByteWriter
+    _ entry: Entry, _ kind: PayloadTag, _ payload: Bytes, to writer: inout ByteWriter
   ) {
     precondition(payload.count <= payloadLimit, "EntryFormat: payload of \(payload.count) bytes")
     withUnsafeTemporaryAllocation(byteCount: headerSize, alignment: 1) { header in
@@ -85,7 +86,7 @@ public enum EntryFormat {
     let index = LogIndex(try reader.readUInt64())
     let time = LogTime(milliseconds: try reader.readUInt64())
     let code = try reader.readUInt8()
-    guard let kind = Kind(rawValue: code) else {
+    guard let kind = PayloadTag(rawValue: code) else {
       throw .unknown("entry kind", value: UInt64(code))
     }
     let bytes = try reader.readSized(limit: payloadLimit)
@@ -94,7 +95,9 @@ public enum EntryFormat {
       payload: try payload(kind, bytes))
   }
 
-  private static func payload(_ kind: Kind, _ bytes: Bytes) throws(BinaryDecodingError) -> Payload {
+  private static func payload(_ kind: PayloadTag, _ bytes: Bytes) throws(BinaryDecodingError)
+    -> Payload
+  {
     switch kind {
     case .command: return .command(bytes)
     case .termStart: return .termStart(claim: bytes)

@@ -3,7 +3,7 @@ package import RaftTypes
 /// A handshake with a node of the same cluster but of another recovery epoch.
 package struct EpochMismatchReport: Hashable, Sendable {
   /// How far the other node's identity was verified.
-  package enum Source: Hashable, Sendable {
+  package enum PeerVerification: Hashable, Sendable {
     /// The response came from the member's current address and, if this node uses TLS, with the
     /// member's certificate.
     case member
@@ -17,9 +17,9 @@ package struct EpochMismatchReport: Hashable, Sendable {
   /// The member that was dialed, or the ID that an incoming connection claims.
   package let node: NodeID
   package let address: String
-  package let source: Source
+  package let source: PeerVerification
 
-  package init(_ cluster: ClusterID, node: NodeID, address: String, source: Source) {
+  package init(_ cluster: ClusterID, node: NodeID, address: String, source: PeerVerification) {
     (self.cluster, self.node, self.address, self.source) = (cluster, node, address, source)
   }
 }

@@ -2,8 +2,8 @@ internal import BinaryCodec
 internal import NetworkTypes
 internal import RaftTypes
 
-// Connections share a few local endpoints, which are encoded once. Each IPv4 connection then takes
-// 8 bytes.
+// The wire encoding of `FlowUpdate`. Most TCP connections share a few local endpoints, so each
+// endpoint is encoded once and referenced by index. An IPv4 connection then takes 8 bytes.
 extension FlowUpdate {
   /// The address and port of a connection on the virtual IP holder's side.
   private struct LocalEndpoint: Hashable {
@@ -30,7 +30,7 @@ extension FlowUpdate {
     return endpoints
   }
 
-  /// Bytes of the encoded form.
+  /// The encoded size in bytes.
   var size: Int {
     let head = 8 + 8 + 1 + 4 + 4 + 4
     let endpointsSize = endpoints.reduce(0) { $0 + 1 + $1.address.bytes.count + 2 }

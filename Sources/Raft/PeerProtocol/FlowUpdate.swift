@@ -12,11 +12,11 @@ package struct FlowUpdate: Hashable, Sendable {
   package let term: Term
   /// Increases with every update in a term, so that stale updates can be ignored.
   package let sequence: UInt64
-  /// Whether this update replaces all earlier ones. A list that does not fit continues in
-  /// incremental updates.
+  /// Whether this update replaces the receiver's whole connection list. If the list exceeds one
+  /// message, the remainder follows in incremental updates.
   package let isFullUpdate: Bool
   package let opened: [Flow]
-  /// Empty in a full update.
+  /// The connections closed since the previous update. Empty in a full update.
   package let closed: [Flow]
 
   /// - Precondition: There are at most `Limits.flows` flows in total, and `closed` is empty in a

@@ -6,7 +6,7 @@ package import BinaryCodec
 /// frame are copied once more. At most one incomplete frame and one chunk are buffered. After an
 /// error the frame boundaries are lost, so every later call throws the same error.
 package struct FrameDecoder: Sendable {
-  /// Longest body accepted from now on, in bytes; small until the handshake is over.
+  /// The maximum frame body size in bytes. Kept small until the handshake completes.
   package var limit: Int
   private var pending: [UInt8] = []
   private var position = 0
@@ -14,15 +14,15 @@ package struct FrameDecoder: Sendable {
 
   package init(limit: Int) { self.limit = limit }
 
-  /// Bytes fed and not yet given out as frames.
+  /// The number of buffered bytes not yet returned as frames.
   package var pendingBytes: Int { pending.count - position }
 
   /// Appends the next chunk of the stream.
   package mutating func feed(_ chunk: UnsafeRawBufferPointer) {
     guard failure == nil else { return }
     if position == pending.count {
-      // Frames may still share the old block; a new one of exactly this size pins no more than they
-      // need.
+      // Allocate a new buffer, because decoded frames may still reference the old one. Size it
+      // exactly, so that frames do not retain unused memory.
       pending = [UInt8](chunk)
       position = 0
       return
@@ -81,7 +81,8 @@ package struct FrameDecoder: Sendable {
     }
   }
 
-  // The checksum comes first: when it fails, no other field means anything.
+  // Decodes and validates the frame header. The checksum is verified first, because the other
+  // fields cannot be trusted without it.
   private func readHeader() throws(PeerError) -> (Header, FrameKind) {
     let bytes = pending[position..<position + FrameFormat.headerSize]
     guard let header = try? Header(bytes), header.checksum == Checksum.crc32c(bytes.prefix(12))

@@ -20,23 +20,22 @@ package enum FrameKind: UInt8, Sendable, CaseIterable {
   case lastWord = 33
 }
 
-/// The bytes around every body.
+/// The framing of messages on a peer connection.
 ///
 /// ```
 /// length u32 | version u8 | kind u8 | zero u16 | crc32c of body u32 | crc32c of header u32 | body
 /// ```
-/// Little-endian; the length is that of the body; the last checksum is over the 12 bytes before it.
-/// The header has its own checksum because a damaged length would otherwise make the
-/// receiver wait for bytes that never come, instead of refusing at once.
-/// docs/internals/WIRE-FORMAT.md is the reference.
+/// Integers are little-endian. `length` is the size of the body, and the header checksum covers the
+/// preceding 12 bytes. Without that checksum, a corrupt length would make the receiver wait for
+/// bytes that never arrive. See docs/internals/WIRE-FORMAT.md.
 package enum FrameFormat {
   /// Bytes before the body.
   package static let headerSize = 16
   /// The framing version. The permitted frame contents depend on the feature level instead.
   package static let version: UInt8 = 1
 
-  /// Appends one frame whose body `body` writes.
-  /// - Precondition: the body is at most `Limits.frameBody` bytes.
+  /// Appends one frame. The `body` closure writes its content.
+  /// - Precondition: The content is at most `Limits.frameBody` bytes.
   static func write(
     _ kind: FrameKind, to writer: inout ByteWriter, body: (inout ByteWriter) -> Void
   ) {
@@ -55,8 +54,8 @@ package enum FrameFormat {
     writer.patch(checksum(of: start..<start + 12, in: writer), at: start + 12)
   }
 
-  // Through a pointer: a slice of the writer's array would make the next patch copy the whole
-  // array.
+  // Computes the checksum through a pointer. A slice would share the writer's array, so the next
+  // `patch` would trigger a copy-on-write copy.
   private static func checksum(of range: Range<Int>, in writer: ByteWriter) -> UInt32 {
     writer.bytes.withUnsafeBytes { Checksum.crc32c(UnsafeRawBufferPointer(rebasing: $0[range])) }
   }
@@ -74,8 +73,9 @@ package struct RawFrame: Equatable, Sendable {
 }
 
 extension PeerFrame {
-  /// Appends this frame.
-  /// - Precondition: `estimatedSize` is at most `Limits.frameBody`; an outbox takes no larger one.
+  /// Appends the encoded frame to `writer`.
+  /// - Precondition: `estimatedSize` is at most `Limits.frameBody`. `Outbox` rejects oversized
+  ///   frames.
   package func write(to writer: inout ByteWriter) {
     switch self {
     case .raft(let envelope):

@@ -2,20 +2,20 @@
 /// operations take amortized O(1) time.
 struct FrameQueue: Sendable {
   /// A frame and its estimated size, cached because computing it iterates over an append's entries.
-  struct Item: Sendable {
+  struct QueuedFrame: Sendable {
     let frame: PeerFrame
     let size: Int
   }
 
-  private var items: [Item?] = []
+  private var items: [QueuedFrame?] = []
   private var head = 0
 
   var count: Int { items.count - head }
   var isEmpty: Bool { count == 0 }
 
-  mutating func append(_ item: Item) { items.append(item) }
+  mutating func append(_ item: QueuedFrame) { items.append(item) }
 
-  mutating func popFirst() -> Item? {
+  mutating func popFirst() -> QueuedFrame? {
     guard head < items.count else { return nil }
     let item = items[head]
     items[head] = nil

@@ -5,7 +5,8 @@ internal import RaftTypes
 /// The encoding of handshake frames. Later versions may only append fields, and unknown trailing
 /// bytes are skipped, so that any two builds can at least exchange a rejection.
 extension Handshake {
-  /// "QUOINPR" and 1, read as little-endian bytes.
+  /// The handshake's magic number: the ASCII bytes "QUOINPR" followed by 0x01, as a little-endian
+  /// integer.
   static let magic: UInt64 = 0x0152_504e_494f_5551
 
   package static func write(_ hello: Hello, to writer: inout ByteWriter) {
@@ -52,7 +53,7 @@ extension Handshake {
     try readMagic(from: &reader)
     let levels = try readLevels(from: &reader)
     let code = try reader.readUInt8()
-    guard let channel = ChannelKind(rawValue: code) else {
+    guard let channel = PeerChannelKind(rawValue: code) else {
       throw .unknown("channel", value: UInt64(code))
     }
     let identity = try readIdentity(from: &reader)
@@ -128,8 +129,8 @@ extension Handshake {
       incarnation: DiskIncarnation(try reader.readUInt64()))
   }
 
-  // Written last for compatibility with release 67a7e5d, which skips this field and does not send
-  // it.
+  // Writes the random process ID. It must be the last field, because release 67a7e5d does not have
+  // it and only skips unknown trailing bytes.
   private static func write(process identity: Identity, to writer: inout ByteWriter) {
     if let process = identity.process { writer.write(process) }
   }

@@ -12,7 +12,7 @@ extension Handshake {
   /// - Parameter connectedPeer: The peer currently connected at the dialer's configured address. A
   ///   second process with the same disk incarnation runs on a copy, such as a cloned machine.
   package static func validate(
-    _ hello: Hello, against view: LocalView, existing connectedPeer: Identity? = nil
+    _ hello: Hello, against view: ValidationContext, existing connectedPeer: Identity? = nil
   ) -> Response {
     let level = min(view.levels.upperBound, hello.levels.upperBound)
     guard view.levels.contains(level), hello.levels.contains(level) else {
@@ -44,7 +44,7 @@ extension Handshake {
   package static func validate(
     _ level: FeatureLevel, _ responder: Identity, expecting expected: NodeID,
     on trusted: DiskIncarnation,
-    against view: LocalView
+    against view: ValidationContext
   ) -> Rejection? {
     guard view.levels.contains(level) else { return .unknownLevel(view.levels) }
     if let rejection = clusterMismatch(responder.cluster, view.identity.cluster) {

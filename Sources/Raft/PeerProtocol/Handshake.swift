@@ -38,8 +38,8 @@ package enum Handshake {
     package let identity: Identity
     /// The node that the dialer means to reach.
     package let expects: NodeID
-    package let channel: ChannelKind
-    /// The index of the membership that the dialer acts under.
+    package let channel: PeerChannelKind
+    /// The log index of the dialer's current cluster configuration.
     package let configuration: LogIndex
     /// The dialer's peer `host:port` in its membership, or empty if not listed. Lets a node with an
     /// older membership send replies.
@@ -47,7 +47,7 @@ package enum Handshake {
 
     package init(
       levels: ClosedRange<FeatureLevel> = .first ... .newest, identity: Identity, expects: NodeID,
-      channel: ChannelKind, configuration: LogIndex, address: String
+      channel: PeerChannelKind, configuration: LogIndex, address: String
     ) {
       self.levels = levels
       self.identity = identity
@@ -66,11 +66,11 @@ package enum Handshake {
   }
 
   /// The local state against which a peer's handshake is validated.
-  package struct LocalView: Sendable {
+  package struct ValidationContext: Sendable {
     package let identity: Identity
     /// The registered disk incarnation of each member. Empty before this node joins a cluster.
     package let members: SortedMap<NodeID, DiskIncarnation>
-    /// The index of the membership that `members` is from.
+    /// The log index of the configuration that `members` was taken from.
     package let configuration: LogIndex
     /// The cluster's feature level. Peers that do not support it are rejected.
     package let level: FeatureLevel
@@ -102,7 +102,8 @@ package enum Handshake {
     case duplicateNode(NodeID)
     /// There is no common feature level. Carries the rejecting node's range.
     case unknownLevel(ClosedRange<FeatureLevel>)
-    /// The dialer is missing from a membership at least as recent as its own.
+    /// The dialer is not a member according to the acceptor's configuration, which is at least as
+    /// recent as the dialer's.
     case unknownMember(NodeID)
     /// The peer's disk incarnation differs from the registered one, which is given here.
     case replacedDisk(DiskIncarnation)

@@ -1,10 +1,10 @@
 internal import EntryFormat
 
-/// Every bound of this module, with its derivation.
+/// Size limits of the peer protocol.
 package enum Limits {
-  /// Longest frame body, in bytes. The longest is an `Append`: a batch of about 1 MiB that ends
-  /// with an entry of the largest payload. Twice that payload holds it, with room for membership
-  /// entries, whose sizes are estimated when batches are cut.
+  /// Maximum frame body size in bytes. The largest frame is an `Append` with about 1 MiB of entries
+  /// plus one maximum-size entry. Twice the maximum payload covers that, with a margin for
+  /// membership entries, whose sizes are only estimated during batching.
   package static let frameBody = 2 * EntryFormat.payloadLimit
 
   /// Longest `host:port`, in bytes: a DNS name has at most 253.
@@ -14,7 +14,8 @@ package enum Limits {
   /// reserved. Bounds the memory that an unidentified peer can consume.
   package static let handshakeBody = 1024
 
-  /// The size of a release notice's ECDSA P-256 signature. The signed frame is shorter.
+  /// The size in bytes of the ECDSA P-256 signature in a `SignedReleaseNotice`. Also used as the
+  /// maximum body size of the signed frame.
   static let signature = 64
 
   /// Exclusive upper bound for decoded terms, indexes, rounds, sizes and durations (2^62 ns is 146
@@ -25,25 +26,28 @@ package enum Limits {
   /// few per peer, so this covers seconds of a blocked connection, after which they are stale.
   package static let priorityFrames = 1024
 
-  /// Bytes of bulk Raft frames an outbox holds: the largest frame must fit into an empty outbox.
+  /// Maximum bytes of bulk frames queued in an `Outbox`. Equal to the largest frame, so that any
+  /// frame fits in an empty outbox.
   package static let bulkBytes = FrameFormat.headerSize + frameBody
 
-  /// Connections in one update of flows: as many as one message to a guard may name. At 8 bytes
-  /// each for IPv4, and 20 for IPv6, an update costs a network of 1 Gbit/s at most 0.2 ms.
+  /// Maximum TCP connections in one `FlowUpdate`, the same as in one message to the vipguard
+  /// helper. At 8 bytes each for IPv4 and 20 for IPv6, sending an update takes at most 0.2 ms at 1
+  /// Gbit/s.
   package static let flows = 1024
 
   /// Maximum tracked connections per address (about 1.5 MiB), four times a node's default
   /// connection limit. Further clients detect a failover through their own timeouts.
   package static let flowsKept = 16 * flows
 
-  /// Bytes and number of calls (forwards, status and their replies) an outbox holds: the largest
-  /// frame must fit into an empty outbox; the number is several times the clients a node serves at
-  /// once.
+  /// Maximum total size and number of call frames (forwarded requests, status requests and their
+  /// replies) queued in an `Outbox`. The size fits the largest frame, and the number is several
+  /// times a node's concurrent clients.
   package static let callBytes = FrameFormat.headerSize + frameBody
   package static let callFrames = 16_384
 
-  /// Up to this many bytes of calls, an outbox still takes the response to a forwarded request. A
-  /// rejected request is sent again, but a rejected response is lost, and the client of an applied
-  /// write times out. One commit can produce many responses at once: this is 64 full pages.
+  /// Maximum queued call bytes up to which an `Outbox` still accepts replies to forwarded requests.
+  /// Higher than `callBytes`, because a rejected request is retried, whereas a rejected reply is
+  /// lost and its client times out. Allows for one commit producing 64 full pages of results at
+  /// once.
   package static let replyBytes = 256 << 20
 }

@@ -11,14 +11,16 @@ extension MessageFormat {
     let to = NodeID(try reader.readUInt64())
     let term = Term(try reader.readNumber())
     let byte = try reader.readUInt8()
-    guard let code = Code(rawValue: byte) else { throw .unknown("message", value: UInt64(byte)) }
+    guard let code = MessageTypeTag(rawValue: byte) else {
+      throw .unknown("message", value: UInt64(byte))
+    }
     let message = try read(code, from: &reader)
     try reader.finish()
     return Envelope(from: from, to: to, term: term, message: message)
   }
 
   private static func read(
-    _ code: Code, from reader: inout ByteReader
+    _ code: MessageTypeTag, from reader: inout ByteReader
   ) throws(BinaryDecodingError) -> Message {
     switch code {
     case .preVoteRequest: .preVoteRequest(try readVoteRequest(from: &reader))

@@ -3,14 +3,15 @@ internal import Determinism
 internal import EntryFormat
 internal import RaftTypes
 
-/// The bytes of an `Envelope`: the body of a Raft frame.
+/// The wire encoding of an `Envelope`, which forms the body of a Raft frame.
 ///
 /// ```
 /// from u64 | to u64 | term u64 | message u8 | fields of the message, as declared
 /// ```
-/// A position is term u64, index u64; entries are a u32 count and `EntryFormat` each.
+/// A log position is a u64 term and a u64 index. An entry list is a u32 count followed by each
+/// entry in `EntryFormat`.
 enum MessageFormat {
-  enum Code: UInt8 {
+  enum MessageTypeTag: UInt8 {
     case preVoteRequest = 1
     case preVoteReply = 2
     case voteRequest = 3
@@ -29,8 +30,8 @@ enum MessageFormat {
     case repairReply = 16
   }
 
-  /// Bytes that `write` appends; memberships are estimated, messages of fixed fields count as the
-  /// largest.
+  /// Returns the approximate encoded size in bytes. Membership sizes are estimated, and all small
+  /// fixed-layout messages use one upper bound.
   static func size(of envelope: Envelope) -> Int {
     switch envelope.message {
     case .append(let append):
@@ -59,31 +60,31 @@ enum MessageFormat {
     case .append(let append): write(append, to: &writer)
     case .appendReply(let reply): write(reply, to: &writer)
     case .heartbeat(let heartbeat):
-      writer.write(Code.heartbeat.rawValue)
+      writer.write(MessageTypeTag.heartbeat.rawValue)
       writer.write(heartbeat.round)
       writer.write(heartbeat.commit.number)
       write(heartbeat.agreed, to: &writer)
     case .heartbeatReply(let reply): write(reply, to: &writer)
     case .snapshotChunk(let chunk): write(chunk, to: &writer)
     case .snapshotReply(let reply):
-      writer.write(Code.snapshotReply.rawValue)
+      writer.write(MessageTypeTag.snapshotReply.rawValue)
       MembershipFormat.write(reply.position, to: &writer)
       writer.write(reply.received)
     case .timeoutNow(let timeoutNow):
-      writer.write(Code.timeoutNow.rawValue)
+      writer.write(MessageTypeTag.timeoutNow.rawValue)
       MembershipFormat.write(timeoutNow.lastLog, to: &writer)
     case .readIndexRequest(let request):
-      writer.write(Code.readIndexRequest.rawValue)
+      writer.write(MessageTypeTag.readIndexRequest.rawValue)
       writer.write(request.ticket)
     case .readIndexReply(let reply):
-      writer.write(Code.readIndexReply.rawValue)
+      writer.write(MessageTypeTag.readIndexReply.rawValue)
       writer.write(reply.ticket)
       writer.write(optional: reply.index) { $0.write($1.number) }
     case .repairRequest(let request):
-      writer.write(Code.repairRequest.rawValue)
+      writer.write(MessageTypeTag.repairRequest.rawValue)
       write(request.wanted, to: &writer)
     case .repairReply(let reply):
-      writer.write(Code.repairReply.rawValue)
+      writer.write(MessageTypeTag.repairReply.rawValue)
       write(reply.absent, to: &writer)
       writer.write(UInt32(reply.entries.count))
       for entry in reply.entries { EntryFormat.write(entry, to: &writer) }
@@ -102,14 +103,17 @@ enum MessageFormat {
     }
   }
 
-  private static func write(_ request: VoteRequest, _ code: Code, to writer: inout ByteWriter) {
+  private static func write(
+    _ request: VoteRequest, _ code: MessageTypeTag, to writer: inout ByteWriter
+  ) {
     writer.write(code.rawValue)
     writer.write(request.candidacy.number)
     MembershipFormat.write(request.lastLog, to: &writer)
     writer.write(request.isTransfer)
   }
 
-  private static func write(_ reply: VoteReply, _ code: Code, to writer: inout ByteWriter) {
+  private static func write(_ reply: VoteReply, _ code: MessageTypeTag, to writer: inout ByteWriter)
+  {
     writer.write(code.rawValue)
     writer.write(reply.candidacy.number)
     writer.write(reply.granted)
@@ -117,7 +121,7 @@ enum MessageFormat {
   }
 
   private static func write(_ append: Append, to writer: inout ByteWriter) {
-    writer.write(Code.append.rawValue)
+    writer.write(MessageTypeTag.append.rawValue)
     MembershipFormat.write(append.previous, to: &writer)
     writer.write(append.commit.number)
     writer.write(UInt32(append.entries.count))
@@ -127,23 +131,23 @@ enum MessageFormat {
   private static func write(_ reply: AppendReply, to writer: inout ByteWriter) {
     switch reply {
     case .accepted(let durable):
-      writer.write(Code.appendAccepted.rawValue)
+      writer.write(MessageTypeTag.appendAccepted.rawValue)
       MembershipFormat.write(durable, to: &writer)
     case .rejected(let previous, let hint):
-      writer.write(Code.appendRejected.rawValue)
+      writer.write(MessageTypeTag.appendRejected.rawValue)
       MembershipFormat.write(previous, to: &writer)
       MembershipFormat.write(hint, to: &writer)
     }
   }
 
   private static func write(_ reply: HeartbeatReply, to writer: inout ByteWriter) {
-    writer.write(Code.heartbeatReply.rawValue)
+    writer.write(MessageTypeTag.heartbeatReply.rawValue)
     writer.write(reply.round)
     write(reply.mark, to: &writer)
     writer.write(reply.applied.number)
     writer.write(reply.needsState)
-    // The duration follows only if there is a vote promise, so the encoding without lease reads
-    // stays compatible with older builds.
+    // Write the duration of the follower's promise not to vote only if it is nonzero. With lease
+    // reads disabled, the encoding then stays compatible with older builds.
     let hasVotePromise = reply.loyalty > .zero
     writer.write(
       (reply.isFit ? HeartbeatFlags.isFit : 0)
@@ -158,7 +162,7 @@ enum MessageFormat {
   }
 
   private static func write(_ chunk: SnapshotChunk, to writer: inout ByteWriter) {
-    writer.write(Code.snapshotChunk.rawValue)
+    writer.write(MessageTypeTag.snapshotChunk.rawValue)
     MembershipFormat.write(chunk.snapshot, to: &writer)
     writer.write(chunk.offset)
     writer.write(chunk.size)

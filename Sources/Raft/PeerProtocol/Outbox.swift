@@ -10,8 +10,8 @@
 /// Raft frames may be reordered, which the algorithm tolerates.
 package struct Outbox: Sendable {
   /// Counts of sent, dropped and rejected frames.
-  package struct Counters: Hashable, Sendable {
-    /// Frames given out by `next`.
+  package struct FrameCounters: Hashable, Sendable {
+    /// The number of frames dequeued for sending.
     package var sent = 0
     /// Priority frames displaced by newer ones.
     package var droppedPriority = 0
@@ -21,7 +21,7 @@ package struct Outbox: Sendable {
     package var refusedCalls = 0
   }
 
-  package private(set) var counters = Counters()
+  package private(set) var counters = FrameCounters()
   private var priority = FrameQueue()
   private var normal = FrameQueue()
   private var bulkBytes = 0
@@ -32,8 +32,8 @@ package struct Outbox: Sendable {
 
   package var isEmpty: Bool { priority.isEmpty && normal.isEmpty }
   package var count: Int { priority.count + normal.count }
-  /// Estimated bytes of bulk frames and calls that wait; at most
-  /// `Limits.bulkBytes` + `Limits.replyBytes`.
+  /// The estimated size in bytes of the queued bulk and call frames. At most `Limits.bulkBytes` +
+  /// `Limits.replyBytes`.
   package var queuedDataBytes: Int { bulkBytes + callBytes }
 
   /// Enqueues `frame`.
@@ -46,7 +46,7 @@ package struct Outbox: Sendable {
         _ = priority.popFirst()
         counters.droppedPriority += 1
       }
-      priority.append(FrameQueue.Item(frame: frame, size: size))
+      priority.append(FrameQueue.QueuedFrame(frame: frame, size: size))
       return true
     case .bulk:
       guard bulkBytes + size <= Limits.bulkBytes else {
@@ -64,7 +64,7 @@ package struct Outbox: Sendable {
       callBytes += size
       callCount += 1
     }
-    normal.append(FrameQueue.Item(frame: frame, size: size))
+    normal.append(FrameQueue.QueuedFrame(frame: frame, size: size))
     return true
   }
 
@@ -86,7 +86,7 @@ package struct Outbox: Sendable {
     return calls
   }
 
-  private mutating func popNormal() -> FrameQueue.Item? {
+  private mutating func popNormal() -> FrameQueue.QueuedFrame? {
     guard let item = normal.popFirst() else { return nil }
     switch item.frame.frameClass {
     case .priority: preconditionFailure("Outbox: a prompt frame among the heavy ones")

@@ -6,13 +6,14 @@ package import RaftTypes
 package enum PeerError: Error, Equatable, Sendable {
   /// The header checksum is wrong: the data is corrupt or the sender is not a peer.
   case damagedHeader
-  /// A frame format that this build does not know; a newer peer must negotiate down.
+  /// The frame header has a version that this build does not support.
   case unknownVersion(UInt8)
-  /// A kind of frame that this version does not have.
+  /// The frame header has a frame type that this build does not support.
   case unknownKind(UInt8)
   /// The header's reserved bytes are not zero.
   case reservedBits(UInt16)
-  /// A body longer than is allowed at this point of the connection. Nothing was allocated for it.
+  /// The announced body length exceeds the connection's current limit. Detected before the body is
+  /// buffered.
   case oversized(length: Int, limit: Int)
   /// The body does not match its checksum.
   case damagedBody(FrameKind)

@@ -16,12 +16,12 @@ package enum PeerFrame: Hashable, Sendable {
   case chunkRequest(SnapshotChunkRequest)
   case chunkReply(SnapshotRepairChunk)
   /// The sender has released the virtual IP for this term and can send no more packets from it.
-  /// Sent by the node, or by its guard if the node has failed.
+  /// Sent by the node, or by its vipguard helper if the node has failed.
   case addressReleased(Term)
-  /// The sender's assignment of a service address has ended, and it can send no more packets from
-  /// that address. Sent by the guard when its node has failed.
+  /// The sender has released the service address with this assignment number and can send no more
+  /// packets from it. Sent by the vipguard helper of a failed node.
   case assignmentReleased(UInt64)
-  /// The sender's connections through the virtual IP. May be lost.
+  /// The client TCP connections that are open on the sender's virtual IP. Delivery is best effort.
   case flows(FlowUpdate)
 }
 
@@ -38,18 +38,20 @@ package struct PeerCall: Hashable, Sendable {
 }
 
 /// The connections that a node dials to each peer.
-package enum ChannelKind: UInt8, Sendable, CaseIterable {
-  /// Everything but snapshot chunks.
+package enum PeerChannelKind: UInt8, Sendable, CaseIterable {
+  /// The main connection, which carries Raft messages and forwarded requests but no snapshot
+  /// chunks.
   case messages = 1
   /// Snapshot chunks only, so that they never delay a heartbeat (pitfall 39).
   case snapshot = 2
-  /// Idle until the node fails, when its guard sends the release notice. A dedicated connection
-  /// ensures that no partly written frame precedes the notice.
+  /// A connection that stays idle until the node fails, when its vipguard helper uses it to
+  /// announce that the node's addresses are released. It is separate so that no partly written
+  /// frame can precede that notice.
   case guarded = 3
 }
 
-/// How an outbox treats a frame.
-package enum FrameClass: Sendable, CaseIterable {
+/// Determines a frame's send priority in an `Outbox`, and what happens to it on overflow.
+package enum FrameTrafficClass: Sendable, CaseIterable {
   /// Small and time-bound Raft messages: heartbeats, votes, every reply.
   case priority
   /// Data frames that are not urgent: appends with entries, snapshot chunks and flow updates.
@@ -60,7 +62,7 @@ package enum FrameClass: Sendable, CaseIterable {
 
 extension PeerFrame {
   /// The connection that this frame travels on.
-  package var channel: ChannelKind {
+  package var channel: PeerChannelKind {
     switch self {
     case .raft(let envelope):
       if case .snapshotChunk = envelope.message { .snapshot } else { .messages }
@@ -71,7 +73,7 @@ extension PeerFrame {
     }
   }
 
-  package var frameClass: FrameClass {
+  package var frameClass: FrameTrafficClass {
     switch self {
     case .forward, .forwardReply, .statusRequest, .statusReply: .call
     case .chunkRequest, .addressReleased, .assignmentReleased: .priority

@@ -19,8 +19,8 @@ package protocol PeerLinks {
 }
 
 /// Describes a closed peer connection.
-package struct LinkLoss: Hashable, Sendable {
-  /// Which of a pair's connections ended.
+package struct PeerDisconnect: Hashable, Sendable {
+  /// Which side dialed the connection that closed.
   package enum Direction: Hashable, Sendable {
     /// The connection that this node dialed. Frames sent on it may or may not have arrived.
     case outgoing

@@ -1,7 +1,8 @@
 package import BinaryCodec
 package import RaftTypes
 
-/// An address release notice that a node signs in advance and its guard sends if the node dies.
+/// A notice that a node has released its virtual IP or a service address. The node signs it in
+/// advance, and its vipguard helper sends it if the node dies.
 ///
 /// Replaying it is harmless, because a release is permanent.
 package struct SignedReleaseNotice: Sendable {

@@ -29,7 +29,7 @@ package struct SnapshotRepairChunk: Hashable, Sendable {
 }
 
 extension SnapshotChunkRequest {
-  /// Bytes of the encoded form.
+  /// The encoded size in bytes.
   static let size = 24
 
   func write(to writer: inout ByteWriter) {

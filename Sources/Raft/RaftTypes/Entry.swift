@@ -11,7 +11,7 @@ public enum Payload: Hashable, Sendable {
   case termStart(claim: Bytes)
   /// A new configuration; in force as soon as it is appended (§6).
   case membership(Membership)
-  /// For the state machine, opaque to consensus.
+  /// A command for the state machine. Raft does not interpret its bytes.
   case command(Bytes)
   /// An update to the leader's claim on the virtual IP. Opaque to consensus.
   case address(Bytes)
@@ -25,7 +25,8 @@ public enum Payload: Hashable, Sendable {
 /// One entry of the replicated log.
 public struct Entry: Hashable, Sendable {
   public let position: LogPosition
-  /// When the leader appended it, by its own wall clock; never less than the entry before it.
+  /// The leader's wall-clock time when the entry was appended. Never earlier than the previous
+  /// entry's time.
   public let logTime: LogTime
   public let payload: Payload
 

@@ -25,11 +25,11 @@ public struct DiskIncarnation: Hashable, Sendable, CustomStringConvertible {
   }
 }
 
-/// Names a cluster and its epoch. The number is random. The epoch grows with each recovery or
-/// restore, so that members from before it are rejected.
+/// Identifies a cluster by a random number and a recovery epoch. The epoch increases with each
+/// disaster recovery or restore, so that members of an earlier epoch are rejected.
 public struct ClusterID: Hashable, Sendable, CustomStringConvertible {
   public let number: UInt64
-  /// The encoded form: the epoch in the low bits and `epochID` in the high bits.
+  /// The recovery epoch (low 42 bits) and `epochID` (high 22 bits), packed as they are encoded.
   package let epochWord: UInt64
 
   private static let epochBits: UInt64 = 42
@@ -42,17 +42,18 @@ public struct ClusterID: Hashable, Sendable, CustomStringConvertible {
 
   public var epoch: UInt64 { epochWord & Self.lastEpoch }
 
-  /// Tells apart independent recoveries that arrive at the same epoch. 0 in a new cluster.
+  /// Distinguishes two independent disaster recoveries that produced the same epoch number. Zero in
+  /// a new cluster.
   package var epochID: UInt64 { epochWord >> Self.epochBits }
 
-  /// The same epoch with the low 22 bits of `id` as its ID.
+  /// Returns a copy whose `epochID` is the low 22 bits of `id`.
   package func with(epochID id: UInt64) -> ClusterID {
     ClusterID(number, epoch: id << Self.epochBits | epoch)
   }
 
   public var description: String { "\(String(number, radix: 16)).\(epoch)" }
 
-  /// The epoch and its ID, formatted for error messages.
+  /// The recovery epoch and its `epochID`, formatted for error messages.
   package var epochText: String {
     "epoch \(epoch)" + (epochID == 0 ? "" : " (ID \(epochID))")
   }

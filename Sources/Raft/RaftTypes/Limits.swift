@@ -1,4 +1,4 @@
-/// Bounds that both ends of a connection must know.
+/// Protocol limits shared by the sender and the receiver of Raft messages.
 enum Limits {
   /// Maximum entries per `RepairRequest`. This many small entries fill a reply frame; the rest go
   /// in the next request.

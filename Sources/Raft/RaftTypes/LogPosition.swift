@@ -1,8 +1,9 @@
-/// An entry's identity: if two logs hold an entry of the same position, they are equal up to it
-/// (§5.3, Log Matching). Acknowledgements and completions always carry a whole position, never an
-/// index alone: an index can be overwritten by another term (pitfall 13).
+/// The term and index that identify a log entry. If two logs contain the same position, they are
+/// identical up to it (§5.3, Log Matching). Acknowledgements and write completions always include
+/// the term, because an entry of another term can overwrite an index (pitfall 13).
 ///
-/// Ordered as votes compare logs: by term first, then by index (§5.4.1, pitfall 9).
+/// Positions are ordered by term and then by index, which is how elections compare logs (§5.4.1,
+/// pitfall 9).
 public struct LogPosition: Comparable, Hashable, Sendable, CustomStringConvertible {
   public let term: Term
   public let index: LogIndex

@@ -104,7 +104,7 @@ public struct Membership: Hashable, Sendable {
   public let members: SortedMap<NodeID, Member>
   /// The voters in ascending order. In a joint configuration, the incoming set (Cnew).
   public let voters: [NodeID]
-  /// The outgoing half (Cold) of a joint configuration, nil outside one. Ascending.
+  /// The outgoing voters (C_old) in ascending order, or nil if the configuration is not joint.
   public let outgoing: [NodeID]?
 
   /// - Precondition: The arguments satisfy the invariants of `Membership`.

@@ -8,8 +8,8 @@ public enum MembershipFormat {
   /// Longest `host:port`, in bytes (a DNS name has at most 253).
   static let addressLimit = 300
 
-  /// Members by id, then the voters, then the outgoing voters of a joint configuration if there are
-  /// any.
+  /// Encodes the members in ID order, then the voters, then the outgoing voters if the
+  /// configuration is joint.
   public static func encode(_ membership: Membership) -> [UInt8] {
     var writer = ByteWriter()
     write(membership, to: &writer)
@@ -104,7 +104,7 @@ public enum MembershipFormat {
       prospect: try readPlannedRole(from: &reader))
   }
 
-  /// The number, then the epoch: 16 bytes.
+  /// Writes a cluster ID as 16 bytes: the cluster number, then the recovery epoch.
   public static func write(_ cluster: ClusterID, to writer: inout ByteWriter) {
     writer.write(cluster.number)
     writer.write(cluster.epochWord)
@@ -116,7 +116,7 @@ public enum MembershipFormat {
     ClusterID(try reader.readUInt64(), epoch: try reader.readUInt64())
   }
 
-  /// The term, then the index: 16 bytes.
+  /// Writes a log position as 16 bytes: the term, then the index.
   public static func write(_ position: LogPosition, to writer: inout ByteWriter) {
     writer.write(position.term.number)
     writer.write(position.index.number)
@@ -128,7 +128,7 @@ public enum MembershipFormat {
     LogPosition(term: Term(try reader.readUInt64()), index: LogIndex(try reader.readUInt64()))
   }
 
-  /// Position, log time, hash of the state, cluster and membership.
+  /// Writes a snapshot descriptor: position, log time, state hash, cluster ID and membership.
   public static func write(_ snapshot: SnapshotDescriptor, to writer: inout ByteWriter) {
     write(snapshot.position, to: &writer)
     writer.write(snapshot.logTime.milliseconds)

@@ -1,7 +1,7 @@
 public import BinaryCodec
 public import Determinism
 
-/// One message between two members.
+/// A Raft message with its sender, recipient and term.
 public struct Envelope: Hashable, Sendable {
   public let from: NodeID
   public let to: NodeID
@@ -43,11 +43,12 @@ public enum Message: Hashable, Sendable {
 
 /// A request for a vote or a pre-vote (§5.2, §9.6).
 public struct VoteRequest: Hashable, Sendable {
-  /// The term the candidate runs in; for a pre-vote, the one it would run in.
+  /// The term being contested. For a pre-vote, the term that the candidate would start.
   public let candidacy: Term
   /// Where the candidate's log ends (§5.4.1).
   public let lastLog: LogPosition
-  /// The leader itself asked for this election: stickiness does not apply (§4.2.3).
+  /// Whether the election is part of a leadership transfer. If so, voters may grant it despite
+  /// recent leader contact (§4.2.3).
   public let isTransfer: Bool
 
   public init(candidacy: Term, lastLog: LogPosition, isTransfer: Bool) {
@@ -75,9 +76,10 @@ public struct VoteReply: Hashable, Sendable {
 
 /// AppendEntries (§5.3).
 public struct Append: Hashable, Sendable {
-  /// The position just before the entries.
+  /// The position of the entry preceding `entries` (Raft's prevLogTerm and prevLogIndex).
   public let previous: LogPosition
-  /// Consecutive, from `previous.index + 1`; empty to probe.
+  /// Consecutive entries starting at `previous.index + 1`. Empty if the leader is only probing for
+  /// a log match.
   public let entries: [Entry]
   /// The leader's commit index. The receiver caps it at the last index that this message verified.
   public let commit: LogIndex
@@ -88,7 +90,7 @@ public struct Append: Hashable, Sendable {
     self.commit = commit
   }
 
-  /// Where the receiver's log is known to match the leader's once it accepts this.
+  /// The position up to which the receiver's log matches the leader's after accepting this message.
   public var last: LogPosition { entries.last?.position ?? previous }
 }
 
@@ -104,7 +106,8 @@ public enum AppendReply: Hashable, Sendable {
 /// Maintains leadership, confirms it for reads, and propagates the commit index. Carries no log
 /// position, so it cannot truncate a log (pitfall 5).
 public struct Heartbeat: Hashable, Sendable {
-  /// Grows with every round the leader starts in its term; never reused (pitfall 17).
+  /// The heartbeat round number, which increases with each broadcast and is never reused within a
+  /// term (pitfall 17).
   public let round: UInt64
   /// The commit index, capped at the index that the receiver acknowledged in this term.
   public let commit: LogIndex
@@ -119,8 +122,8 @@ public struct Heartbeat: Hashable, Sendable {
   }
 }
 
-/// The hash of a replica's state at a snapshot mark. The leader compares these to detect
-/// divergence.
+/// The hash of a replica's state machine at a `snapshotMark` log entry. The leader compares the
+/// replicas' hashes to detect divergence.
 public struct StateChecksum: Hashable, Sendable {
   public let index: LogIndex
   public let hash: UInt64
@@ -131,10 +134,10 @@ public struct StateChecksum: Hashable, Sendable {
   }
 }
 
-/// The answer to a `Heartbeat` of the same term.
+/// A follower's reply to a `Heartbeat`.
 public struct HeartbeatReply: Hashable, Sendable {
   public let round: UInt64
-  /// The state checksum at the latest snapshot mark that the replica applied.
+  /// The replica's state checksum at the last `snapshotMark` log entry that it applied.
   public let mark: StateChecksum?
   /// The replica's applied index.
   public let applied: LogIndex
@@ -191,7 +194,7 @@ public struct SnapshotReply: Hashable, Sendable {
   }
 }
 
-/// Ends a leadership transfer (§3.10).
+/// Instructs the target of a leadership transfer to start an election immediately (§3.10).
 public struct TimeoutNow: Hashable, Sendable {
   /// The leader's last entry, which the transferee holds.
   public let lastLog: LogPosition
@@ -235,7 +238,8 @@ public struct RepairRequest: Hashable, Sendable {
 public struct RepairReply: Hashable, Sendable {
   /// The requested entries that the sender has, up to the message size limit.
   public let entries: [Entry]
-  /// Positions that this node never held, and never will: its term is later than theirs.
+  /// Requested positions that the sender never stored. The sender is in a later term, so the
+  /// leaders that created these entries can no longer replicate them to it.
   public let absent: [LogPosition]
 
   public init(entries: [Entry], absent: [LogPosition]) {

@@ -12,17 +12,18 @@ struct EntryApplier: Sendable {
   /// Committed entries not yet applied. The Raft core delivers no more until this is empty.
   private var backlog: ArraySlice<Entry> = []
   private var budget = WorkBudget(0)
-  /// The number of the job that is applying the first entry on another thread.
+  /// The ID of the background job that is applying the first entry of `backlog`, if any.
   private var job: UInt64?
   private var jobs: UInt64 = 0
 
   var count: Int { backlog.count }
   var isEmpty: Bool { backlog.isEmpty }
-  /// The entries that `applyNext` would apply, while `isReady`.
+  /// The committed entries to pass to `applyNext`, in order.
   var entries: ArraySlice<Entry> { backlog }
   var isReady: Bool { job == nil && !budget.isExhausted }
 
-  /// The pause lets the event loop serve its sockets.
+  /// When to continue applying the backlog. The 100 µs delay lets the event loop serve its sockets
+  /// in between.
   func nextDeadline(after now: Instant) -> Instant {
     job == nil && !backlog.isEmpty ? now + .microseconds(100) : .distantFuture
   }
@@ -33,15 +34,16 @@ struct EntryApplier: Sendable {
     if backlog.isEmpty { backlog = entries[...] } else { backlog += entries }
   }
 
-  /// Applies the first entry, or starts a job for it.
-  mutating func applyNext(_ entry: Entry, _ node: inout ReplicaState) -> WorkBudget.Outcome {
+  /// Applies the first entry of the backlog, or starts a background job if the entry exceeds the
+  /// work budget.
+  mutating func applyNext(_ entry: Entry, _ node: inout ReplicaState) -> WorkBudget.ApplyResult {
     let outcome = node.store.apply(entry, within: &budget)
     if case .applied = outcome {
       removeFirst()
     } else {
       jobs += 1
       job = jobs
-      node.offload(.apply(entry, StoreTransfer(node.store), job: jobs))
+      node.offload(.apply(entry, StoreOwnershipBox(node.store), job: jobs))
     }
     return outcome
   }
@@ -64,11 +66,11 @@ struct EntryApplier: Sendable {
   }
 }
 
-/// Moves a store to another thread, so that the event loop keeps no reference that could turn out
-/// to be the last.
+/// Passes ownership of a store to a background job, so that the event loop never drops the last
+/// reference and blocks on freeing it.
 ///
-/// Unchecked: after it is made, only the job that it belongs to touches it.
-package final class StoreTransfer: @unchecked Sendable {
+/// `@unchecked Sendable` is safe because only that job accesses the box after it is created.
+package final class StoreOwnershipBox: @unchecked Sendable {
   private var store: Store?
 
   init(_ store: Store) { self.store = store }
@@ -82,11 +84,12 @@ extension ReplicaState {
       StoreJob(work: work, view: store.view(), header: header, deadline: deadline))
   }
 
-  /// A large store is freed on another thread.
+  /// Replaces the store. If the old store is large, it is freed on another thread to avoid blocking
+  /// the event loop.
   mutating func replaceStore(with new: Store) {
     let statistics = store.statistics
     let isLarge = statistics.keys + statistics.historyRecords > settings.limits.workPerStep
-    let old = isLarge ? StoreTransfer(store) : nil
+    let old = isLarge ? StoreOwnershipBox(store) : nil
     store = new
     if let old { offload(.free(old)) }
   }

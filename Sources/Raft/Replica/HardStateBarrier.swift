@@ -25,7 +25,7 @@ struct HardStateBarrier: Sendable {
     precondition(hardStatesInFlight >= 0, "BallotBarrier: more ballots saved than given")
     node.queue.inputs.append(.ballotDurable(hardState))
     guard hardStatesInFlight == 0 else { return }
-    // Every held message depends on this hard state or an earlier one.
+    // All hard state writes are now durable, so every held message is safe to send.
     node.effects.frames.append(contentsOf: held)
     held.removeAll(keepingCapacity: true)
   }

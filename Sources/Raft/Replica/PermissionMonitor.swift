@@ -3,7 +3,8 @@ internal import KeyValueStore
 internal import RaftCore
 internal import RaftTypes
 
-/// Publishes changes of users and roles, and notices when this node could be missing some.
+/// Publishes changes to users and roles. Marks the node as isolated when it has had no leader for
+/// so long that its permissions may be stale.
 struct PermissionMonitor: Sendable {
   private var publishedHash: UInt64 = 0
   private var leaderlessSince: Instant?

@@ -18,8 +18,8 @@ extension RecoveredRaftState {
     var base = covered ?? .origin
     var slots = recovery.slots
     if let covered, let first = slots.first, first.position.index <= covered.index {
-      // Entries before the snapshot are kept for slow followers. The base is the first of them, or
-      // the last damaged one, which the snapshot covers.
+      // Keep the entries that precede the snapshot for lagging followers. Start the log after the
+      // last corrupt one among them, or after the first one if none is corrupt.
       let lastCorrupt = slots.lastIndex { slot in
         if case .faulty(let position) = slot { position.index <= covered.index } else { false }
       }

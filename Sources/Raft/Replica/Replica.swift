@@ -26,18 +26,18 @@ package struct Replica: Sendable {
   private var services: ServiceAddressController
   private var permissions = PermissionMonitor()
   private var maintenance: StoreMaintenance
-  private var fitness: LeaderFitness
+  private var fitness: LeaderFitnessTracker
   private var hardStates = HardStateBarrier()
-  private var logClock = LogClock()
+  private var logClock = EntryTimestampClock()
 
   /// Whether the applied index has yet to be reported to the Raft core.
   private(set) var hasApplied = false
   /// The latest state checksum reported to the Raft core.
   private(set) var reportedChecksum: StateChecksum?
   private var reported: ReplicaEvent?
-  /// Reads that were served from a lease, since the start.
+  /// The number of reads served under the leader lease since the process started.
   package private(set) var leaseReads: UInt64 = 0
-  /// Entries that were read back from the log's files, since the start.
+  /// The number of entries read back from the log files since the process started.
   package private(set) var entriesReadBack: UInt64 = 0
 
   /// - Parameters:
@@ -54,14 +54,14 @@ package struct Replica: Sendable {
     address = VIPController(settings, at: now)
     services = ServiceAddressController(settings, runID: random.next())
     maintenance = StoreMaintenance(settings.history, at: now)
-    fitness = LeaderFitness(settings.consensus)
+    fitness = LeaderFitnessTracker(settings.consensus)
     let core = RaftNode(
       id: settings.id, settings: settings.consensus, recovered: recovered, seed: seed, at: now,
       since: startTime)
     state = ReplicaState(
       settings: settings, core: core, store: store,
       cluster: settings.cluster ?? recovered.snapshot?.cluster,
-      readFloor: ReadFloor(recovered.commit, at: now), now: now)
+      readFloor: MonotonicReadBarrier(recovered.commit, at: now), now: now)
     address.publishClaim(&state)
     state.setSupersession(settings.supersession)
     if let snapshot = state.core.snapshot {
@@ -72,8 +72,8 @@ package struct Replica: Sendable {
 
   /// Processes the inputs of one event-loop iteration.
   ///
-  /// - Parameter wallClock: for the log time of entries that this node proposes. It may jump; see
-  ///   `LogClock`.
+  /// - Parameter wallClock: Used to timestamp the entries that this node proposes. May jump in
+  ///   either direction.
   /// - Precondition: `now` never decreases.
   package mutating func step(
     _ inputs: [ReplicaInput], at now: Instant, wallClock: LogTime
@@ -176,12 +176,12 @@ package struct Replica: Sendable {
     case .chunkStored(let position, let received):
       state.queue.inputs.append(.chunkStored(position, received: received))
     case .snapshotLoaded(let snapshot, let store): snapshots.loaded(snapshot, store, &state)
-    case .address(let event): address.hostReported(event, &fitness, &state)
+    case .address(let event): address.handleHostEvent(event, &fitness, &state)
     case .addressProblem(let addressProblem): fitness.setAddressProblem(addressProblem)
     case .flows(let opened, let closed): address.flowsChanged(opened: opened, closed: closed)
-    case .addressTerms(let terms): address.termsChanged(terms, &state)
+    case .addressLeasePolicy(let terms): address.leasePolicyChanged(terms, &state)
     case .service(let address, let event): services.handle(event, to: address, at: state.now)
-    case .serviceSlack(let slack): services.setSlack(slack)
+    case .serviceExpiryMargin(let slack): services.setExpiryMargin(slack)
     case .timePassed: break
     case .stop: stop()
     }
@@ -190,7 +190,7 @@ package struct Replica: Sendable {
   private mutating func receive(_ frame: PeerFrame, from peer: NodeID) {
     switch frame {
     case .raft(let envelope):
-      // A message that names another sender than its connection's is dropped.
+      // Drop a message whose sender field does not match the peer on this connection.
       if envelope.from == peer { state.queue.inputs.append(.received(envelope)) }
       if case .heartbeatReply = envelope.message {
         members.handleHeartbeatReply(from: peer, &state)
@@ -198,7 +198,7 @@ package struct Replica: Sendable {
     case .forward(let call): requests.receiveForwarded(call, from: peer, &state)
     case .forwardReply(let reply): requests.relay(reply, from: peer, &state)
     case .statusRequest(let request):
-      let report = ownReport.encoded(to: request.bytes)
+      let report = ownReport.encoded(for: request.bytes)
       state.send(.statusReply(PeerCall(id: request.id, bytes: report)), to: peer)
     case .statusReply(let reply):
       let requestID = requests.requestID(ofRemote: reply.id)
@@ -213,19 +213,20 @@ package struct Replica: Sendable {
     }
   }
 
-  private mutating func linkLost(_ peer: NodeID, _ loss: LinkLoss) {
+  private mutating func linkLost(_ peer: NodeID, _ loss: PeerDisconnect) {
     requests.linkLost(peer, loss, &state)
     switch loss.direction {
     case .outgoing: state.queue.inputs.append(.peerReset(peer))
     case .incoming:
       guard loss.reset else { return }
       state.queue.inputs.append(.connectionLost(peer))
-      services.lost(peer)
+      services.markUnreachable(peer)
     }
   }
 
-  /// Takes effect before the next input. Without a leader, a restart could not learn how much of
-  /// the log to apply, so a snapshot preserves the state, and with it the users.
+  /// Immediately suspends this node because a later recovery epoch has replaced its cluster, or
+  /// resumes it if nil. Suspending also takes a snapshot: after a restart there would be no leader
+  /// to supply the commit index, so recent state, including user accounts, could not be replayed.
   private mutating func setSupersession(_ supersession: SupersedingEpoch?) {
     let isNew = supersession != nil && !state.core.isSuspended
     state.setSupersession(supersession)
@@ -234,7 +235,8 @@ package struct Replica: Sendable {
     if isNew, state.store.appliedIndex > covered { snapshots.captureNow(&state) }
   }
 
-  /// A leader hands over first, so that the others need no election timeout.
+  /// Begins a graceful shutdown. A leader first transfers leadership, so that the other nodes need
+  /// not wait for an election timeout.
   private mutating func stop() {
     guard !state.isStopping else { return }
     state.stopDeadline = state.now + (state.core.isLeader ? state.settings.stopTimeout : .zero)
@@ -243,9 +245,9 @@ package struct Replica: Sendable {
 
   // MARK: Requests handled by other components
 
-  private mutating func dispatchHandoffs() {
-    while let handoff = requests.takeHandoff() {
-      switch handoff {
+  private mutating func dispatchDelegatedWork() {
+    while let work = requests.takeDelegatedWork() {
+      switch work {
       case .snapshot: snapshots.request(&state)
       case .level(let requestID, let level):
         members.raiseLevel(to: level, requestID, &requests, &state)
@@ -253,7 +255,7 @@ package struct Replica: Sendable {
         let id = requests.remoteID(of: requestID)
         if statuses.begin(requestID, id: id, ownReport, &state) { respondWithStatus(requestID) }
       case .serviceRequest(let query, let origin):
-        requests.deliver(services.respond(to: query, of: origin, &state), to: origin, &state)
+        requests.deliver(services.respond(to: query, from: origin, &state), to: origin, &state)
       case .serviceResponse(let response): services.receive(response, at: state.now)
       }
     }
@@ -269,17 +271,17 @@ package struct Replica: Sendable {
 
   // MARK: Consensus
 
-  // The applied index is reported to the Raft core in the next iteration, which saves a second step
-  // per write. A new state checksum is reported immediately, because other nodes may be waiting for
-  // it.
+  // Whether the Raft core must be stepped again in this event-loop iteration. A new applied index
+  // alone can wait for the next iteration, which saves one step per write. A new state checksum
+  // cannot, because other nodes may be waiting for it.
   private var hasInputs: Bool {
-    !state.queue.isEmpty || requests.hasHandoffs
+    !state.queue.isEmpty || requests.hasDelegatedWork
       || (hasApplied && reportedChecksum != snapshots.latestChecksum)
       || (state.core.holdsBackEntries && applier.isEmpty)
   }
 
   private mutating func stepCore() {
-    if requests.hasHandoffs { dispatchHandoffs() }
+    if requests.hasDelegatedWork { dispatchDelegatedWork() }
     if hasApplied {
       hasApplied = false
       reportedChecksum = snapshots.latestChecksum
@@ -288,8 +290,8 @@ package struct Replica: Sendable {
     let time =
       state.queue.proposals.isEmpty
       ? .zero : logClock.read(at: state.now, date: state.wallClock, last: state.store.appliedTime)
-    // One step may end a term as leader and campaign for the next; the address belongs to the
-    // first.
+    // Save the term before stepping. A single step can end this node's leadership and start the
+    // next term, and the virtual IP must be released for the old term.
     let (term, wasLeader) = (state.core.term, state.core.isLeader)
     state.core.holdsBackEntries = !applier.isEmpty
     let output = state.core.step(state.queue.take(proposingAt: time), at: state.now)
@@ -297,7 +299,7 @@ package struct Replica: Sendable {
     execute(output)
     snapshots.consensusStepped(
       endingLeadership: wasLeader && (!state.core.isLeader || state.core.term != term))
-    if requests.hasHandoffs { dispatchHandoffs() }
+    if requests.hasDelegatedWork { dispatchDelegatedWork() }
   }
 
   private mutating func execute(_ output: Effects) {
@@ -321,7 +323,7 @@ package struct Replica: Sendable {
     if let rare = output.seldom { handleRejections(rare) }
     for read in output.readsReady {
       state.readFloor.learn(readIndex: read.index)
-      if read.ticket != ReadFloor.requestID { requests.handleReadReady(read, &state) }
+      if read.ticket != MonotonicReadBarrier.requestID { requests.handleReadReady(read, &state) }
     }
     leaseReads += UInt64(output.leaseReads)
     if let rare = output.seldom { execute(rare) }
@@ -344,7 +346,7 @@ package struct Replica: Sendable {
 
   private mutating func execute(_ rare: CopyOnWriteBox<Effects.RareEffects>) {
     for rejection in rare.refusedReads {
-      if rejection.ticket == ReadFloor.requestID {
+      if rejection.ticket == MonotonicReadBarrier.requestID {
         state.readFloor.queryFailed(retryAt: state.now + state.settings.consensus.heartbeat)
       } else {
         requests.wasRejected(rejection, &state)
@@ -372,7 +374,8 @@ package struct Replica: Sendable {
         entry.index == state.store.appliedIndex.next,
         "Replica: entry \(entry.position) does not follow \(state.store.appliedIndex)")
       if case .level(let level) = entry.payload, level > .newest {
-        // This binary might misinterpret what follows.
+        // Stop at an unsupported feature level, because this binary could misinterpret the entries
+        // after it.
         state.effects.error = .unknownLevel(level, at: entry.index)
         break
       }
@@ -411,7 +414,7 @@ package struct Replica: Sendable {
     watches.stateReplaced(&state)
   }
 
-  // MARK: The end of a step
+  // MARK: Work at the end of each event-loop iteration
 
   /// An unfit leader transfers leadership to a fit follower, if there is one. A fit leader that has
   /// permanently released the virtual IP for its term starts a new term.
@@ -440,9 +443,9 @@ package struct Replica: Sendable {
     stepCore()
   }
 
-  /// If this node's disk is stalled or full, whether the followers have shown that they can commit
-  /// without it. A successor that cannot commit its first entry serves no reads, whereas this
-  /// leader still does.
+  /// Whether a new leader could commit entries. False if this node's disk is stalled or full and
+  /// the followers have not been committing without it. A transfer would then stop reads too,
+  /// because a new leader serves none until its first entry commits.
   private var canSuccessorCommit: Bool {
     let (log, commit) = (state.core.log, state.core.commit)
     guard log.durable < log.last.index else { return true }
@@ -482,7 +485,8 @@ extension Replica {
   package var backlog: Int { mutating get { applier.count } }
   package var leaderHint: LeaderHint? { state.leaderHint }
   package var isStopping: Bool { state.isStopping }
-  /// Whether the state may be older than one that this node served earlier (see `ReadFloor`).
+  /// Whether the node is still catching up, so that its state may be older than what it served
+  /// earlier, such as before a restart.
   package var isReplayingLog: Bool { state.isReplayingLog }
   package var isDiskFull: Bool { state.diskIsFull }
   package var isDiskHung: Bool { state.diskIsHung }
@@ -490,9 +494,9 @@ extension Replica {
   package var holdsAddress: Bool { address.isHeld }
   /// The number of leader changes since startup, including the first election.
   package var leaderChanges: UInt64 { requests.leaderChanges }
-  /// Writes that ended with an error instead of a result, since the start.
+  /// The number of failed writes since the process started.
   package var failedWrites: UInt64 { requests.failedWrites }
-  /// Open watches and waits for a change.
+  /// The number of open watches, including long polls for a single change.
   package var watchCount: Int { watches.count }
 
   /// Entries that a leader has reported as committed and this node has not applied. They may not
@@ -506,7 +510,8 @@ extension Replica {
   /// Why this node could not hold the virtual IP if it led.
   package var addressProblem: String? { fitness.addressProblem }
 
-  /// Why this node leads without the virtual IP; nil if it holds it, or will soon.
+  /// The reason that this leader persistently fails to acquire the virtual IP. Nil if there is no
+  /// failure or it has only just begun.
   package var vipFailureReason: String? { address.failureReason(at: state.now) }
 
   package var ownStatus: NodeStatus {
@@ -516,22 +521,23 @@ extension Replica {
     return status
   }
 
-  /// The service addresses that have no healthy holder; known only to the leader.
+  /// Describes the service addresses that no healthy node is serving. Empty except on the leader.
   package var serviceOutages: [String] { services.outages(state) }
   package var heldServiceAddresses: [IPAddress] {
     services.held.flatMap { state.store.services.entries[$0]?.service.addresses ?? [] }
   }
 
-  var ownReport: NodeReport {
-    NodeReport(
+  var ownReport: NodeStatusReport {
+    NodeStatusReport(
       status: ownStatus, holdsAddress: address.isHeld, upToDateVoters: state.core.votersInStep)
   }
 
   /// The snapshot to write at shutdown, so that the next start need not replay the log.
   package var shutdownSnapshot: (SnapshotDescriptor, StoreView)? { snapshots.snapshotAtStop(state) }
 
-  /// The clean shutdown record. Nil unless the commit index is known to cover everything that this
-  /// node served before its last start.
+  /// The record to write at a clean shutdown, which lets the next run serve stale reads without a
+  /// leader. Nil if the commit index might be lower than an index that an earlier run served to
+  /// clients.
   package var cleanShutdown: CleanShutdownRecord? {
     guard state.isStopping, let floor = state.readFloor.index, floor <= state.core.commit else {
       return nil

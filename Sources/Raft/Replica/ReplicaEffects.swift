@@ -84,7 +84,7 @@ package enum ReplicaEvent: Hashable, Sendable {
 
 /// A fatal error that stops the node.
 package enum ReplicaError: Error, Hashable, Sendable {
-  /// No quorum agrees on the state hash at this snapshot mark.
+  /// The voters' state hashes at this log index differ, and no quorum agrees on one.
   case diverged(at: LogIndex)
   /// The log requires a feature level that this binary does not support.
   case unknownLevel(FeatureLevel, at: LogIndex)
@@ -103,13 +103,14 @@ package struct PeerSet: Hashable, Sendable {
 
 /// The actions to perform after a step, in the order of these properties.
 package struct ReplicaEffects: Sendable {
-  /// First: a release must be complete before any frame, write or snapshot job below is carried
-  /// out, or a successor could claim the address while it is held here.
+  /// Virtual IP actions, which must be performed first. A release must complete before any frame is
+  /// sent or any job is started, or the next leader could acquire the address while this host still
+  /// has it.
   package var address: [AddressAction] = []
   package var frames: [OutboundFrame] = []
-  /// Jobs for the storage thread, in order. `frames` need not wait for them, because the replica
-  /// itself holds back frames that do. Frames are sent first so that followers can start syncing
-  /// early.
+  /// Jobs for the storage thread, in order. Send `frames` first, so that followers can start
+  /// syncing early. This is safe because the replica withholds any frame that depends on a pending
+  /// write.
   package var storage: [StorageJob] = []
   package var responses: [TaggedReply] = []
   package var notifications: [WatchNotification] = []

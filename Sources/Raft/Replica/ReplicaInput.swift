@@ -12,7 +12,7 @@ package import WriteAheadLog
 package enum ReplicaInput: Sendable {
   case frame(PeerFrame, from: NodeID)
   /// A peer connection closed.
-  case linkLost(NodeID, LinkLoss)
+  case linkLost(NodeID, PeerDisconnect)
   /// The disk incarnation from a peer's handshake, whether or not it matches the configuration.
   case peerDisk(NodeID, DiskIncarnation)
   /// The highest feature level that both this peer and this node support.
@@ -22,13 +22,14 @@ package enum ReplicaInput: Sendable {
   /// A second process, at this address, uses this member's ID and disk incarnation. Repeated while
   /// both run.
   case duplicateNode(NodeID, at: String)
-  /// A later recovery epoch supersedes this node, or no longer does if nil.
+  /// A later recovery epoch has replaced this node's cluster, so the node must stop taking part in
+  /// Raft. Nil lifts the suspension.
   case superseded(SupersedingEpoch?)
   /// The reason that backups are failing, or nil once they succeed again.
   case backupError(String?)
   /// Host information to include in this node's status.
   indirect case details(NodeDetails, warnings: [String])
-  /// This frame will certainly not reach its peer.
+  /// The transport could not send this frame, so the peer definitely did not receive it.
   case unsent(PeerFrame, to: NodeID)
   /// A local client's request. The response carries the same tag.
   case call(ClientCall, tag: UInt64)
@@ -55,7 +56,7 @@ package enum ReplicaInput: Sendable {
   case memoryLow(Bool)
   /// This node's own snapshot is durable.
   case snapshotWritten(SnapshotDescriptor, bytes: UInt64)
-  /// The snapshot could not be written. It is retried at the next snapshot mark.
+  /// The snapshot could not be written. The next `snapshotMark` log entry triggers another attempt.
   case snapshotFailed(LogPosition)
   /// The result of `SnapshotJob.send`.
   case chunkRead(SnapshotChunk, to: NodeID)
@@ -63,7 +64,7 @@ package enum ReplicaInput: Sendable {
   case chunkStored(LogPosition, received: UInt64)
   /// A received snapshot is complete, verified and durable, and this is its state.
   indirect case snapshotLoaded(SnapshotDescriptor, Store)
-  /// This node's own snapshot file of this position was found damaged.
+  /// The local snapshot file at this log position is corrupt.
   case snapshotDamaged(LogPosition)
   /// The on-disk record holding these entries, all of one term, is corrupt.
   case recordDamaged(first: LogPosition, last: LogPosition)
@@ -75,19 +76,20 @@ package enum ReplicaInput: Sendable {
   /// The result of `SnapshotJob.readChunk`.
   case repairChunkRead(SnapshotRepairChunk, to: NodeID)
   case address(AddressEvent)
-  /// A human-readable reason that this node cannot hold the virtual IP, such as a missing guard or
-  /// a link that is down. Nil clears it.
+  /// A human-readable reason that this node cannot hold the virtual IP, such as a missing vipguard
+  /// helper or a link that is down. Nil clears it.
   case addressProblem(String?)
   /// Connections to the virtual IP that were opened or closed on this node.
   case flows(opened: [Flow], closed: [Flow])
-  /// The fencing guarantees that the host can enforce were determined or changed.
-  case addressTerms(AddressLeasePolicy)
+  /// The host's lease policy for the virtual IP, which bounds how long the address can stay active
+  /// after a failure, was determined or has changed.
+  case addressLeasePolicy(AddressLeasePolicy)
   /// A service address changed state on this host.
   case service(IPAddress, ServiceAddressEvent)
-  /// The longest that this host may keep serving a service address after its sublease expires, even
-  /// if its processes fail.
-  case serviceSlack(TimeSpan)
-  /// `nextDeadline` may have passed.
+  /// The maximum time that this host may keep serving a service address after its lease on that
+  /// address expires, even if its processes fail.
+  case serviceExpiryMargin(TimeSpan)
+  /// A timer tick that makes the replica check its deadlines.
   case timePassed
   /// Transfers leadership, if held, and then stops.
   case stop

@@ -1,11 +1,11 @@
 package import ClientProtocol
 package import RaftTypes
 
-/// Connects the services to a replica, by messages alone.
+/// Connects the API services to a replica by message passing.
 ///
-/// It lives with the services and shares no state with the replica: inputs go out through `send`,
-/// and whoever runs the replica passes its responses to `receive`. Both are `Sendable`, so the two
-/// sides may be on different threads.
+/// The port shares no state with the replica. It emits inputs through `send`, and the replica's
+/// driver passes responses to `receive`. Inputs and responses are `Sendable`, so the two sides may
+/// run on different threads.
 package final class ReplicaPort: ClientCallPort {
   private struct PendingCall {
     let receiver: any ReplyReceiver
@@ -16,14 +16,14 @@ package final class ReplicaPort: ClientCallPort {
   package private(set) var header: ReplyHeader
   package private(set) var leader: NodeID?
   package private(set) var isReplayingLog = true
-  private var pending = TagTable<PendingCall>()
-  private var subscribers = TagTable<any Subscriber>()
+  private var pending = GenerationalSlotMap<PendingCall>()
+  private var subscribers = GenerationalSlotMap<any Subscriber>()
 
   package init(node: NodeID) {
     header = ReplyHeader(node: node, term: .zero, index: .zero, revision: Revision(0))
   }
 
-  /// Calls that have not been answered.
+  /// The number of calls awaiting a response.
   package var callCount: Int { pending.count }
   package var subscriptionCount: Int { subscribers.count }
 
@@ -58,8 +58,11 @@ package final class ReplicaPort: ClientCallPort {
     }
   }
 
-  /// The replica is gone. Drops the receivers, which may in turn refer to this port.
-  package func abandonAll() { (pending, subscribers) = (TagTable(), TagTable()) }
+  /// Drops all pending calls and subscribers after the replica has stopped, which breaks their
+  /// reference cycles with this port.
+  package func abandonAll() {
+    (pending, subscribers) = (GenerationalSlotMap(), GenerationalSlotMap())
+  }
 
   private final class WatchHandle: Subscription {
     private let tag: UInt64

@@ -22,7 +22,7 @@ package struct ReplicaSettings: Sendable {
   /// The `address:port` of the virtual IP, if one is configured.
   package var virtualAddress: String?
   /// The initial fencing parameters for the virtual IP. Nil if this node never holds it.
-  package var addressTerms: AddressLeasePolicy?
+  package var addressLeasePolicy: AddressLeasePolicy?
   /// Whether this node may hold service addresses.
   package var servesAddresses = false
   /// A witness votes but does not stay leader. It can be elected, because it may have the only copy
@@ -46,7 +46,7 @@ package struct ReplicaSettings: Sendable {
     self.clientAddress = clientAddress
     self.peerAddress = peerAddress
     self.virtualAddress = virtualAddress
-    addressTerms = virtualAddress.map { _ in
+    addressLeasePolicy = virtualAddress.map { _ in
       AddressLeasePolicy(.loopback, minElectionTimeout: consensus.electionLeast)
     }
   }

@@ -15,7 +15,7 @@ package struct ReplicaState: Sendable {
   package internal(set) var core: RaftNode
   package internal(set) var store: Store
   var cluster: ClusterID?
-  var readFloor: ReadFloor
+  var readFloor: MonotonicReadBarrier
 
   var diskIsFull = false
   /// A write has been waiting for the disk, or for room on it, for several seconds.
@@ -27,7 +27,8 @@ package struct ReplicaState: Sendable {
   /// Authentication is enabled, and the node has had no leader for so long that it may have missed
   /// the revocation of a permission.
   var isIsolated = false
-  /// The peers that reject this node as unknown. A removed node may never receive its removal.
+  /// The peers that reject this node as a non-member. This reveals a removal even if the node never
+  /// received the log entry that removed it.
   var rejectingPeers: [NodeID] = []
   /// The error for requests that need a leader while a later recovery epoch supersedes this node.
   var supersededError: ClientError?
@@ -37,7 +38,7 @@ package struct ReplicaState: Sendable {
   var now: Instant
   var wallClock = LogTime.zero
   /// Inputs for the next Raft step.
-  var queue = ConsensusQueue()
+  var queue = RaftInputQueue()
   var effects = ReplicaEffects()
 
   /// The ID of proposals that no client waits for. Client request IDs start at 2^32.
@@ -51,7 +52,7 @@ package struct ReplicaState: Sendable {
     return members[settings.id] == nil || rejectingPeers.contains { members[$0] != nil }
   }
 
-  /// Whether this node leads and has applied all that earlier leaders committed.
+  /// Whether this node is the leader and has applied every entry committed in earlier terms.
   var isEstablishedLeader: Bool {
     guard case .leader(let leadership) = core.role else { return false }
     return store.appliedIndex >= leadership.termStart
@@ -77,8 +78,9 @@ package struct ReplicaState: Sendable {
     effects.frames.append(OutboundFrame(to: peer, frame: frame))
   }
 
-  /// A command of the cluster itself, which needs no permission. It names its caller even while
-  /// authentication is disabled, because that may change before it is applied.
+  /// Builds a proposal for an internal command, which needs no permission. At feature level 3 and
+  /// above the caller is always set to `.cluster`, because authentication may be enabled before the
+  /// command is applied.
   func ownProposal(_ operation: Command.Operation) -> Proposal {
     let command = Command(operation, caller: store.level > FeatureLevel(2) ? .cluster : nil)
     return Proposal(ticket: Self.internalRequestID, payload: .command(command.encoded()[...]))
@@ -90,7 +92,7 @@ package struct ReplicaState: Sendable {
 }
 
 /// Collects inputs, so that consensus handles all proposals and all reads of a step as one batch.
-struct ConsensusQueue: Sendable {
+struct RaftInputQueue: Sendable {
   var inputs: [Input] = []
   var proposals: [Proposal] = []
   var reads: [RequestID] = []

@@ -81,7 +81,7 @@ package struct StorageExecutor<Files: FileSystem> {
     for task in tasks {
       switch task {
       case .job(.log(let write)):
-        // `||` would lose the error's type.
+        // Uses `?:` because the autoclosure of a Boolean operator would erase the typed `LogError`.
         let isDone = waiting.isEmpty ? try append(write) : false
         if !isDone { waiting.append(task) }
       case .job(.hardState(let hardState)):

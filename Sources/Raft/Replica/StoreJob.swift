@@ -15,9 +15,9 @@ package struct StoreJob: Sendable {
     /// A history search for a watch. Completes with `ReplicaInput.changesFound`.
     case changes(UInt64, after: WatchPosition, WatchQuery)
     /// Applies a large entry. Completes with `ReplicaInput.applied`.
-    case apply(Entry, StoreTransfer, job: UInt64)
+    case apply(Entry, StoreOwnershipBox, job: UInt64)
     /// Frees a store that has been replaced.
-    case free(StoreTransfer)
+    case free(StoreOwnershipBox)
   }
 
   package let work: Work

@@ -23,14 +23,15 @@ package struct CACertificate: Equatable, Sendable {
     get throws(CertificateManagementError) { try CertificateKeyPair.text([certificate]) }
   }
 
-  /// SHA-256, in hexadecimal.
+  /// The certificate's SHA-256 fingerprint, in hexadecimal.
   package var fingerprint: String {
     get throws(CertificateManagementError) {
       try certificate.fingerprint.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
     }
   }
 
-  /// The certificates in a PEM file, in DER: BoringSSL knows more algorithms than `Certificate`.
+  /// Reads trust anchors from a PEM file. They are returned as raw DER, because BoringSSL supports
+  /// algorithms that `Certificate` cannot parse.
   static func anchors(in file: String) throws(CertificateManagementError) -> [[UInt8]] {
     guard let text = try SecretFile.read(file, isSecret: false) else {
       throw CertificateManagementError("\(file) does not exist")
@@ -48,15 +49,16 @@ package struct CACertificate: Equatable, Sendable {
     return anchors
   }
 
-  /// A self-signed certificate vouches for itself, and one of version 1 cannot be marked as a CA.
+  /// Whether the certificate is a leaf that cannot serve as a trust anchor. Self-signed
+  /// certificates can, and so can X.509 v1 certificates, which have no CA flag.
   private static func isUselessAsAnchor(_ der: [UInt8]) -> Bool {
     guard let certificate = try? Certificate(derEncoded: der) else { return false }
     return !certificate.isCA && certificate.version == .v3
       && certificate.issuer != certificate.subject
   }
 
-  /// BoringSSL accepts only self-issued trust anchors, and does not check their signatures. So an
-  /// intermediate CA whose issuer is not among them is restated as its own issuer.
+  /// Rewrites each intermediate CA whose issuer is not in `anchors` as a self-issued certificate.
+  /// BoringSSL accepts only self-issued trust anchors, and does not check their signatures.
   static func selfIssued(_ anchors: [[UInt8]]) throws -> [[UInt8]] {
     let parsed = anchors.map { try? Certificate(derEncoded: $0) }
     return try zip(anchors, parsed).map { der, ca in
@@ -73,7 +75,7 @@ package struct CACertificate: Equatable, Sendable {
 }
 
 extension CertificateDirectory {
-  /// One CA, or two during a rotation.
+  /// Returns the trusted CA certificates: normally one, or two during a CA rotation.
   package func trustedCAs() throws(CertificateManagementError) -> [CACertificate] {
     try trusted().map(CACertificate.init)
   }

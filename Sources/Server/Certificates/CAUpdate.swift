@@ -7,9 +7,10 @@ internal import X509
 /// sign with. It is signed by a CA that the node already trusts, because a cluster may have TLS
 /// without authentication.
 package struct CAUpdate: Sendable {
-  /// PEM: certificates, and at most one private key.
+  /// The PEM-encoded CA certificates to trust, optionally followed by the new signing CA's private
+  /// key.
   package let text: String
-  /// Base64.
+  /// The Base64-encoded ECDSA signature of the update.
   package let signature: String
 
   package init(text: String, signature: String) { (self.text, self.signature) = (text, signature) }
@@ -25,7 +26,8 @@ package struct CAUpdate: Sendable {
     self.init(text: text, signature: signature.rawRepresentation.base64EncodedString())
   }
 
-  // The prefix keeps any other signature of the CA from passing for an update.
+  // Returns the bytes to sign. The prefix provides domain separation, so that no other signature by
+  // the CA is valid for an update.
   private static func message(_ text: String) -> Data { Data("quoin CA update\n\(text)".utf8) }
 
   fileprivate func isSigned(by certificate: Certificate) -> Bool {
@@ -38,8 +40,8 @@ package struct CAUpdate: Sendable {
 }
 
 extension CertificateDirectory {
-  /// Verifies and stores an update. It must keep the CA that this node signs with, so that a crash
-  /// between the two files leaves a usable pair.
+  /// Verifies and stores a CA update. The update must still trust this node's current signing CA,
+  /// so that a crash between writing the certificate file and the key file leaves a matching pair.
   func apply(_ update: CAUpdate) throws(CertificateManagementError) {
     guard try trusted().contains(where: update.isSigned) else {
       throw CertificateManagementError(
@@ -69,7 +71,8 @@ extension CertificateDirectory {
     try revokeTokens()
   }
 
-  /// Trusts only this CA from now on. The node must be restarted, to end its connections.
+  /// Replaces all trusted CAs with `ca`. The node must be restarted to close connections
+  /// authenticated by the old CA.
   package func replace(with ca: CertificateAuthority) throws(CertificateManagementError) {
     try revokeTokens()
     let both = try [ca.certificate] + trusted().filter { $0 != ca.certificate }
@@ -91,7 +94,7 @@ extension CertificateDirectory {
 
   private var rotationFile: String { path + "/rotation" }
 
-  /// Nil if none is in progress.
+  /// Returns the pending CA rotation, or nil if none is in progress.
   package func rotation() throws(CertificateManagementError) -> PendingCARotation? {
     guard let text = try SecretFile.read(rotationFile, isSecret: true) else { return nil }
     return PendingCARotation(

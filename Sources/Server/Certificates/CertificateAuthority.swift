@@ -8,8 +8,9 @@ package struct CertificateAuthority: Sendable {
   let certificate: Certificate
   let key: P256.Signing.PrivateKey
 
-  /// A name in every node certificate. A client that requests it through SNI gets that certificate
-  /// and may log in with one from this CA, regardless of the node's `tls` settings.
+  /// A DNS name included in every node certificate. A client that sends it as SNI is served the
+  /// node certificate, and may authenticate with a client certificate from the cluster's CA,
+  /// regardless of the node's `tls` settings.
   package static let clusterName = "cluster.quoin.invalid"
 
   init(_ certificate: Certificate, key: P256.Signing.PrivateKey) throws(CertificateManagementError)
@@ -61,8 +62,8 @@ package struct CertificateAuthority: Sendable {
     return try CertificateManagementError.withContext("cannot sign a certificate") {
       var hosts = hosts
       if case .node = identity, !hosts.contains(Self.clusterName) { hosts.append(Self.clusterName) }
-      // An external CA may derive its key identifier differently, and OpenSSL uses it to find the
-      // issuer.
+      // Prefer the CA's own subject key identifier. An external CA may compute it differently, and
+      // OpenSSL uses it to find the issuer.
       let identifier =
         try certificate.extensions.subjectKeyIdentifier
         ?? SubjectKeyIdentifier(hash: certificate.publicKey)
@@ -112,7 +113,7 @@ package struct CertificateAuthority: Sendable {
 
   package var keyText: String { key.pemRepresentation + "\n" }
 
-  /// Its certificate and its private key, in PEM.
+  /// The CA's certificate and private key, PEM-encoded.
   package var exportText: String {
     get throws(CertificateManagementError) { try CertificateKeyPair.text([certificate]) + keyText }
   }

@@ -29,13 +29,14 @@ package struct CertificateDirectory: Hashable, Sendable {
     try SecretFile.makeDirectory(path)
     try SecretFile.write(ca.keyText, to: caKeyFile, isSecret: true)
     try write(try ca.issue(to: node, hosts: hosts, at: now))
-    // Written last, because its presence marks the directory as complete.
+    // Write the CA certificate last, because its presence marks the directory as complete.
     try SecretFile.write(
       try CertificateKeyPair.text([ca.certificate]), to: caFile, isSecret: false)
   }
 
   func write(_ certificate: CertificateKeyPair) throws(CertificateManagementError) {
-    // A reader between these two writes detects the key mismatch.
+    // The two writes are not atomic together, but `nodeCertificate` detects a key that does not
+    // match the certificate.
     try SecretFile.write(certificate.keyText, to: nodeKeyFile, isSecret: true)
     try SecretFile.write(try certificate.chainText, to: nodeFile, isSecret: false)
   }
@@ -80,7 +81,8 @@ package struct CertificateDirectory: Hashable, Sendable {
       let key = try SecretFile.read(nodeKeyFile, isSecret: true)
     else { return nil }
     do { return try CertificateKeyPair(chain: chain, key: key) } catch {
-      // A crash between writing the key and the certificate: treat both as missing.
+      // A mismatch results from a crash between writing the key and the certificate. Treat both as
+      // missing, so that they are reissued.
       if error == .mismatch { return nil }
       throw CertificateManagementError("\(nodeFile): \(error)")
     }

@@ -3,8 +3,8 @@ internal import X509
 
 /// The node or user in a certificate's subject.
 package enum CertificateIdentity: Hashable, Sendable {
-  /// A member. `since` is the membership index at its admission, so an unknown node with an older
-  /// index must have been removed.
+  /// A cluster node. `since` is the log index of the membership when the node joined. A node that
+  /// is absent from a newer membership must have been removed.
   case node(UInt64, since: UInt64)
   case user(String)
 
@@ -32,13 +32,14 @@ package enum CertificateIdentity: Hashable, Sendable {
     }
   }
 
-  /// Reads only the subject, because `Certificate` rejects signature algorithms that BoringSSL has
-  /// verified, such as RSA-PSS.
+  /// Extracts the identity from a DER certificate. Only the subject is parsed, because
+  /// `Certificate` rejects some signature algorithms that BoringSSL accepts, such as RSA-PSS.
   init?(der: [UInt8]) {
     guard case .constructed(let parts)? = try? DER.parse(der).content,
       case .constructed(let fields)? = Array(parts).first?.content
     else { return nil }
-    // After the optional version: serial number, algorithm, issuer, validity (RFC 5280, 4.1).
+    // Skip the fields before the subject: optional version, serial number, algorithm, issuer and
+    // validity (RFC 5280, 4.1).
     let subject = Array(fields.drop { $0.identifier.tagClass == .contextSpecific }.dropFirst(4))
     guard let node = subject.first, let name = try? DistinguishedName(derEncoded: node) else {
       return nil

@@ -35,7 +35,7 @@ package struct CertificateKeyPair: Sendable {
     self.key = try? P256.Signing.PrivateKey(pemRepresentation: document.pemString)
   }
 
-  /// A key file may also hold certificates, or the curve's parameters.
+  /// Extracts the private key from PEM text, which may also contain certificates or EC parameters.
   static func privateKey(in text: String) throws(CertificateManagementError) -> PEMDocument {
     guard !text.contains("ENCRYPTED PRIVATE KEY"), !text.contains("4,ENCRYPTED") else {
       throw CertificateManagementError("its key has a passphrase; remove it with openssl pkey")
@@ -57,7 +57,8 @@ package struct CertificateKeyPair: Sendable {
   /// The earliest expiry in the chain.
   package var expiry: Date { chain.map(\.notValidAfter).min() ?? .distantPast }
 
-  /// Whether it was issued while the clock was ahead.
+  /// Whether the leaf certificate's validity starts after `now`, as happens if it was issued while
+  /// the clock was ahead.
   func isNotYetValid(at now: Date) -> Bool { chain.first.map { $0.notValidBefore > now } ?? false }
 
   package var identity: CertificateIdentity? {

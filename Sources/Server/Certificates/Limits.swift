@@ -4,11 +4,12 @@ package import FoundationEssentials
 package enum Limits {
   static let day: TimeInterval = 86_400
 
-  /// Long enough that an unattended cluster never outlives its CA.
+  /// The validity period of a generated CA certificate, long enough that it never expires in an
+  /// unattended cluster.
   static let caValidity: TimeInterval = 20 * 365 * day
 
-  /// Short enough to limit the use of a stolen certificate, long enough for a node to be offline
-  /// for months.
+  /// The validity period of a node certificate. It limits the use of a stolen certificate, but lets
+  /// a node be offline for months.
   static let nodeValidity: TimeInterval = 180 * day
 
   /// A node renews its certificate this long before expiry, leaving two months to fix a clock or
@@ -23,7 +24,8 @@ package enum Limits {
   /// The maximum size of a certificate or key file. A typical chain is a few KiB.
   static let fileBytes = 1 << 20
 
-  /// Names that a renewed certificate takes over from its predecessor.
+  /// The maximum number of subject alternative names that a renewed certificate copies from the
+  /// previous one.
   static let inheritedNames = 32
 
   /// How long a join token is valid.

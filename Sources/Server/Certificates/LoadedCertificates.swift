@@ -3,7 +3,8 @@ internal import X509
 
 /// The parsed contents of a node's certificate and key files.
 struct LoadedCertificates: Equatable, Sendable {
-  /// Nil if the cluster has no CA, in which case peer TLS is unavailable.
+  /// The node's certificate and key. Nil if the cluster has no CA, in which case peer TLS is
+  /// unavailable.
   let node: CertificateKeyPair?
   /// The server certificate presented to clients.
   let presented: CertificateKeyPair
@@ -59,7 +60,8 @@ struct LoadedCertificates: Equatable, Sendable {
 }
 
 extension TLSOptions {
-  /// Throws unless the operator's own files can be used.
+  /// Throws if the operator-supplied certificate, key or client CA file is invalid, or if the
+  /// certificate has expired.
   package func checkFiles(at now: Date) throws(CertificateManagementError) {
     if let userCA { _ = try CACertificate.anchors(in: userCA) }
     guard let files, try LoadedCertificates.read(files).expiry <= now else { return }

@@ -29,7 +29,8 @@ package final class NodeCertificates: Sendable {
 
   private let options: TLSOptions
   private let state: Mutex<State>
-  /// Held while the files are read or written, which an event loop must not wait for.
+  /// Serializes access to the certificate files. It is separate from the `state` lock, so that
+  /// event loops never wait for disk I/O.
   private let files = Mutex(())
 
   /// Loads the certificates. Throws if any is missing, invalid or expired.
@@ -126,14 +127,16 @@ package final class NodeCertificates: Sendable {
     }
     let known = old?.names ?? []
     let needed = options.hosts + hosts + [CertificateAuthority.clusterName]
-    // No certificate outlasts its CA, so another one would be no better.
+    // Keep a certificate that is still suitable. One that expires together with its CA is also
+    // kept, because renewal could not extend it.
     if let old, old.expiry > now + Limits.renewalWindow || old.expiry >= ca.expiry,
       !old.isNotYetValid(at: now), old.chain.first?.issuer == ca.certificate.subject,
       needed.compactMap(SubjectAltName.init).allSatisfy({ known.contains($0.generalName) })
     {
       return nil
     }
-    // A starting node does not know its addresses in the membership yet.
+    // Keep the old certificate's host names, because a starting node has not yet loaded its
+    // advertised addresses from the membership.
     let all = needed + known.compactMap(SubjectAltName.text).prefix(Limits.inheritedNames)
     var first: UInt64 = 0
     if case .node(_, let earlier)? = old?.identity { first = earlier }

@@ -40,8 +40,10 @@ package enum SecretFile {
     return String(decoding: bytes[..<filled], as: UTF8.self)
   }
 
-  /// The process's own groups may have access: Kubernetes gives it to a pod's `fsGroup` at every
-  /// mount, and Debian to `ssl-cert`. Root cannot tell which groups another owner's process has.
+  /// Whether a key file's permissions are restrictive enough. Group access is allowed for this
+  /// process's groups, because Kubernetes grants it to a pod's `fsGroup` and Debian to `ssl-cert`.
+  /// When root reads another user's file, any group is accepted, since the groups of that user's
+  /// process are unknown.
   private static func isPrivate(_ status: stat) -> Bool {
     guard status.st_mode & 0o007 == 0 else { return false }
     guard status.st_mode & 0o070 != 0, geteuid() != 0 || status.st_uid == 0 else { return true }

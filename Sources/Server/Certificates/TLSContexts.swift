@@ -11,9 +11,10 @@ struct TLSContexts: Sendable {
   }
 
   let clients: NIOSSLContext
-  /// For clients that request `CertificateAuthority.clusterName`; nil if `clients` serves them too.
+  /// The TLS context for clients, such as kvctl, that send `CertificateAuthority.clusterName` as
+  /// SNI. Nil if the regular `clients` context serves them too.
   let administrators: NIOSSLContext?
-  /// Nil if the cluster has no CA.
+  /// The TLS contexts for peer connections, or nil if the cluster has no CA.
   let members: PeerContexts?
 
   init(_ contents: LoadedCertificates, clientAuth: TLSOptions.ClientAuthMode)
@@ -44,9 +45,10 @@ struct TLSContexts: Sendable {
     settings.minimumTLSVersion = .tlsv12
     // Prefer HTTP/1.1, which serves all routes. gRPC clients offer only h2.
     settings.applicationProtocols = ["http/1.1", "h2"]
-    // So that browsers offer only certificates that this node takes.
+    // Send the list of accepted CAs, so that browsers offer only matching client certificates.
     settings.sendCANameList = true
-    // BoringSSL's default lacks P-521 and Ed25519.
+    // List the signature algorithms explicitly, because BoringSSL's defaults omit P-521 and
+    // Ed25519.
     settings.verifySignatureAlgorithms = [
       .ecdsaSecp256R1Sha256, .ecdsaSecp384R1Sha384, .ecdsaSecp521R1Sha512, .ed25519,
       .rsaPssRsaeSha256, .rsaPssRsaeSha384, .rsaPssRsaeSha512, .rsaPkcs1Sha256, .rsaPkcs1Sha384,

@@ -43,8 +43,8 @@ extension CertificateDirectory {
   private var appliedFile: String { path + "/applied" }
 
   package func desiredModes() throws(CertificateManagementError) -> TLSModes {
-    // Read first, so that an unreadable directory or a missing CA is not mistaken for TLS being
-    // off.
+    // Read the modes file before checking for a CA, so that an unreadable directory or a missing CA
+    // throws instead of disabling TLS.
     let modes = try modes(in: desiredFile) ?? .off
     guard hasCA || modes == .off else {
       throw CertificateManagementError(
@@ -67,7 +67,8 @@ extension CertificateDirectory {
     return (modes, plain)
   }
 
-  /// Publishes the modes in effect for local tools. Does nothing without a CA.
+  /// Writes the active TLS modes and the number of plaintext peer connections to a file that kvctl
+  /// reads. Does nothing if the node has no CA.
   package func recordApplied(_ modes: TLSModes, plain: Int) throws(CertificateManagementError) {
     let text = "\(modes.text) \(plain)"
     guard hasCA, try SecretFile.read(appliedFile, isSecret: false) != text else { return }

@@ -2,14 +2,15 @@ internal import CProcess
 internal import Glibc
 internal import Synchronization
 
-/// A background process, which has no use of the terminal and reads from `/dev/null`. No method
-/// waits for it, so an event loop may call them.
+/// A background child process that does not use the terminal and reads from `/dev/null` by default.
+/// No method waits for the process to exit, so all are safe to call on an event loop.
 package final class ChildProcess: Sendable {
-  /// How the process relates to this one.
-  package enum Role: Sendable {
+  /// Whether the child runs as an independent daemon or as a task of this process.
+  package enum LaunchMode: Sendable {
     /// Runs in a session of its own, and outlives this process.
     case daemon
-    /// Adopts its own orphans for as long as it runs, so that `kill` finds all its descendants.
+    /// The child is a subreaper that adopts its orphaned descendants, so that `kill` can find them
+    /// all.
     case task
   }
 
@@ -18,7 +19,7 @@ package final class ChildProcess: Sendable {
   private let status = Mutex<ExitStatus?>(nil)
 
   /// - Parameter log: the file to which stdout and stderr are appended. If nil, they are inherited.
-  package init(_ invocation: ProcessInvocation, as role: Role, log: String? = nil)
+  package init(_ invocation: ProcessInvocation, as role: LaunchMode, log: String? = nil)
     throws(SpawnError)
   {
     func opened(_ path: String, _ flags: Int32) throws(SpawnError) -> Int32 {
@@ -38,19 +39,21 @@ package final class ChildProcess: Sendable {
     self.pid = pid
   }
 
-  /// Nil while it runs.
+  /// Returns the exit status without blocking, or nil while the process is running.
   package func exitStatus() -> ExitStatus? {
     status.withLock { status in
       guard status == nil else { return status }
       var raw: Int32 = 0
       let found = waitpid(pid, &raw, WNOHANG)
-      // If this process inherited an ignored SIGCHLD, the kernel has discarded the status.
+      // If SIGCHLD is ignored, the kernel discards the exit status and waitpid fails. Report status
+      // 255 in that case.
       if found != 0 { status = found == pid ? ExitStatus(waitStatus: raw) : .exited(255) }
       return status
     }
   }
 
-  /// Signals the process alone, unless it has been reaped.
+  /// Sends a signal to the process but not its descendants. Does nothing once the process has been
+  /// reaped.
   package func signal(_ number: Int32) {
     status.withLock { if $0 == nil { Glibc.kill(pid, number) } }
   }

@@ -3,13 +3,13 @@ package enum ExitStatus: Hashable, Sendable, CustomStringConvertible {
   case exited(Int32)
   case signalled(Int32)
 
-  /// From the status that waitpid(2) returns.
+  /// Decodes a status returned by waitpid(2).
   init(waitStatus status: Int32) {
     let signal = status & 0x7f
     self = signal == 0 ? .exited(status >> 8 & 0xff) : .signalled(signal)
   }
 
-  /// As a shell reports it: the exit status, or 128 plus the signal.
+  /// The exit code as a shell reports it: the exit status, or 128 plus the signal number.
   package var shellCode: Int32 {
     switch self {
     case .exited(let code): code

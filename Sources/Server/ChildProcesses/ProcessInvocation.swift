@@ -37,7 +37,8 @@ package struct ProcessInvocation: Sendable {
     guard code == 0 else { throw SpawnError(self, code) }
   }
 
-  /// As bytes, because inherited values need not be UTF-8.
+  /// The child's environment as `NAME=value` C strings. They are kept as bytes, because inherited
+  /// values may not be valid UTF-8.
   private var variables: [[CChar]] {
     var all = environment.compactMap { name, value in
       value.map { Array("\(name)=\($0)".utf8CString) }

@@ -5,9 +5,9 @@ internal import Synchronization
 /// A foreground command and all its descendants, including those that call setsid(2) or are
 /// orphaned. The command shares this process's terminal and process group.
 ///
-/// A supervisor process stands between the two. It kills the tree at the deadline even if this
-/// process is stopped, and as soon as this process dies or drops this value. It is forked without
-/// exec, which suits kvctl but not a process with a large heap.
+/// The command is the child of a supervisor process. The supervisor kills the tree at the deadline,
+/// even if this process is suspended, and as soon as this process dies or releases this object. The
+/// supervisor is forked without exec, which suits kvctl but not a process with a large heap.
 package final class ProcessTree: Sendable {
   /// The state last reported by the supervisor.
   package struct State: Sendable {
@@ -15,9 +15,10 @@ package final class ProcessTree: Sendable {
     package var exitStatus: ExitStatus?
     /// The deadline passed while the command was running.
     package var hasExpired = false
-    /// No process of the tree is left.
+    /// Whether the command and all its descendants have exited.
     package var isGone = false
-    /// The supervisor was killed. That kills the command, but its descendants are out of reach.
+    /// Whether the supervisor process was killed. The command dies with it, but its descendants may
+    /// survive and can no longer be signaled.
     package var isAbandoned = false
 
     /// While true, the supervisor has not been reaped, so its pid is still valid.
@@ -28,7 +29,7 @@ package final class ProcessTree: Sendable {
   private let control: Int32
   private let cachedState = Mutex(State())
 
-  /// Returns once the command runs.
+  /// Starts the command under a supervisor process, and returns once the command is running.
   package init(
     _ invocation: ProcessInvocation, deadline: ContinuousClock.Instant? = nil
   ) throws(SpawnError) {
@@ -62,7 +63,7 @@ package final class ProcessTree: Sendable {
     request(child_request(signal: 0, command_signal: number, deadline: 0))
   }
 
-  /// Moves the time at which the tree is killed.
+  /// Sets the time at which the supervisor kills the process tree.
   package func setDeadline(_ deadline: ContinuousClock.Instant) {
     request(child_request(signal: 0, command_signal: 0, deadline: Self.bootTime(deadline)))
   }
@@ -100,20 +101,23 @@ package final class ProcessTree: Sendable {
     }
   }
 
-  /// Nil when the supervisor has exited.
+  /// Reads the next status report from the supervisor process. Returns nil once the supervisor has
+  /// exited.
   private static func receive(from control: Int32) -> child_report? {
     var report = child_report()
     let size = MemoryLayout<child_report>.size
     while true {
       let count = read(control, &report, size)
-      // A supervisor that exits with requests unread causes one ECONNRESET, ahead of its reports.
+      // Retry on ECONNRESET too: if the supervisor exits with unread requests, read(2) fails once
+      // with that error before returning the remaining reports.
       if count < 0, errno == EINTR || errno == ECONNRESET { continue }
       return count == size ? report : nil
     }
   }
 
   private static func bootTime(_ instant: ContinuousClock.Instant) -> Int64 {
-    // In this order, a pause between the two readings makes the deadline earlier, never later.
+    // Read CLOCK_BOOTTIME before `ContinuousClock`, so that a delay between the two readings makes
+    // the deadline earlier, never later.
     var now = timespec()
     clock_gettime(CLOCK_BOOTTIME, &now)
     let left = (instant - .now).components

@@ -13,7 +13,7 @@ struct BearerToken: Hashable, Sendable {
   let user: String
   let passwordVersion: UInt64
   let permissionsVersion: UInt64
-  /// Milliseconds since 1970.
+  /// The token's expiry time, in milliseconds since the Unix epoch.
   let expiry: UInt64
 
   private static let version: UInt8 = 1

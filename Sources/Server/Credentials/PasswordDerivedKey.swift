@@ -9,8 +9,8 @@ internal import FoundationEssentials
 struct PasswordDerivedKey: Sendable {
   private let seed: [UInt8]
 
-  /// Takes about 0.2 s, so never call it on an event loop.
-  /// - Returns: nil if the scrypt parameters exceed the limits.
+  /// Derives the key with scrypt. This takes about 0.2 s, so never call it on an event loop.
+  /// - Returns: Nil if the scrypt parameters exceed the limits.
   init?(_ password: Bytes, salt: Bytes, cost: UInt8, passes: UInt8) {
     guard (1...Limits.maxCost).contains(cost), (1...Limits.maxPasses).contains(passes),
       let key = try? KDF.Scrypt.deriveKey(

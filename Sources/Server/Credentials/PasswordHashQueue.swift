@@ -12,7 +12,7 @@ final class PasswordHashQueue {
   }
 
   private let loop: any EventLoop
-  /// One core is left to consensus.
+  /// The number of hashing threads, chosen to leave one CPU core free for Raft.
   private let threads = max(1, min(Limits.hashThreads, System.coreCount - 1))
   private let pool: NIOThreadPool
   private var waiting = CircularBuffer<Job>()

@@ -7,11 +7,11 @@ internal import JSONText
 package import KeyValueStore
 package import NIOCore
 
-/// Checks passwords, tokens and certificate names against the users that this node has applied.
-/// Used on the node's event loop.
+/// Verifies passwords, tokens and client certificate names against this node's user table. Confined
+/// to the node's event loop.
 ///
-/// Results are cached for some minutes under a keyed hash of the credential. They hold only while
-/// the user's entry is unchanged, so a new password takes effect at once.
+/// Results are cached for a few minutes under a keyed hash of the credential. A cached result is
+/// valid only while the user's entry is unchanged, so a password change takes effect immediately.
 package final class UserAuthenticator: Authenticator {
   private struct CachedLogin {
     let entry: AuthTable.Entry
@@ -32,7 +32,8 @@ package final class UserAuthenticator: Authenticator {
   private var logins: [Data: CachedLogin] = [:]
   /// Tokens whose signature was verified.
   private var tokens: [Data: BearerToken] = [:]
-  /// Clients that start together bring the same password, which is hashed once for all of them.
+  /// Requests waiting for a password hash, keyed by credential digest. Concurrent logins with the
+  /// same credentials share one hash computation.
   private var waiters: [Data: [Waiter]] = [:]
   package private(set) var generation: UInt64 = 0
 
@@ -131,7 +132,8 @@ package final class UserAuthenticator: Authenticator {
     return .success(.user(token.user, password: token.passwordVersion))
   }
 
-  /// - Parameter needsToken: a cached login serves only if its token is still valid.
+  /// Verifies a password, using the login cache if possible.
+  /// - Parameter needsToken: If true, a cached login is used only if its token is still valid.
   private func verify(
     _ user: String, _ password: Bytes, needsToken: Bool, _ isWanted: @escaping () -> Bool,
     _ completion: @escaping Completion<CachedLogin>
@@ -148,7 +150,8 @@ package final class UserAuthenticator: Authenticator {
     let isAnyWanted = { self.waiters[digest]?.contains { $0.isWanted() } ?? false }
     queue.run(isWanted: isAnyWanted) { [strength] () -> PasswordDerivedKey? in
       if let record = entry?.password { return record.key(of: password) }
-      // Take as long as for an existing user, so that timing does not reveal user names.
+      // Hash the password even for an unknown user, so that response times do not reveal which
+      // users exist.
       _ = PasswordDerivedKey(password, salt: [0], cost: strength.cost, passes: strength.passes)
       return nil
     } completion: { [self] hashed in
@@ -164,7 +167,7 @@ package final class UserAuthenticator: Authenticator {
   private func login(
     of user: String, checked: AuthTable.Entry?, with key: PasswordDerivedKey?
   ) -> Result<CachedLogin, ClientError> {
-    // The password may have changed while it was hashed.
+    // Look up the user again, because the password may have changed during hashing.
     guard let key, let entry = permissions?.entry(of: user), entry.number == checked?.number else {
       return .failure(.wrongPassword)
     }

@@ -68,7 +68,7 @@ package final class BackgroundLogWriter: TextOutputStream, Sendable {
   private func add(_ text: String, ignoringLimit: Bool) {
     let feed = UInt8(ascii: "\n")
     let content = text.utf8.dropLast(text.utf8.last == feed ? 1 : 0)
-    let line = ControlCharacters.escape(content, keepingLayout: false) + [feed]
+    let line = ControlCharacterEscaper.escape(content, keepingLayout: false) + [feed]
     let isFirst = queue.withLock { queue in
       defer { put(line, into: &queue, ignoringLimit: ignoringLimit) }
       return queue.isEmpty
@@ -117,7 +117,7 @@ package final class BackgroundLogWriter: TextOutputStream, Sendable {
         var wanted = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
         poll(&wanted, 1, -1)
       } else if errno != EINTR {
-        // The reader is gone.
+        // Discard the remaining bytes on any other write error, such as a closed pipe.
         return
       }
     }

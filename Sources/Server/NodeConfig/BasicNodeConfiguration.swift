@@ -5,11 +5,11 @@ package struct BasicNodeConfiguration: Equatable, Sendable {
   package static let name = ConfigurationFile.name
 
   package var id: UInt64
-  /// The data directory, unless it is the one that holds the file.
+  /// The data directory, or nil to use the directory that contains node.yaml.
   package var data: String?
   package var client: HostPort
   package var peer: HostPort
-  /// The virtual IP of a cluster on one machine.
+  /// The loopback virtual IP and port of a single-host cluster, if configured.
   package var virtualAddress: HostPort?
 
   /// The contents of node.yaml for a new node.
@@ -55,7 +55,8 @@ package struct BasicNodeConfiguration: Equatable, Sendable {
     guard let id = file[.nodeID].flatMap({ UInt64($0) }), let client = address(.listenClient),
       let peer = address(.listenPeer)
     else { return nil }
-    // In these modes the address has no port, and the end of an IPv6 address would pass for one.
+    // In `interface` and `command` mode, `vip.address` has no port. Do not parse it as `host:port`,
+    // which would mistake the last group of an IPv6 address for a port.
     let hasPort = !["interface", "command"].contains(file[.vipMode])
     self.init(
       id: id, data: file[.nodeData].flatMap { $0.isEmpty ? nil : $0 }, client: client, peer: peer,

@@ -1,17 +1,21 @@
 internal import Yams
 
-// Yams drops comments when it writes, so values are replaced in the text, where Yams found them.
+// The Yams library drops comments when it serializes YAML, so these methods edit the original text
+// at the positions reported by the parser.
 extension ConfigurationFile {
-  /// The file with another value for `key`. Comments, layout and all other keys stay.
+  /// Returns a copy of the file with `key` set to `value`, preserving comments, layout and all
+  /// other keys.
   ///
-  /// - Returns: nil if the key is missing, or its value spans lines or is shared through an alias.
+  /// - Returns: nil if the key is missing, or its value spans lines or is shared through a YAML
+  ///   alias.
   package func setting(_ key: ConfigurationKey, to value: String) -> ConfigurationFile? {
     guard let old = node(for: key)?.scalar, let mark = old.mark else { return nil }
     var lines = Array(text.unicodeScalars).split(separator: "\n", omittingEmptySubsequences: false)
     guard lines.indices.contains(mark.line - 1) else { return nil }
     var line = Array(lines[mark.line - 1])
     let written = Array(Self.source(of: old.string, old.style).unicodeScalars)
-    // An anchor or a tag may come first.
+    // Search forward from the parser's position, because a YAML anchor or tag may precede the
+    // value.
     let start = (0...line.count).dropFirst(mark.column - 1).first {
       line[$0...].starts(with: written)
     }
@@ -28,9 +32,9 @@ extension ConfigurationFile {
     return file
   }
 
-  /// The file with these values. Keys that it lacks are appended.
+  /// Returns a copy of the file with the given values set. Missing keys are appended.
   ///
-  /// - Returns: nil if a key has another value that cannot be edited in place.
+  /// - Returns: nil if an existing value must change but cannot be edited in place.
   package func merging(_ values: [(key: ConfigurationKey, value: String)]) -> ConfigurationFile? {
     var (file, added, open) = (self, "", "")
     for (key, value) in values where self[key] != value {
@@ -52,7 +56,7 @@ extension ConfigurationFile {
     return try? ConfigurationFile(text: file.text + separator + added, path: path)
   }
 
-  /// How a scalar is written on one line.
+  /// Returns `value` as single-line YAML source text in the given quoting style.
   private static func source(of value: String, _ style: Yams.Node.Scalar.Style) -> String {
     switch style {
     case .singleQuoted: "'" + value.flatMap { $0 == "'" ? "''" : "\($0)" } + "'"

@@ -8,7 +8,7 @@ package struct ConfigurationFile {
 
   package let path: String
   package let text: String
-  /// Each value under its dotted key, which may be unknown.
+  /// All values in the file by dotted key, such as `log.level`, including unrecognized keys.
   let entries: [(key: String, value: Yams.Node)]
   private let root: Yams.Node.Mapping
 
@@ -57,7 +57,8 @@ package struct ConfigurationFile {
     self.path = path
     self.text = text
     self.root = root
-    // Keys have two components at most, and aliases can expand a small file into a huge tree.
+    // Flatten only two levels. No valid key is nested deeper, and full recursion would let YAML
+    // aliases expand a small file into a huge tree.
     let top = root.map { (key: $0.key.scalar?.string ?? "?", value: $0.value) }
     let nested = top.flatMap { section, value in
       (value.mapping ?? [:]).map { (key: "\(section).\($0.scalar?.string ?? "?")", value: $1) }
@@ -66,7 +67,8 @@ package struct ConfigurationFile {
       top.filter { $0.value.mapping == nil } + nested.filter { $0.value.mapping?.isEmpty != true }
   }
 
-  /// All values. An unknown key is an error, so that a typo does not become a default.
+  /// Returns all settings in the file. Throws on an unknown key, so that a misspelled setting does
+  /// not silently fall back to its default.
   func values() throws(ConfigurationError) -> [ConfigurationKey: [String]] {
     var values: [ConfigurationKey: [String]] = [:]
     for (name, value) in entries {
@@ -85,8 +87,9 @@ package struct ConfigurationFile {
     return values
   }
 
-  /// The value of a key that has exactly one. Other keys are not validated: a tool must be able to
-  /// stop a node whose file has a typo, or keys of a newer version.
+  /// The value of `key`, or nil if it is missing or has several values. Other keys are not
+  /// validated, so that kvctl can still stop a node whose file has a typo or keys from a newer
+  /// version.
   package subscript(key: ConfigurationKey) -> String? {
     guard let value = node(for: key) else { return nil }
     let items = value.sequence.map(Array.init) ?? [value]

@@ -52,7 +52,7 @@ package enum ConfigurationKey: String, CaseIterable, Sendable {
 
   package var flag: String { "--" + rawValue.map { $0 == "." ? "-" : String($0) }.joined() }
 
-  /// Whether it may have several values.
+  /// Whether this key accepts a list of values.
   var isList: Bool {
     [.vipAddress, .addressesNetworks, .httpNames, .historyKeep, .clusterFounders].contains(self)
   }

@@ -1,11 +1,12 @@
 /// A node's configuration as text, merged from the file and the values that override it.
 package struct ConfigurationValues {
   private let values: [ConfigurationKey: [String]]
-  /// The file that decides where the data directory is; nil if `node.data` is overridden.
+  /// The path of the configuration file used to locate the data directory. Nil if there is no file
+  /// or `node.data` is set outside it.
   package let fileLocatingData: String?
 
   /// A flag overrides the environment, which overrides the file.
-  package init(_ flags: Flags, environment: [String: String]) throws(ConfigurationError) {
+  package init(_ flags: NodeCommandLine, environment: [String: String]) throws(ConfigurationError) {
     var overrides: [ConfigurationKey: [String]] = [:]
     for key in ConfigurationKey.allCases {
       overrides[key] = flags.values[key] ?? environment[key.variable].map { [$0] }
@@ -13,7 +14,8 @@ package struct ConfigurationValues {
     try self.init(file: flags.file, overrides: overrides)
   }
 
-  /// `settings` are keyed like `log.level`, and override the file.
+  /// Loads `file` and overrides its values with `settings`, whose keys are dotted names such as
+  /// `log.level`.
   package init(file: String?, settings: [String: String]) throws(ConfigurationError) {
     var overrides: [ConfigurationKey: [String]] = [:]
     for (name, value) in settings.sorted(by: <) {

@@ -1,4 +1,5 @@
 enum Limits {
-  /// Bytes of node.yaml. A configuration is a page of text; anything larger is the wrong file.
+  /// Maximum size of node.yaml in bytes. A real configuration is about a page of text, so a larger
+  /// file was probably specified by mistake.
   static let fileBytes = 1 << 20
 }

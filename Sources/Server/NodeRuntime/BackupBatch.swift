@@ -12,7 +12,7 @@ package struct BackupBatch: Sendable {
   let confirmed: LogTime?
   /// Whether a second copy of the state fits into memory, so that a snapshot can be decoded.
   let canDecode: Bool
-  /// In seconds since 1970.
+  /// The time at which the batch was created, in Unix seconds.
   let now: UInt64
 
   package static var wallClock: LogTime { BootClock.logTime() }

@@ -11,12 +11,13 @@ package import WriteAheadLog
 /// other writes a snapshot, which can take minutes.
 package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
   /// The status of the backups.
-  package struct Report: Sendable {
+  package struct Status: Sendable {
     /// When the newest snapshot was begun, in seconds since 1970.
     package let snapshotTime: UInt64
-    /// Grows whenever there are new snapshots or log files to copy.
+    /// A counter that increases whenever there are new snapshots or log files to copy.
     package let files: Int
-    /// Grows with each heartbeat.
+    /// The number of writes of the heartbeat file, which records up to what time the backup is
+    /// complete.
     package let heartbeats: Int
     /// The reason that a restore would fail or miss writes. Nil if the backups are healthy.
     package let failure: String?
@@ -25,7 +26,7 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
   }
 
   private struct State {
-    /// Nil until the directory was read.
+    /// Nil until the existing files in the backup directory have been listed.
     var plan: BackupPlanner?
     var waiting = 0
     /// Jobs that the snapshot thread has not finished.
@@ -38,8 +39,9 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
     var corrupt: [BackupFile] = []
     var needsPruning = false
     var needsListing = true
-    // Tracked separately because each clears differently: by a new snapshot, a heartbeat, or a
-    // clean directory check.
+    // The three kinds of failure are tracked separately because each is cleared by a different
+    // event: a new snapshot, a successful heartbeat write, and a successful directory check,
+    // respectively.
     var chainFailure: String?
     var heartbeatFailure: String?
     var directoryFailure: String?
@@ -51,7 +53,7 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
   }
 
   private typealias Job = @Sendable () -> Void
-  private typealias Audit = BackupVerifier<Files>
+  private typealias Verifier = BackupVerifier<Files>
 
   private let files: Files
   private let writer: BackupWriter<Files>
@@ -59,9 +61,10 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
   private let keep: Int
   private let log: Logger
   private let state = Mutex(State())
-  // Each is used by one thread only.
-  private let prober: Mutex<Audit>
-  private let scrubber: Mutex<Audit>
+  // The log thread uses `prober` and the snapshot thread uses `scrubber`, so neither lock is
+  // contended.
+  private let prober: Mutex<Verifier>
+  private let scrubber: Mutex<Verifier>
   private let logs = thread("backup-log")
   private let snapshots = thread("backup-state")
 
@@ -76,8 +79,8 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
     self.every = every
     self.keep = keep
     self.log = log
-    prober = Mutex(Audit(files))
-    scrubber = Mutex(Audit(files))
+    prober = Mutex(Verifier(files))
+    scrubber = Mutex(Verifier(files))
   }
 
   private static func thread(_ name: String) -> WorkerThread<Job> {
@@ -87,11 +90,11 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
     }
   }
 
-  package var report: Report {
+  package var report: Status {
     state.withLock { state in
       let isStalled = state.waiting >= Backups.Limits.waitingLogs
       let failure = state.chainFailure ?? state.heartbeatFailure ?? state.directoryFailure
-      return Report(
+      return Status(
         snapshotTime: state.plan?.snapshot?.createdAt ?? 0, files: state.files,
         heartbeats: state.heartbeats,
         failure: isStalled ? "the backup disk (backup.to) is too slow for the write rate" : failure,
@@ -115,7 +118,8 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
     ])
   }
 
-  /// What was written so far may be wrong, so the next batch starts a new chain.
+  /// Marks the existing backup files as untrustworthy, so that the next batch starts over with a
+  /// full snapshot.
   package func invalidateChain(_ cause: String) {
     logs.submit([{ self.state.withLock { $0.noteGap(cause) } }])
   }
@@ -158,7 +162,8 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
       let plan = BackupPlanner(own, snapshotInterval: every, header: writer.header)
       state.withLock {
         $0.plan = plan
-        // The previous process may have exited before these files were copied.
+        // Count existing files as new, so that `backup.command` runs: the previous process may have
+        // exited before copying them.
         if $0.files == 0, !own.isEmpty { $0.files = 1 }
       }
       return true
@@ -194,8 +199,10 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
     }
   }
 
-  /// Files that are ahead of a node which has caught up were written by another cluster of the same
-  /// ID. Nothing is added to them, because restore and retention would prefer them.
+  /// Returns false, and records a failure, if the backup files extend beyond the log of this node
+  /// even though it is up to date. Such files come from another cluster with the same ID. No new
+  /// files are written then, because restore and retention would prefer the foreign files with
+  /// their higher indexes.
   private func belongsToThisLog(_ batch: BackupBatch) -> Bool {
     state.withLock { state in
       guard let plan = state.plan, plan.isAheadOfNode, batch.confirmed != nil else { return true }
@@ -208,7 +215,9 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
     }
   }
 
-  /// - Returns: Whether the audit was due and ran.
+  /// Runs the periodic quick check of the files needed for a restore.
+  ///
+  /// - Returns: whether the check was due and ran.
   private func audit(at now: UInt64, isForced: Bool) -> Bool {
     let chain: [BackupFile]? = state.withLock { state in
       let since = state.audited.map { max(now, $0) - min(now, $0) } ?? .max
@@ -217,8 +226,8 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
       return state.plan?.isRestorable == true ? state.plan?.chain : nil
     }
     guard let chain else { return false }
-    do throws(Audit.VerificationError) {
-      try prober.withLock { audit throws(Audit.VerificationError) in try audit.probe(chain) }
+    do throws(Verifier.VerificationError) {
+      try prober.withLock { audit throws(Verifier.VerificationError) in try audit.probe(chain) }
     } catch {
       handle(error)
     }
@@ -250,8 +259,8 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
 
   private func writeSnapshot(_ batch: BackupBatch) {
     do throws(LogError) {
-      // A fresh growth counter keeps the throttle on, because log compaction does not wait for
-      // backups.
+      // Pass a log growth counter that stays at zero, so that the write is always throttled. Unlike
+      // a Raft snapshot, a backup does not hold up log compaction and so never needs to speed up.
       let file = try writer.write(
         batch.view, batch.end, now: batch.now,
         throttle: BackgroundThrottle.pacing(LogGrowthCounter())
@@ -279,8 +288,8 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
 
   private func scrub() {
     let chain = state.withLock { $0.plan?.isRestorable == true ? $0.plan?.chain : nil } ?? []
-    do throws(Audit.VerificationError) {
-      try scrubber.withLock { audit throws(Audit.VerificationError) in
+    do throws(Verifier.VerificationError) {
+      try scrubber.withLock { audit throws(Verifier.VerificationError) in
         try audit.scrub(chain, throttle: BackgroundThrottle.pacing(LogGrowthCounter()))
       }
     } catch {
@@ -288,7 +297,8 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
     }
   }
 
-  /// Applies the retention and looks for files of other clusters; repeated until both succeed.
+  /// Deletes backups beyond the retention count and checks the directory for other clusters' files.
+  /// If either step fails, it is retried after the snapshot thread's next job.
   private func pruneAndCheckDirectory() {
     let (prunes, lists, corrupt) = state.withLock { ($0.needsPruning, $0.needsListing, $0.corrupt) }
     guard lists else { return }
@@ -321,7 +331,7 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
     }
   }
 
-  private func handle(_ finding: Audit.VerificationError) {
+  private func handle(_ finding: Verifier.VerificationError) {
     let file = finding.file
     let cause =
       switch finding.error {
@@ -330,7 +340,8 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
       case _: "\(file.name): \(Self.cause(finding.error))"
       }
     let isNeeded = state.withLock { state in
-      // A new snapshot may have replaced the chain, and the file was pruned.
+      // Ignore a file that is no longer needed for a restore: a newer snapshot may have superseded
+      // it, and it may have been pruned since the check began.
       guard state.plan?.chain.contains(file) == true else { return false }
       state.noteGap(cause)
       if file.kind == .snapshot, case .damaged = finding.error {

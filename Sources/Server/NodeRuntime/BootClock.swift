@@ -4,11 +4,12 @@ internal import RaftTypes
 
 /// The runtime's single point of access to the system clocks.
 package enum BootClock {
-  /// CLOCK_BOOTTIME: never jumps, and counts while the machine is suspended, as a lease must
-  /// (clock_gettime(2)).
+  /// Reads CLOCK_BOOTTIME, which is monotonic and keeps counting while the machine is suspended, so
+  /// that leases also expire during a suspend (clock_gettime(2)).
   package static func now() -> Instant { Instant(nanoseconds: read(CLOCK_BOOTTIME)) }
 
-  /// The wall clock, for the log time of entries. May jump; the log's time does not.
+  /// Reads the wall clock for timestamping log entries. The reading may jump backward, although the
+  /// timestamps stored in the log never decrease.
   static func logTime() -> LogTime { LogTime(milliseconds: read(CLOCK_REALTIME) / 1_000_000) }
 
   /// The CPU time of this process, and of the calling thread.

@@ -21,7 +21,7 @@ final class DiskScrubber<Files: FileSystem & Sendable>: @unchecked Sendable {
   private static var bytesPerSecond: Int { 8 << 20 }
   /// Seconds between passes, so that corruption is reported within an hour.
   private static var passInterval: Int { 600 }
-  /// Microseconds between two checks whether to stop.
+  /// The interval between checks for a stop request while sleeping, in microseconds.
   private static var pollInterval: UInt32 { 100_000 }
 
   init(files: Files, mailbox: ReplicaMailbox, log: Logger) {
@@ -30,7 +30,7 @@ final class DiskScrubber<Files: FileSystem & Sendable>: @unchecked Sendable {
     self.log = log
   }
 
-  /// Scrubs until told to stop.
+  /// Verifies all files periodically until `isStopping` returns true.
   func run(until isStopping: () -> Bool) {
     BackgroundPriority.apply()
     while pause(seconds: Self.passInterval, isStopping) {
@@ -78,8 +78,8 @@ final class DiskScrubber<Files: FileSystem & Sendable>: @unchecked Sendable {
         mailbox.post([.recordDamaged(first: record.first, last: record.last)])
       }
     } catch {
-      // The segment was recycled, or has damage beyond record bodies, which the next startup
-      // reports.
+      // Only log the error. Either the segment was recycled during the scrub, or it is corrupt
+      // outside the record bodies, which recovery reports at the next startup.
       log.debug("segment \(sequence): \(error)")
     }
     return shouldContinue(size)

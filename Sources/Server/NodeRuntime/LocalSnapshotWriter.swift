@@ -22,8 +22,8 @@ struct LocalSnapshotWriter<Files: FileSystem & Sendable>: Sendable {
   func perform(_ descriptor: SnapshotDescriptor, _ view: StoreView, isStopping: () -> Bool) {
     BackgroundPriority.apply()
     do throws(LogError) {
-      // The throttle follows log growth, because the log cannot be compacted until this snapshot is
-      // finished.
+      // The throttle skips its pauses when the log grows quickly, because the log cannot be
+      // compacted until this snapshot is finished.
       let file = try write(
         view, by: SnapshotWriter(files, descriptor),
         pause: BackgroundThrottle.pacing(storage.growth),

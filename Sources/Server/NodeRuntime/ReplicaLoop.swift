@@ -108,7 +108,8 @@ where Files: Sendable {
     iterationTimes.record(BootClock.now().since(startTime))
   }
 
-  // `inout` only so that it is not copied.
+  // Publishes the replica's reply header and leader to `port`. `replica` is `inout` only to avoid
+  // copying the large struct.
   @inline(never) private static func publish(_ replica: inout Replica, to port: ReplicaPort) {
     port.update(
       replica.replyHeader, leader: replica.state.core.leader, isReplayingLog: replica.isReplayingLog
@@ -121,7 +122,7 @@ where Files: Sendable {
   @inline(never)
   private static func view(of replica: inout Replica) -> StoreView { replica.storeView }
 
-  // The order matters, as documented on `ReplicaEffects`.
+  // Performs a step's effects in the order required by the documentation of `ReplicaEffects`.
   private func perform(_ effects: ReplicaEffects) {
     let isSent = barrier.admit(effects)
     if isSent { send(effects) }
@@ -148,7 +149,8 @@ where Files: Sendable {
       if outbound.frame.frameClass == .call { enqueue(.unsent(outbound.frame, to: outbound.to)) }
     }
     links.flush()
-    // Submit local writes after sending frames, because the path to a follower's disk is longer.
+    // Submit local disk writes after sending the frames. Replication needs a network round trip as
+    // well as a disk write, so starting it first reduces commit latency.
     if !effects.storage.isEmpty { storage.submit(effects.storage) }
     if !effects.snapshots.isEmpty { snapshots.submit(effects.snapshots) }
   }
@@ -159,7 +161,8 @@ where Files: Sendable {
     guard next < timerAt, !hasStopped else { return }
     timer?.cancel()
     timerAt = next
-    // A task that is due at once would run before the loop has looked at its sockets.
+    // Wait at least 50 µs. A timer that is already due would run before the event loop polls its
+    // sockets, and could starve network I/O.
     timer = eventLoop.schedule(after: max(next.since(BootClock.now()), .microseconds(50))) {
       self.timerAt = .distantFuture
       self.enqueue(.timePassed)
@@ -211,7 +214,8 @@ where Files: Sendable {
     case .changedMembership(let membership):
       log.notice("membership changed: \(Self.describe(membership))")
       let isMember = membership.members[replica.state.settings.id] != nil
-      // A restart replays memberships from before this node joined.
+      // Log a removal only if the latest membership also excludes this node, because a restart
+      // replays memberships from before the node joined.
       if wasMember, !isMember,
         replica.state.core.membership?.members[replica.state.settings.id] == nil
       {

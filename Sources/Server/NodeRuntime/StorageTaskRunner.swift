@@ -40,7 +40,8 @@ final class StorageTaskRunner<Files: FileSystem & Sendable>: @unchecked Sendable
       growth.add(added)
       if added > 0 { times.record(BootClock.now().since(startTime)) }
       if let error = executor.failure { return mailbox.fail("storage failed: \(error)") }
-      // Runs even on a full disk, because removing a segment may free the needed space.
+      // Submit spare-segment jobs even when the disk is full, because a job that deletes a segment
+      // may free the needed space.
       if let job = executor.nextSpareJob() { spares.submit(job, for: worker) }
       guard executor.isFull, !worker.isStopping else { return }
       usleep(Self.diskFullRetryDelay)

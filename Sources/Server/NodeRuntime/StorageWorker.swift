@@ -38,8 +38,8 @@ package final class StorageWorker<Files: FileSystem & Sendable>: Sendable {
   }
 }
 
-/// Does the slow work on the log's files on another thread: zeroing 64 MiB, and syncing the
-/// directory when files are removed.
+/// Performs slow segment-file operations off the storage thread: zero-filling 64 MiB spare
+/// segments, and syncing the directory after segments are deleted.
 struct SpareSegmentWorker<Files: FileSystem & Sendable>: Sendable {
   private let worker: WorkerThread<@Sendable () -> Void>
   private let files: Files

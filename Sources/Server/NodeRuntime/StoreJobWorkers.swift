@@ -6,7 +6,8 @@ internal import Replica
 package final class StoreJobWorkers: Sendable {
   /// Runs long reads, pausing after each so that a paginating client does not starve writes of CPU.
   private let scans: WorkerThread<StoreJob>
-  /// Applies large entries, which block all later writes.
+  /// The thread that applies large log entries. It is not throttled, because all later writes wait
+  /// for it.
   private let entries: WorkerThread<StoreJob>
   private let jobs: WorkerThread<@Sendable () -> Void>
 

@@ -17,8 +17,10 @@ final class VIPReleaseBarrier {
 
   init(_ address: any VIPActionHandler) { self.address = address }
 
-  /// Performs a step's address actions.
-  /// - Returns: whether the rest may be carried out now; if not, `resume` gets it later.
+  /// Performs the VIP actions in `effects`, unless a release is still in progress.
+  ///
+  /// - Returns: true if the caller may perform the remaining effects now. Otherwise they are passed
+  ///   to `resume` after the release completes.
   func admit(_ effects: ReplicaEffects) -> Bool {
     guard !isReleasing else {
       waiting.append(effects)

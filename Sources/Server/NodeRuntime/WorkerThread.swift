@@ -65,7 +65,8 @@ final class WorkerThread<Job: Sendable>: @unchecked Sendable {
       let batch = jobs
       jobs = []
       let done = batch.isEmpty ? whenDone : nil
-      // The closure may hold the worker's owner, which would then never be freed.
+      // Replace the stored completion closure to break a retain cycle: it may capture the object
+      // that owns this worker.
       if done != nil { whenDone = {} }
       lock.unlock(withValue: whenDone != nil)
       if let done { return done() }

@@ -2,7 +2,7 @@ internal import Glibc
 internal import NIOCore
 internal import PeerProtocol
 
-/// Why a connection ended: the first cause wins.
+/// Records why a peer connection closed. Only the first error is kept.
 struct ConnectionCloseReason: CustomStringConvertible {
   private enum Cause {
     case endOfStream

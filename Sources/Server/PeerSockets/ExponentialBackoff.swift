@@ -23,6 +23,6 @@ package struct ExponentialBackoff: Sendable {
   /// Returns to the minimum delay after a success.
   package mutating func reset() { current = minDelay }
 
-  /// Used after a rejection that only an operator can resolve.
+  /// Jumps to the maximum delay. Used after a rejection that only an operator can resolve.
   package mutating func useMaxDelay() { current = maxDelay }
 }

@@ -150,8 +150,8 @@ final class IncomingPeerHandler: ChannelInboundHandler {
     }
   }
 
-  /// Handles a plaintext release notice from a TLS peer's guard. It must carry the peer's
-  /// signature.
+  /// Handles an address release notice that the peer's vipguard helper wrote in plaintext to a TLS
+  /// connection. The notice must carry the peer's signature.
   func receiveReleaseNotice(_ bytes: ByteBuffer) {
     guard case .peer(let key) = state, let verifiedPeer, let cluster = hello?.identity.cluster
     else {

@@ -2,28 +2,30 @@ internal import NIOCore
 internal import PeerProtocol
 
 enum Limits {
-  /// Bytes of frames encoded into one write. An append batch is about 1 MiB; larger writes would
-  /// only make a heartbeat wait longer behind what NIO already holds.
+  /// The size in bytes at which a socket write stops taking more frames. It matches one
+  /// AppendEntries batch (about 1 MiB); larger writes would only delay heartbeats queued after
+  /// them.
   static let writeBatch = 1 << 20
 
-  /// Above this the channel is unwritable and frames stay in the outbox, where urgent ones overtake
-  /// bulk ones. It equals one batch, so that one is in the kernel and one is ready.
+  /// The write buffer's high-water mark, in bytes. Above it, frames stay in the outbox, where
+  /// urgent frames can overtake bulk data. It equals `writeBatch`, so that NIO buffers one batch
+  /// while the kernel sends the previous one.
   static let writeBufferHigh = 1 << 20
   static let writeBufferLow = 256 << 10
 
-  /// Accepted connections without a handshake: enough for all members to reconnect at once, too few
-  /// for non-members to exhaust the descriptors.
+  /// Maximum number of accepted connections with an unfinished handshake. It lets members reconnect
+  /// at the same time, but keeps non-members from exhausting file descriptors.
   static let pendingHandshakes = 64
 
-  /// Accepted connections in all: three for each of 256 members, and as many again while newer
-  /// ones replace them.
+  /// Maximum number of incoming peer connections: three for each of 256 members, doubled because
+  /// old and new connections overlap during a reconnect.
   static let incoming = 1536
 
-  /// Non-members that are dialed back or remembered as rejected. Capped at the maximum cluster
-  /// size, so that outsiders cannot exhaust memory.
+  /// Maximum number of `ProvisionalPeer`s, and of remembered handshake rejections. It equals the
+  /// maximum cluster size, and keeps non-members from exhausting memory.
   static let provisionalPeers = 256
 
-  /// Largest read: four of them are one append batch.
+  /// Maximum bytes per socket read, a quarter of a 1 MiB AppendEntries batch.
   static let readBuffer = 256 << 10
 
   /// The maximum encoded size of one frame body.

@@ -27,7 +27,7 @@ final class OutgoingPeerLink {
   /// not have moved yet or the new address may be wrong. The handshake verifies its identity.
   private var previousAddress: String?
   private var triesPreviousAddress = false
-  let channelKind: ChannelKind
+  let channelKind: PeerChannelKind
   private let hub: PeerHub
   private var state = State.dialing
   private var outbox = Outbox()
@@ -40,14 +40,14 @@ final class OutgoingPeerLink {
   /// The identity in the last successful handshake response.
   private var responder: Handshake.Identity?
 
-  init(to member: Member, _ channelKind: ChannelKind, of hub: PeerHub) {
+  init(to member: Member, _ channelKind: PeerChannelKind, of hub: PeerHub) {
     self.member = member
     self.channelKind = channelKind
     self.hub = hub
     backOff = ExponentialBackoff(from: hub.timing.minBackoff, to: hub.timing.maxBackoff)
   }
 
-  var counters: Outbox.Counters { outbox.counters }
+  var counters: Outbox.FrameCounters { outbox.counters }
   var waitingBytes: Int { outbox.queuedDataBytes }
   var isOpen: Bool {
     if case .open = state { true } else { false }
@@ -253,7 +253,8 @@ final class OutgoingPeerLink {
         }
       }
       if identity.node == member.id { hub.link(self, foundDisk: identity.incarnation, level) }
-      // The delegate may have changed the membership in that callback.
+      // Check the state again: the delegate call above may have changed the membership and stopped
+      // this link.
       guard case .handshaking(let current, _) = state, current === channel else { return }
       if let rejection = Handshake.validate(
         level, identity, expecting: member.id, on: member.incarnation,
@@ -270,7 +271,8 @@ final class OutgoingPeerLink {
     }
   }
 
-  /// A rejection carries no identity, so the sender is inferred from the address and certificate.
+  /// Reports to the delegate that the peer is in a different recovery epoch. A handshake rejection
+  /// carries no node ID, so the peer is identified by the dialed address and its certificate.
   private func reportOtherEpoch(_ cluster: ClusterID, on channel: any Channel) {
     guard channelKind == .messages else { return }
     let isCertified = hub.security.map { isEncrypted && $0.peer(on: channel)?.node == member.id }
@@ -286,12 +288,13 @@ final class OutgoingPeerLink {
     switch state {
     case .handshaking(let current, let deadline) where current === channel:
       deadline.cancel()
-      // The peer closed without responding: it may not support TLS yet, or may require it.
+      // The peer closed the connection during the handshake, possibly because of a TLS mismatch.
+      // Alternate between TLS and plaintext attempts if plaintext is allowed.
       triesPlain = isEncrypted && hub.security?.allowsPlaintext ?? false
       fail(unreachable(reason))
     case .open(let current, let since) where current === channel:
-      // A connection that lasted was healthy; one that breaks at once must not be redialed in a
-      // tight loop.
+      // Reset the backoff only if the connection stayed open for a while, so that one that breaks
+      // immediately is not redialed in a tight loop.
       if NIODeadline.now() - since > hub.timing.maxBackoff.amount { backOff.reset() }
       let unsent = outbox.drain()
       guard scheduleRetry(after: unreachable(reason)) else { return }
@@ -310,7 +313,8 @@ final class OutgoingPeerLink {
 
   // MARK: Sending
 
-  /// False when `frame` will certainly not arrive.
+  /// Queues `frame` for sending. Returns false if it was dropped because the link is not open or
+  /// the outbox rejected it.
   func send(_ frame: PeerFrame) -> Bool { isOpen && outbox.offer(frame) }
 
   /// Writes queued frames while the channel is writable, then flushes once.

@@ -53,7 +53,7 @@ extension PeerHub {
   }
 
   /// The number of plaintext peer connections.
-  package var plainConnections: Int {
+  package var plaintextConnectionCount: Int {
     links.values.count { $0.isOpen && !$0.isEncrypted }
       + incomingConnections.values.count { !$0.isEncrypted }
   }
@@ -81,14 +81,15 @@ extension PeerHub {
   }
 
   /// The log index of this node's latest membership.
-  package var knownMembership: LogIndex { view.configuration }
+  package var membershipIndex: LogIndex { view.configuration }
 
   /// The log index of the latest membership, or nil if that excludes this node.
-  package var ownMembership: LogIndex? {
+  package var membershipIndexIfMember: LogIndex? {
     view.members[view.identity.node] == nil ? nil : view.configuration
   }
 
-  /// Encodes the frame that the guard sends if this node dies. With TLS it is signed.
+  /// Encodes the address release notice that the vipguard helper sends to peers if this node dies.
+  /// The notice is signed if TLS is enabled.
   package func encodeReleaseNotice(_ frame: PeerFrame) -> [UInt8] {
     var writer = ByteWriter()
     if let security, let cluster = view.identity.cluster,

@@ -19,7 +19,7 @@ package final class PeerHub: PeerLinks {
   /// Set before `listen`. Nil disables TLS.
   package var security: (any PeerSecurity)?
   /// The local state against which handshakes are validated.
-  package internal(set) var view: Handshake.LocalView
+  package internal(set) var view: Handshake.ValidationContext
   /// Peer addresses (`host:port`) that override the membership at startup. A newer membership
   /// clears them.
   package var addressOverrides = SortedMap<NodeID, String>()
@@ -50,7 +50,7 @@ package final class PeerHub: PeerLinks {
     self.eventLoop = eventLoop
     self.timing = timing
     self.logger = logger
-    view = Handshake.LocalView(
+    view = Handshake.ValidationContext(
       identity: identity, members: SortedMap(), configuration: .zero)
     random = SeededRandom(seed: seed)
   }
@@ -67,7 +67,7 @@ package final class PeerHub: PeerLinks {
     if view.configuration != .zero, configuration > view.configuration {
       addressOverrides = SortedMap()
     }
-    view = Handshake.LocalView(
+    view = Handshake.ValidationContext(
       identity: view.identity,
       members: SortedMap(members.map { ($0.0, $0.1.incarnation) }), configuration: configuration,
       level: level)
@@ -79,7 +79,8 @@ package final class PeerHub: PeerLinks {
     }
     _ = provisionalPeers.removeAll { configuration >= $1.configuration }
     connect()
-    // A removed node gets the reason when it reconnects. Peers with a newer membership stay
+    // Close incoming connections from removed nodes and replaced disks; the handshake rejection
+    // explains why when they reconnect. Peers with a newer membership than this node's stay
     // connected.
     let gone = incomingConnections.removeAll { key, connection in
       guard let hello = connection.hello else { return false }
@@ -103,7 +104,8 @@ package final class PeerHub: PeerLinks {
     }
     for (key, link) in links { if let member = wanted[key.peer] { link.updateAddress(member) } }
     for member in wanted.values where member.id != view.identity.node || isSuspectedDuplicate {
-      for kind in ChannelKind.allCases where member.id != view.identity.node || kind == .messages {
+      for kind in PeerChannelKind.allCases
+      where member.id != view.identity.node || kind == .messages {
         let key = PeerConnectionKey(peer: member.id, channel: kind)
         guard links[key] == nil else { continue }
         let link = OutgoingPeerLink(to: member, kind, of: self)
@@ -132,7 +134,8 @@ package final class PeerHub: PeerLinks {
 
   // MARK: Sending
 
-  /// Puts `frame` into the outbox of its connection; false when it will certainly not arrive.
+  /// Queues `frame` for `peer`. Returns false if the frame was dropped; true does not guarantee
+  /// delivery.
   @discardableResult
   package func send(_ frame: PeerFrame, to peer: NodeID) -> Bool {
     links[PeerConnectionKey(peer: peer, channel: frame.channel)]?.send(frame) ?? false
@@ -160,8 +163,8 @@ package final class PeerHub: PeerLinks {
 
   /// The outbox counters and estimated queued bytes for a link, or nil for a non-member.
   package func traffic(
-    to peer: NodeID, _ channel: ChannelKind
-  ) -> (counters: Outbox.Counters, waitingBytes: Int)? {
+    to peer: NodeID, _ channel: PeerChannelKind
+  ) -> (counters: Outbox.FrameCounters, waitingBytes: Int)? {
     links[PeerConnectionKey(peer: peer, channel: channel)].map { ($0.counters, $0.waitingBytes) }
   }
 
@@ -197,7 +200,7 @@ package final class PeerHub: PeerLinks {
     for link in replacementLinks.values { _ = link.stop() }
     replacementLinks = SortedMap()
     for connection in incomingConnections.values { connection.close() }
-    // The order of closing does not matter.
+    // Dictionary iteration order is unspecified, but these connections can be closed in any order.
     for handler in pendingHandshakes.values { handler.close() }
     links = SortedMap()
     incomingConnections = SortedMap()
@@ -230,7 +233,7 @@ extension PeerHub {
   func linkClosed(_ link: OutgoingPeerLink, reset: Bool, unsent: [PeerFrame]) {
     switch link.channelKind {
     case .messages:
-      let loss = LinkLoss(direction: .outgoing, reset: reset, unsent: unsent)
+      let loss = PeerDisconnect(direction: .outgoing, reset: reset, unsent: unsent)
       delegate?.peerHub(self, disconnectedFrom: link.member.id, loss)
     case .guarded: delegate?.peerHubChangedGuardedSockets(self)
     case .snapshot: break
@@ -250,14 +253,16 @@ extension PeerHub {
     connect()
   }
 
-  /// This node reached itself, so there is no duplicate: the peer had not noticed its restart yet.
+  /// Called when this node dialed its own membership address and reached itself, which rules out a
+  /// duplicate there. The peer that reported a duplicate had merely not noticed this node's restart
+  /// yet.
   private func clearDuplicateSuspicion() {
     isSuspectedDuplicate = false
     _ = links.remove(PeerConnectionKey(peer: view.identity.node, channel: .messages))?.stop()
   }
 
-  /// Closes connections from processes on a copy of the member's disk, accepted while the member
-  /// was unreachable.
+  /// Closes incoming connections from duplicates of `member`, that is, other processes running on a
+  /// copy of its disk. Such connections can be accepted while the real member is unreachable.
   private func closeDuplicates(of member: Handshake.Identity) {
     let copies = incomingConnections.removeAll { _, connection in
       connection.hello.map { member.isDuplicated(by: $0.identity) } ?? false
@@ -336,7 +341,7 @@ extension PeerHub {
     guard incomingConnections[key] === handler else { return }
     incomingConnections[key] = nil
     guard key.channel == .messages else { return }
-    let loss = LinkLoss(direction: .incoming, reset: reset, unsent: [])
+    let loss = PeerDisconnect(direction: .incoming, reset: reset, unsent: [])
     delegate?.peerHub(self, disconnectedFrom: key.peer, loss)
   }
 

@@ -13,11 +13,12 @@ package protocol PeerHubDelegate: AnyObject {
   /// `PeerHub.guardedSockets` has changed.
   func peerHubChangedGuardedSockets(_ hub: PeerHub)
   /// A connection to or from `peer` closed. The hub reconnects automatically.
-  func peerHub(_ hub: PeerHub, disconnectedFrom peer: NodeID, _ loss: LinkLoss)
+  func peerHub(_ hub: PeerHub, disconnectedFrom peer: NodeID, _ loss: PeerDisconnect)
   /// Called once for each new reason that `peer` cannot be reached.
   func peerHub(_ hub: PeerHub, cannotReach peer: NodeID, _ failure: PeerLinkError)
-  /// `peer` reported its disk in a handshake, which may not be the expected one. Called before the
-  /// link opens or fails. `level` is the highest that both ends support.
+  /// `peer` reported its disk incarnation in a handshake; it may differ from the one in the
+  /// membership. Called before the link opens or fails. `level` is the highest feature level that
+  /// both nodes support.
   func peerHub(
     _ hub: PeerHub, identified peer: NodeID, on disk: DiskIncarnation,
     supporting level: FeatureLevel)
@@ -27,8 +28,8 @@ package protocol PeerHubDelegate: AnyObject {
   /// A handshake failed because the other node is in another recovery epoch. Reported for each
   /// attempt, and before `cannotReach`.
   func peerHub(_ hub: PeerHub, foundOtherEpoch observation: EpochMismatchReport)
-  /// A member of `cluster` that trusts this disk sent a frame while this node has no cluster. The
-  /// frame is dropped and will be resent.
+  /// This uninitialized node received a frame from a member of `cluster`, which means that the
+  /// cluster has admitted it. The frame is dropped, and the sender will retransmit it.
   func peerHub(_ hub: PeerHub, admittedTo cluster: ClusterID)
 }
 

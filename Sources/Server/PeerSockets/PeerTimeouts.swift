@@ -12,7 +12,7 @@ package struct PeerTimeouts: Sendable {
   package var maxBackoff = TimeSpan.seconds(1)
   /// TCP_USER_TIMEOUT (tcp(7)). Without it, a connection that survives a partition waits out the
   /// kernel's retransmission backoff after the partition heals.
-  package var unacknowledged = TimeSpan.seconds(2)
+  package var tcpUserTimeout = TimeSpan.seconds(2)
 
   package init() {}
 }

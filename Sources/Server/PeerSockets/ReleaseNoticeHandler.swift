@@ -1,7 +1,8 @@
 internal import NIOCore
 
-/// Intercepts, ahead of the TLS handler, the release notice from a dead node's guard. The guard has
-/// no access to the TLS session, so the notice is signed instead of encrypted.
+/// Intercepts the address release notice that a dead peer's vipguard helper writes to the
+/// connection, before the TLS handler sees it. vipguard has no access to the TLS session, so the
+/// notice is signed instead of encrypted.
 final class ReleaseNoticeHandler: ChannelInboundHandler {
   typealias InboundIn = ByteBuffer
   typealias InboundOut = ByteBuffer
@@ -13,8 +14,8 @@ final class ReleaseNoticeHandler: ChannelInboundHandler {
 
   func channelRead(context: ChannelHandlerContext, data: NIOAny) {
     let bytes = unwrapInboundIn(data)
-    // A live node sends only a TLS close alert here, and TLS records start with 20 to 23. A notice
-    // starts with its length, which is never in that range.
+    // Pass TLS records, such as a live peer's close alert, on to the TLS handler. Their first byte
+    // is 20 to 23, whereas a release notice starts with its length, which is never in that range.
     if !hasStarted, let first = bytes.readableBytesView.first, (20...23).contains(first) {
       return context.fireChannelRead(data)
     }

@@ -4,11 +4,11 @@ internal import NIOCore
 
 /// Socket options of peer connections (tcp(7)).
 enum SocketOptions {
-  typealias Pair = (ChannelOptions.Types.SocketOption, SocketOptionValue)
+  typealias OptionAndValue = (ChannelOptions.Types.SocketOption, SocketOptionValue)
 
   /// Disables Nagle's algorithm and enables keepalive, so that even a read-only side detects a dead
   /// peer: three probes, 2 s apart, after 5 s idle.
-  static func connection(_ timing: PeerTimeouts) -> [Pair] {
+  static func connection(_ timing: PeerTimeouts) -> [OptionAndValue] {
     [
       (.tcpOption(.tcp_nodelay), 1),
       (.socketOption(.so_keepalive), 1),
@@ -17,7 +17,7 @@ enum SocketOptions {
       (.tcpOption(.init(rawValue: TCP_KEEPCNT)), 3),
       (
         .tcpOption(.init(rawValue: TCP_USER_TIMEOUT)),
-        SocketOptionValue(clamping: timing.unacknowledged.milliseconds)
+        SocketOptionValue(clamping: timing.tcpUserTimeout.milliseconds)
       ),
     ]
   }

@@ -4,11 +4,12 @@ package import RaftTypes
 package struct BackupFile: Hashable, Sendable {
   /// The file type. The raw value is the file extension.
   package enum Kind: String, Sendable {
-    /// The state after the last entry.
+    /// A full snapshot of the store.
     case snapshot
     /// A run of consecutive log entries.
     case log
-    /// A `BackupHeartbeat`, named after the snapshot it follows. The only kind of file that is
+    /// A `BackupHeartbeat`, which records the time up to which the backup is known to be complete.
+    /// It shares its base name with the preceding snapshot, and is the only kind of file that is
     /// overwritten. Older releases ignore this extension.
     case heartbeat
   }
@@ -19,7 +20,7 @@ package struct BackupFile: Hashable, Sendable {
   package let cluster: ClusterID
   /// The node that wrote the file.
   package let node: NodeID
-  /// The indexes of the entries that it covers.
+  /// The range of log indexes that the file covers.
   package let entries: ClosedRange<UInt64>
 
   /// The file name, such as `1798000000-3750a029cc471427.1-n2-901-942.log`.
@@ -46,7 +47,8 @@ extension BackupFile {
     guard self.name == name else { return nil }
   }
 
-  /// The heartbeat file of this snapshot.
+  /// The heartbeat file that belongs to this snapshot: the same name with the extension
+  /// `.heartbeat`.
   var heartbeat: BackupFile {
     BackupFile(
       kind: .heartbeat, createdAt: createdAt, cluster: cluster, node: node, entries: entries)

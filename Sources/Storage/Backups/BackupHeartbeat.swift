@@ -8,7 +8,8 @@ struct BackupHeartbeat {
   let state: SnapshotDescriptor
   let time: LogTime
 
-  /// The file's body; `state` is its header.
+  /// The encoded `time`, which is the heartbeat file's payload. `state` is stored in the file
+  /// header.
   var body: [UInt8] {
     var bytes = ByteWriter(capacity: 8)
     bytes.write(time.milliseconds)
@@ -17,8 +18,8 @@ struct BackupHeartbeat {
 }
 
 extension BackupHeartbeat {
-  /// Returns nil if the file is missing or corrupt. That is safe: it only shortens the period known
-  /// to be complete.
+  /// Reads a heartbeat file, or returns nil if it is missing or corrupt. Ignoring a heartbeat is
+  /// safe: a restore then only underestimates how up to date the backup is.
   init?(_ file: BackupFile, in files: some FileSystem) {
     guard var reader = try? SnapshotReader(files, path: file.name), let chunk = try? reader.next()
     else { return nil }

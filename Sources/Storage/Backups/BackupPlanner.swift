@@ -9,7 +9,8 @@ package struct BackupPlanner: Sendable {
   package private(set) var snapshot: BackupFile?
   /// The log files after the newest snapshot.
   private var logs: [BackupFile] = []
-  /// The last state backed up by an earlier process run. Nil once the node has applied that far.
+  /// The last state that was backed up before this process started. Set to nil once the node has
+  /// applied its log up to that state.
   private var previousRunEnd: SnapshotDescriptor?
   private var hasGap = true
   /// The snapshot that is being written.
@@ -33,13 +34,15 @@ package struct BackupPlanner: Sendable {
     previousRunEnd = header(logs.last ?? newest)
   }
 
-  /// Whether `chain` reaches `lastHandledIndex` without a gap.
+  /// Whether the newest snapshot and the log files after it cover every entry through
+  /// `lastHandledIndex`.
   package var isRestorable: Bool { !hasGap && pendingSnapshot?.closesGap != true }
 
   /// The files that a restore of the newest state reads, in order.
   package var chain: [BackupFile] { snapshot.map { [$0] + logs } ?? [] }
 
-  /// Whether the files of earlier process runs go further than the node has applied.
+  /// Whether backups made before the last restart contain entries that the node has not yet applied
+  /// again.
   package var isAheadOfNode: Bool { previousRunEnd != nil }
 
   /// The entries in `applied` that still need a backup, or nil if earlier entries are missing.
@@ -51,9 +54,10 @@ package struct BackupPlanner: Sendable {
     let index = end.position.index.number
     if let old = previousRunEnd, index >= lastHandledIndex {
       previousRunEnd = nil
-      // Two restores of one snapshot share a cluster ID and epoch but have different logs. Their
-      // members' disk incarnations distinguish them; a real membership change only causes an early
-      // snapshot.
+      // Force a new snapshot if the existing backups may come from a different history. Two
+      // clusters restored from one snapshot share a cluster ID and recovery epoch, but their
+      // memberships list different disk incarnations. An ordinary membership change also triggers
+      // this, which only costs an early snapshot.
       let differs = index == lastHandledIndex && old.stateHash != end.stateHash
       if differs || old.membership != end.membership { hasGap = true }
     }
@@ -69,12 +73,13 @@ package struct BackupPlanner: Sendable {
 
   /// Records a log file that was written successfully.
   package mutating func didWriteLog(_ log: BackupFile) {
-    // Log files after a gap cannot be restored, and the list would grow for as long as snapshots
-    // fail.
+    // Do not track log files written after a gap in the backup. They cannot be restored, and `logs`
+    // would grow for as long as snapshots keep failing.
     if hasGap, pendingSnapshot == nil { logs = [] } else { logs.append(log) }
   }
 
-  /// Entries could not be written, or a file of the chain is lost.
+  /// Records that entries could not be backed up or that a backup file was lost, so a new snapshot
+  /// is needed.
   package mutating func recordGap() { hasGap = true }
 
   /// Returns true if a snapshot should start now. The caller must then call `didWriteSnapshot` or

@@ -18,7 +18,8 @@ package struct BackupReader<Files: FileSystem> {
     /// The time after which writes may be missing. Nil if the state is known to be complete for the
     /// requested second.
     package fileprivate(set) var completeUntil: LogTime?
-    /// A node had backed up later entries by this time, but their files are not in the directory.
+    /// The time of the newest heartbeat which shows that later entries were backed up, although
+    /// their files are missing from the directory. Nil if there is no such heartbeat.
     package fileprivate(set) var missingUntil: LogTime?
     /// Whether the directory also contains backups from a later recovery epoch.
     package fileprivate(set) var hasLaterEpoch = false
@@ -40,7 +41,8 @@ package struct BackupReader<Files: FileSystem> {
     /// any.
     case gap(after: LogTime, until: LogTime?)
     case damaged(file: String)
-    /// A file cannot be opened. It may be intact, so there is no fallback to an older one.
+    /// A backup file cannot be opened. The file may still be intact, so the restore fails instead
+    /// of falling back to an older backup.
     case unreadable(FileSystemError)
   }
 
@@ -48,14 +50,14 @@ package struct BackupReader<Files: FileSystem> {
   private let all: [BackupFile]
   private let heartbeats: [BackupHeartbeat]
 
-  /// - Parameter selector: nil for all files.
+  /// - Parameter selector: restricts the reader to one cluster's files, or nil to use all files.
   package init(_ files: Files, only selector: BackupSelector? = nil) throws(FileSystemError) {
     self.files = files
     func list() throws(FileSystemError) -> [BackupFile] {
       BackupFile.all(try files.list("")).filter { selector?.matches($0.cluster) ?? true }
     }
-    // Read heartbeats before listing the files. A running node overwrites them, so they could
-    // otherwise be ahead of the listing.
+    // Read the heartbeats before listing the backup files. A running node keeps updating its
+    // heartbeat, which could otherwise refer to log files created after the listing.
     heartbeats = try list().filter { $0.kind == .heartbeat }
       .compactMap { BackupHeartbeat($0, in: files) }
     all = try list()
@@ -71,16 +73,17 @@ package struct BackupReader<Files: FileSystem> {
     return first...last
   }
 
-  /// An earlier epoch that made backups after the last of `epoch`, as a cluster does after a
-  /// recovery drill. The files cannot show which of the two was kept.
+  /// Returns an earlier recovery epoch that kept writing backups after `epoch` stopped, if any.
+  /// This happens when a recovery was only a drill and the original cluster kept running. The files
+  /// do not show which of the two clusters the operator kept.
   package func earlierEpoch(outliving epoch: ClusterID) -> ClusterID? {
     let files = all.filter { $0.kind != .heartbeat }
     let last = files.filter { $0.cluster == epoch }.map(\.createdAt).max() ?? .max
     return files.first { $0.cluster.epoch < epoch.epoch && $0.createdAt > last }?.cluster
   }
 
-  /// The last known membership of each epoch of `cluster`. It is read from file headers, so that a
-  /// gap in the log hides no member.
+  /// The last known membership in each recovery epoch of `cluster`. It is read from file headers
+  /// instead of by replaying the log, so members added after missing log files are still found.
   package func newestMemberships(of cluster: ClusterID) -> [Membership] {
     var headers = heartbeats.map(\.state)
     for file in all.sorted(by: { $0.entries.upperBound > $1.entries.upperBound }) {
@@ -120,8 +123,8 @@ package struct BackupReader<Files: FileSystem> {
       earlier.removeAll { $0.head.cluster == last.cluster }
     }
     guard let best = earlier.last else { throw .tooEarly(oldest: oldest.head.logTime) }
-    // Do not fall back to an earlier epoch when all snapshots of a later one are corrupt: that
-    // would lose writes.
+    // Fail if all snapshots of a later recovery epoch are corrupt. Falling back to an earlier epoch
+    // would silently lose writes.
     for file in all where file.kind == .snapshot && file.cluster.epoch > best.head.cluster.epoch {
       let hasIntact = snapshots.contains { $0.head.cluster == file.cluster }
       if !hasIntact, file.createdAt <= end.milliseconds / 1000 { throw .damaged(file: file.name) }
@@ -152,15 +155,16 @@ package struct BackupReader<Files: FileSystem> {
 
   private func checkIsReadable(_ file: BackupFile) throws(RestoreError) {
     do throws(FileSystemError) { _ = try files.open(file.name) } catch {
-      // A running node may have pruned it since the listing.
+      // A missing file is not an error: a running node may have pruned it since the directory was
+      // listed.
       if case .notFound = error { return }
       throw .unreadable(error)
     }
   }
 
-  /// Whether this snapshot's epoch was started after `time` by restoring an older state. Its first
-  /// snapshot carries that state's log time, so ordering by log time alone would hide the rest of
-  /// the earlier epoch.
+  /// Whether this snapshot's recovery epoch was created after `time` by restoring an older backup.
+  /// Such an epoch's first snapshot has the old backup's timestamp, so it would wrongly be chosen
+  /// over the epoch that was actually running at `time`.
   private func wasRestored(_ head: SnapshotDescriptor, after time: LogTime) -> Bool {
     let startTime = all.lazy.filter { $0.cluster == head.cluster }.map(\.createdAt).min() ?? 0
     return startTime > time.milliseconds / 1000
@@ -188,8 +192,8 @@ package struct BackupReader<Files: FileSystem> {
         continue
       }
       damaged = nil
-      // The header's hash covers the whole file, so entries after `end` are also applied to verify
-      // it.
+      // The state hash in the file header describes the state after the file's last entry. To
+      // verify it, apply all entries, and save the state as of `end` in `wanted`.
       var wanted: RestoredState?
       for entry in entries where entry.index == state.store.appliedIndex.next {
         if wanted == nil, entry.logTime > end { wanted = state }

@@ -1,9 +1,9 @@
 package import RaftTypes
 
-/// Selects one cluster's files in a backup directory, by the second part of their names.
+/// Selects one cluster's files in a backup directory, by the `CLUSTER.EPOCH` field of their names.
 package struct BackupSelector: Hashable, Sendable, CustomStringConvertible {
   private let number: UInt64
-  /// Nil for all epochs.
+  /// The recovery epoch to select, as encoded in file names, or nil to select all epochs.
   private let epochWord: UInt64?
 
   /// Parses `CLUSTER` or `CLUSTER.EPOCH`.
@@ -21,8 +21,8 @@ package struct BackupSelector: Hashable, Sendable, CustomStringConvertible {
     (number, epochWord) = (cluster.number, allEpochs ? nil : cluster.epochWord)
   }
 
-  /// One selector per independent history. A cluster's epochs form one history, unless two separate
-  /// recoveries reached the same epoch number.
+  /// Returns one selector per independent cluster history. A cluster's recovery epochs form a
+  /// single history, unless two separate disaster recoveries produced the same epoch number.
   package static func histories(of clusters: [ClusterID]) -> [BackupSelector] {
     var distinct: [ClusterID] = []
     for cluster in clusters where !distinct.contains(cluster) { distinct.append(cluster) }

@@ -4,7 +4,7 @@ package import WriteAheadLog
 /// Checks that the files needed for a restore exist and are intact. Each call does a bounded amount
 /// of work and resumes where the previous call stopped.
 package struct BackupVerifier<Files: FileSystem> {
-  /// A file that a restore could not use.
+  /// Reports a backup file that is missing, unreadable or corrupt.
   package struct VerificationError: Error, Equatable {
     package let file: BackupFile
     package let error: LogError
@@ -12,13 +12,14 @@ package struct BackupVerifier<Files: FileSystem> {
 
   private let files: Files
   private var cursor = 0
-  /// Bytes that `scrub` may read; negative after a large file, which is read in one go.
+  /// The number of bytes that `scrub` may still read. Files are read whole, so a large file can
+  /// make the budget negative.
   private var byteBudget = 0
 
   package init(_ files: Files) { self.files = files }
 
-  /// Finds files that are missing, truncated or replaced, by their headers alone. The first and
-  /// the last of the chain are checked every time.
+  /// Checks the headers of a batch of files in `chain` (a snapshot and its log files), and throws
+  /// if one is missing, truncated or replaced. The first and last files are checked on every call.
   package mutating func probe(_ chain: [BackupFile]) throws(VerificationError) {
     guard let first = chain.first, let last = chain.last else { return }
     let batch = (0..<min(chain.count, Limits.probedFiles)).map { _ in next(of: chain) }
@@ -55,7 +56,7 @@ package struct BackupVerifier<Files: FileSystem> {
     return chain[cursor]
   }
 
-  /// Opens a file that has its full length, and whose header agrees with its name.
+  /// Opens a backup file. Throws if it is truncated or its header does not match its name.
   static func open(_ file: BackupFile, in files: Files) throws(LogError) -> SnapshotReader<Files> {
     let reader = try SnapshotReader(files, path: file.name)
     let header = reader.descriptor

@@ -34,13 +34,15 @@ package struct BackupWriter<Files: FileSystem> {
     return BackupFile.all(names).filter(isOwn)
   }
 
-  /// The header of a file; nil if that is missing or truncated.
+  /// Reads a backup file's header. Returns nil if the file is missing, truncated or does not match
+  /// its name.
   package func header(of file: BackupFile) -> SnapshotDescriptor? {
     try? BackupVerifier.open(file, in: files).descriptor
   }
 
-  /// The ID of another cluster or epoch whose files would make a restore from this directory fail
-  /// or return the wrong state. Earlier epochs of this cluster are harmless.
+  /// The ID of another cluster or recovery epoch whose files would make a restore from this
+  /// directory fail or return the wrong state. Earlier recovery epochs of this cluster are
+  /// harmless.
   package func foreignCluster() throws(FileSystemError) -> ClusterID? {
     try files.list("").lazy.compactMap { BackupFile(name: $0)?.cluster }.first {
       $0.number != cluster.number || $0.epoch >= cluster.epoch && $0 != cluster
@@ -72,8 +74,9 @@ package struct BackupWriter<Files: FileSystem> {
     return file
   }
 
-  /// Records that `state` contains every write that was committed before `time`.
-  /// - Parameter snapshot: the start of the chain that leads to `state`.
+  /// Writes a heartbeat file, which records that `state` contains every write committed before
+  /// `time`.
+  /// - Parameter snapshot: the snapshot from which a restore of `state` would start.
   package func writeHeartbeat(
     _ state: SnapshotDescriptor, at time: LogTime, after snapshot: BackupFile
   ) throws(LogError) {

@@ -38,7 +38,7 @@ struct StateHash {
 }
 
 extension VersionRecord {
-  /// Depends on every field, the key and the value.
+  /// A hash of the record's key, value and metadata.
   var stateHash: UInt64 {
     var hash = StateHash(seed: 1)
     hash.combine(createRevision)

@@ -17,7 +17,8 @@ public import RaftTypes
 /// ```
 public struct Store: Sendable {
   var contents: StoreView
-  // Kept outside `contents` so that views do not share it. Rebuilt when a snapshot is restored.
+  // Old versions awaiting compaction. Kept outside `contents` so that views do not share the queue.
+  // Rebuilt when a snapshot is restored.
   var garbage = GarbageQueue()
   var reclaimer = VersionReclaimer()
   /// Leases from which the current command has detached a key.
@@ -25,7 +26,7 @@ public struct Store: Sendable {
   /// The maximum keys that one entry deletes with individual tombstones. Tests lower it.
   var tombstoneLimit = Limits.tombstoneLimit
 
-  /// Empty, at revision 1, nothing applied.
+  /// Creates an empty store at revision 1, with no log entries applied.
   public init() { contents = StoreView() }
 
   init(contents: StoreView, garbage: GarbageQueue) {
@@ -46,11 +47,12 @@ public struct Store: Sendable {
   mutating func apply(decoded command: consuming Command?, at index: LogIndex, time: LogTime)
     -> CommandResult
   {
-    let (elapsed, kept) = (advanceApplied(index, time), contents.historyCount)
+    let (elapsed, historyCountBefore) = (advanceApplied(index, time), contents.historyCount)
     defer {
       if !detachedLeases.isEmpty { removeEmptyImplicitLeases() }
-      // The difference is negative if the entry itself freed history.
-      collectGarbage(elapsed: elapsed, added: max(0, contents.historyCount - kept))
+      // Clamp to zero, because `historyCount` shrinks if the command itself freed compacted
+      // versions.
+      collectGarbage(elapsed: elapsed, added: max(0, contents.historyCount - historyCountBefore))
     }
     guard let command, command.level <= contents.level else { return result(.refused(.malformed)) }
     if contents.auth.isEnabled, let rejection = contents.rejection(of: command) {
@@ -80,7 +82,8 @@ public struct Store: Sendable {
     case .genesis, .membership, .snapshotMark: advance(to: entry.index, time: entry.logTime)
     case .termStart(let bytes):
       advance(to: entry.index, time: entry.logTime)
-      // A leader without a virtual IP includes no claim.
+      // The first entry of a term carries no virtual IP claim if its leader has no virtual IP
+      // configured.
       guard let claim = try? VIPClaim(decoding: bytes) else { return nil }
       contents.addresses.claim(claim, in: entry.term, at: entry.logTime)
     case .level(let level):
@@ -89,7 +92,8 @@ public struct Store: Sendable {
       if contents.level >= IdempotencyTable.uniqueKeysLevel {
         contents.idempotency.removeDuplicates()
       }
-      // Add a baseline timestamp. The times of earlier revisions are unknown.
+      // Record a timestamp for the current revision as a starting point, because feature level 1
+      // did not record when revisions were written.
       contents.timestamps.record(
         contents.revision, in: contents.appliedTime.milliseconds / 1000,
         oldest: contents.oldestRevision)

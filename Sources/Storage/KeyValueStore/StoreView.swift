@@ -12,9 +12,9 @@ public struct StoreView: Sendable {
   /// Keys removed by range deletions, which have no tombstones.
   var deletions = RangeDeletionTable()
   var index = RevisionIndex()
-  /// The most recently dropped version, or nil if none was dropped since the store was created or
-  /// restored.
-  var lastDropped: GarbageQueue.Item?
+  /// The key version that compaction dropped most recently, or nil if none was dropped since the
+  /// store was created or restored.
+  var lastDropped: GarbageQueue.ObsoleteVersion?
   /// Holding this reference stops `VersionReclaimer` from freeing versions that this view can read.
   var epoch = ReclamationEpoch()
   var sessions = SessionTable()
@@ -87,11 +87,11 @@ public struct StoreView: Sendable {
 
 /// Size and revision statistics of a store.
 public struct StoreStatistics: Hashable, Sendable {
-  /// Keys that exist.
+  /// The number of live keys.
   public let keys: Int
   /// The total size of live keys and values.
   public let keyValueBytes: Int
-  /// Superseded versions and tombstones that are kept.
+  /// The number of superseded versions and tombstones not yet freed by compaction.
   public let historyRecords: Int
   /// The total key and value size of superseded versions and tombstones.
   public let historyBytes: Int

@@ -8,7 +8,7 @@ internal import SystemPackage
 /// If a write starts inside a sector, the preceding bytes come from the previous write or from the
 /// file.
 struct DirectIOWriter: ~Copyable {
-  enum Outcome: Equatable {
+  enum WriteResult: Equatable {
     case written
     /// The file system or the alignment does not allow direct I/O. Some bytes may have been
     /// written.
@@ -17,12 +17,12 @@ struct DirectIOWriter: ~Copyable {
   }
 
   private let file: FileDescriptor
-  /// The same file, opened again with O_DIRECT, so that reads by the other descriptor need no
-  /// alignment. Nil when that failed, or the file system has refused a write.
+  /// A second descriptor for the file, opened with O_DIRECT, so that reads through `file` need no
+  /// alignment. Nil if opening it failed or the file system rejected a direct write.
   private var direct: FileDescriptor?
   private let buffer: UnsafeMutableRawBufferPointer
-  /// The last sector that was written here: its offset in the file and in the buffer. Nil when its
-  /// content is not known.
+  /// The file offset of the last sector written, and the location of its cached copy in `buffer`.
+  /// Nil if no sector is cached.
   private var tail: (offset: Int, location: Int)?
 
   private static var sector: Int { Limits.directAlignment }
@@ -43,7 +43,7 @@ struct DirectIOWriter: ~Copyable {
   }
 
   /// Writes `bytes` at `offset`. The write must end at a sector boundary.
-  mutating func write(_ bytes: Bytes, at offset: Int) -> Outcome {
+  mutating func write(_ bytes: Bytes, at offset: Int) -> WriteResult {
     let (first, end) = (offset / Self.sector * Self.sector, offset + bytes.count)
     guard direct != nil, !bytes.isEmpty, end.isMultiple(of: Self.sector),
       loadPrefix(offset - first, at: first)
@@ -77,7 +77,7 @@ struct DirectIOWriter: ~Copyable {
       if tail.location > 0 { prefix.copyBytes(from: buffer[tail.location..<tail.location + count]) }
       return true
     }
-    // The read may overwrite the cached sector.
+    // Invalidate the cached sector, because the read below may overwrite it in `buffer`.
     tail = nil
     let bytesRead = try? file.read(
       fromAbsoluteOffset: Int64(first), into: prefix, retryOnInterrupt: true)
@@ -88,7 +88,7 @@ struct DirectIOWriter: ~Copyable {
   // buffer.
   private mutating func write(
     _ source: UnsafeRawBufferPointer, after prefix: Int, at first: Int
-  ) -> Outcome {
+  ) -> WriteResult {
     var (taken, filled, fileOffset) = (0, prefix, first)
     // Invalidate the cached sector until the write succeeds, so that it is reread after a failure.
     tail = nil
@@ -109,7 +109,7 @@ struct DirectIOWriter: ~Copyable {
     return .written
   }
 
-  private func write(_ run: UnsafeRawBufferPointer, at offset: Int) -> Outcome {
+  private func write(_ run: UnsafeRawBufferPointer, at offset: Int) -> WriteResult {
     guard let direct else { return .unsupported }
     var done = 0
     while done < run.count {

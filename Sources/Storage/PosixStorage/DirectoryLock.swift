@@ -24,7 +24,8 @@ public enum DirectoryLockError: Error, Equatable, Sendable, CustomStringConverti
 /// harmless.
 public final class DirectoryLock: Sendable {
   private let descriptor: FileDescriptor
-  /// Whether the directory is a copy made since a node last ran on it.
+  /// Whether the data directory was copied since a node last ran on it, as shown by a changed
+  /// creation time of the lock file.
   public let isCopied: Bool
 
   /// Acquires the lock and writes this process's PID to the file.

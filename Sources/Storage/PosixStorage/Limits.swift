@@ -1,16 +1,18 @@
 /// Size and retry limits for file I/O.
 enum Limits {
-  /// Bytes of zeros written per sync when preallocating. A log sync may wait for one such chunk,
-  /// or, on a shared disk, for one per node, since nodes rotate segments together: 9 ms for 4 MiB.
-  /// Much smaller chunks make preallocation too slow on disks with slow syncs.
+  /// The number of zero bytes written between syncs when preallocating a segment. A write-ahead log
+  /// sync may queue behind one such chunk, or one per node if nodes share a disk, since they rotate
+  /// segments together; 4 MiB delay it by 9 ms. Much smaller chunks make preallocation too slow on
+  /// disks with slow syncs.
   static let zeroFillChunkSize = 1 << 20
   /// Bytes truncated per step before a file is removed. On a file system mounted with `discard`, a
   /// 4 KiB sync waits up to 36 ms while 400 MiB are freed at once, but at most 7 ms with 16 MiB
   /// steps, which take no longer overall.
   static let shrinkStep = 16 << 20
 
-  /// Probing a lock holds it for microseconds, so 50 attempts 2 ms apart cannot mistake a probe for
-  /// a running node.
+  /// The maximum number of attempts to lock the data directory. `DirectoryLock.holder(of:)` takes
+  /// the lock for microseconds, so 50 attempts 2 ms apart cannot mistake that check for a running
+  /// node.
   static let lockAttempts = 50
   static let lockRetryMicroseconds: UInt32 = 2000
 

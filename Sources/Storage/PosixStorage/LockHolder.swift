@@ -33,7 +33,8 @@ public enum LockHolder: Hashable, Sendable, CustomStringConvertible {
   /// - Parameter file: the lock file, currently locked by another process.
   /// - Parameter recordedPID: the PID stored in the file.
   init(of file: FileDescriptor, recordedPID: Int32?) {
-    // PIDs in /proc belong to the PID namespace in which it was mounted.
+    // Trust the PIDs in /proc only if it was mounted in this process's PID namespace, which is
+    // checked by comparing /proc/self with `getpid()`.
     guard Self.selfPIDInProc == getpid(), let pid = Self.lockingPID(of: file, recordedPID),
       let process = Self.process(pid)
     else {
@@ -56,7 +57,8 @@ public enum LockHolder: Hashable, Sendable, CustomStringConvertible {
   /// ADVISORY WRITE 2825 fe:00:16220268 0 EOF`.
   private static func lockingPID(of file: FileDescriptor, _ recordedPID: Int32?) -> Int32? {
     let list = ProcessFile.lines("/proc/locks")
-    // Sandboxes such as gVisor have no /proc/locks.
+    // Sandboxes such as gVisor have no /proc/locks. There, use the PID recorded in the lock file if
+    // that process has the file open.
     guard !list.isEmpty else { return recordedPID.flatMap { hasOpen(file, $0) ? $0 : nil } }
     let names = names(of: file)
     for line in list {
@@ -91,7 +93,8 @@ public enum LockHolder: Hashable, Sendable, CustomStringConvertible {
     let mount = info["mnt_id"]?.first ?? ""
     let device = ProcessFile.lines("/proc/self/mountinfo").lazy.map { $0.split(separator: " ") }
       .first { $0.count > 2 && $0[0] == mount }?[2].split(separator: ":").compactMap { UInt32($0) }
-    // makedev(3): twelve bits of the major number between the halves of the minor one.
+    // Split `st_dev` into major and minor numbers (makedev(3)). Bits 8 to 19 are the major number,
+    // and the bits on either side form the minor number.
     let (number, low) = (status.st_dev, status.st_dev & 0xff)
     let statDevice = [
       UInt32(number >> 8 & 0xfff), UInt32(truncatingIfNeeded: low | number >> 12 & ~0xff),

@@ -24,7 +24,7 @@ public final class PosixFile: StoredFile, Sendable {
     try? descriptor.close()
   }
 
-  /// Length of the file, fstat(2).
+  /// Returns the file size in bytes, using fstat(2).
   public func size() throws(FileSystemError) -> Int {
     var status = stat()
     guard fstat(descriptor.rawValue, &status) == 0 else {
@@ -35,8 +35,8 @@ public final class PosixFile: StoredFile, Sendable {
 
   /// Calls pread(2) until `count` bytes are read or the file ends.
   public func read(_ count: Int, at offset: Int) throws(FileSystemError) -> [UInt8] {
-    // With zero capacity, the initializer would write to the empty array storage that all threads
-    // share.
+    // Avoid a zero capacity, with which the `Array` initializer below writes to the empty-array
+    // storage that all threads share (a data race).
     guard count > 0 else { return [] }
     var error: Errno?
     let bytes = [UInt8](unsafeUninitializedCapacity: count) { buffer, filled in
@@ -76,7 +76,7 @@ public final class PosixFile: StoredFile, Sendable {
     }
   }
 
-  /// pwrite(2) until everything is written.
+  /// Calls pwrite(2) until all bytes are written.
   public func write(_ bytes: Bytes, at offset: Int) throws(FileSystemError) {
     invalidateCachedSector()
     try posix("pwrite", path) {
@@ -109,9 +109,9 @@ public final class PosixFile: StoredFile, Sendable {
   // Must be called before any modification that does not use the O_DIRECT writer.
   private func invalidateCachedSector() { directWriter.withLock { $0?.invalidateTail() } }
 
-  /// Allocates the blocks (so that the disk cannot fill up later), then really writes zeros: into
-  /// blocks that are only allocated, every first write changes metadata, and fdatasync(2) waits for
-  /// the journal.
+  /// Reserves the file's blocks, so that later writes cannot run out of space, and then fills them
+  /// with zeros. Without the zeros, the first write to each block would change file system
+  /// metadata, making fdatasync(2) wait for the journal.
   public func allocate(_ size: Int, rest: (Int) -> Void) throws(FileSystemError) {
     guard size > 0 else { return try truncate(to: 0) }
     invalidateCachedSector()
@@ -138,7 +138,7 @@ public final class PosixFile: StoredFile, Sendable {
     Ownership.follow(directory, descriptor: descriptor.rawValue)
   }
 
-  /// ftruncate(2).
+  /// Truncates or extends the file with ftruncate(2).
   public func truncate(to size: Int) throws(FileSystemError) {
     invalidateCachedSector()
     try posix("ftruncate", path) { try descriptor.resize(to: Int64(size)) }
@@ -149,8 +149,10 @@ public final class PosixFile: StoredFile, Sendable {
   func isExclusivelyOwned() -> Bool {
     var status = stat()
     guard fstat(descriptor.rawValue, &status) == 0, status.st_nlink == 1 else { return false }
-    // fcntl.h defines F_SETSIG and F_SETLEASE only with _GNU_SOURCE. A lease break signals this
-    // process; the default SIGIO would kill it, while SIGURG is ignored.
+    // The kernel grants a write lease only if no other descriptor has the file open. The
+    // lease-break signal is changed from SIGIO, which would kill this process, to SIGURG, which is
+    // ignored. F_SETSIG and F_SETLEASE are hard-coded because fcntl.h defines them only with
+    // _GNU_SOURCE.
     let (setSignal, setLease): (CInt, CInt) = (10, 1024)
     guard fcntl(descriptor.rawValue, setSignal, SIGURG) == 0,
       fcntl(descriptor.rawValue, setLease, F_WRLCK) == 0
@@ -161,7 +163,8 @@ public final class PosixFile: StoredFile, Sendable {
 
   /// Calls fdatasync(2) without retrying.
   public func sync() throws(FileSystemError) {
-    // A retry would succeed even though the data was lost (fsync(2), NOTES).
+    // Never retry a failed sync: the retry could succeed even though the data was lost (fsync(2),
+    // NOTES).
     guard fdatasync(descriptor.rawValue) == 0 else {
       throw FileSystemError(Errno(rawValue: errno), "fdatasync", path)
     }

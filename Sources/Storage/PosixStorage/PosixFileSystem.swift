@@ -39,7 +39,7 @@ public struct PosixFileSystem: FileSystem, Sendable {
     }
   }
 
-  /// open(2) with O_CREAT and O_EXCL.
+  /// Creates a file with O_CREAT and O_EXCL, so it fails if the path exists.
   public func create(_ path: String) throws(FileSystemError) -> PosixFile {
     let file = try openFile(path, .readWrite, [.create, .exclusiveCreate, .closeOnExec])
     file.inheritOwner(absolute(path).removingLastComponent().string)
@@ -101,7 +101,7 @@ public struct PosixFileSystem: FileSystem, Sendable {
     _ = try makeDirectory(absolute(path))
   }
 
-  /// readdir(3), in no order.
+  /// Returns the names in a directory, unsorted and without "." and "..".
   public func list(_ path: String) throws(FileSystemError) -> [String] {
     guard let stream = opendir(absolute(path).string) else {
       throw FileSystemError(Errno(rawValue: errno), "opendir", path)
@@ -123,26 +123,26 @@ public struct PosixFileSystem: FileSystem, Sendable {
     }
   }
 
-  /// rename(2).
+  /// Atomically renames a file with rename(2), replacing any existing target.
   public func rename(_ path: String, to target: String) throws(FileSystemError) {
     guard Glibc.rename(absolute(path).string, absolute(target).string) == 0 else {
       throw FileSystemError(Errno(rawValue: errno), "rename", path)
     }
   }
 
-  /// unlink(2).
+  /// Removes a file with unlink(2).
   public func remove(_ path: String) throws(FileSystemError) {
     guard unlink(absolute(path).string) == 0 else {
       throw FileSystemError(Errno(rawValue: errno), "unlink", path)
     }
   }
 
-  /// fsync(2) on the directory.
+  /// Makes the directory's entries durable with fsync(2).
   public func syncDirectory(_ path: String) throws(FileSystemError) {
     try syncDirectory(at: absolute(path))
   }
 
-  /// statvfs(3): what is free for an unprivileged process.
+  /// The free disk space in bytes available to an unprivileged process, from statvfs(3).
   public func freeSpace() throws(FileSystemError) -> Int {
     var status = statvfs()
     guard statvfs(root, &status) == 0 else {

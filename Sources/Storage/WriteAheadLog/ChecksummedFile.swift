@@ -3,16 +3,17 @@ internal import BinaryCodec
 /// A small file in the root of a data directory: a checksum, then opaque bytes.
 struct ChecksummedFile {
   let name: String
-  /// Bytes beyond this are not read, so a longer file counts as corrupt.
-  let limit: Int
+  /// The maximum file size in bytes. A longer file is only partly read, so it fails its checksum.
+  let maxFileSize: Int
 
-  /// Nil if the file is missing or corrupt.
+  /// Returns the payload, or nil if the file is missing or corrupt.
   func read(_ files: some FileSystem) throws(LogError) -> Bytes? {
     do throws(FileSystemError) {
       let file = try files.open(name)
-      // The process may have died before the rename was durable.
+      // Sync the directory before trusting the file: the process that renamed it into place may
+      // have died before the rename was durable.
       try files.syncDirectory("")
-      let bytes = try file.read(min(try file.size(), limit), at: 0)
+      let bytes = try file.read(min(try file.size(), maxFileSize), at: 0)
       return bytes.count >= 4 && bytes == framed(bytes.dropFirst(4)) ? bytes.dropFirst(4) : nil
     } catch {
       if case .notFound = error { return nil }
@@ -20,12 +21,12 @@ struct ChecksummedFile {
     }
   }
 
-  /// Durable when it returns.
+  /// Atomically replaces the file and syncs it to disk.
   func write(_ bytes: Bytes, to files: some FileSystem) throws(LogError) {
     try files.replace(name, with: framed(bytes))
   }
 
-  /// Durable when it returns.
+  /// Removes the file, if it exists, and syncs the directory.
   func remove(from files: some FileSystem) throws(LogError) {
     do throws(FileSystemError) {
       guard try files.exists(name) else { return }

@@ -1,18 +1,19 @@
 internal import BinaryCodec
 package import RaftTypes
 
-/// Written on clean shutdown, so that the next start can apply the log without a leader and detect
-/// when it has reached the state it last served.
+/// Stores the commit index at a clean shutdown. After a restart, the node can then apply its log
+/// without waiting for a leader, and can tell when it has caught up with the state it last served.
 package struct CleanShutdownRecord: Hashable, Sendable {
-  /// `incarnation` and `logEnd` detect whether the directory was modified after the shutdown, by a
-  /// recovery or by an older release that leaves this record in place.
+  /// The disk incarnation at shutdown. Together with `logEnd`, it reveals whether the data
+  /// directory was modified afterwards, by disaster recovery or by an older release that ignores
+  /// this record.
   package let incarnation: DiskIncarnation
   package let logEnd: LogPosition
-  /// Everything up to here is committed, and the node has served no later state.
+  /// The commit index at shutdown. The node has served no state newer than this index.
   package let commit: LogIndex
 
   private static let file = ChecksummedFile(
-    name: OnDiskFormat.shutdownFile, limit: OnDiskFormat.sectorSize)
+    name: OnDiskFormat.shutdownFile, maxFileSize: OnDiskFormat.sectorSize)
 
   package init(incarnation: DiskIncarnation, logEnd: LogPosition, commit: LogIndex) {
     self.incarnation = incarnation
@@ -20,7 +21,7 @@ package struct CleanShutdownRecord: Hashable, Sendable {
     self.commit = commit
   }
 
-  /// Durable when it returns.
+  /// Writes the record to the data directory and syncs it to disk.
   package func write(to files: some FileSystem) throws(LogError) {
     var writer = ByteWriter()
     for number in [incarnation.number, logEnd.term.number, logEnd.index.number, commit.number] {

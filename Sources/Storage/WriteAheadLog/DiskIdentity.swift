@@ -27,7 +27,7 @@ public struct DiskIdentity: Hashable, Sendable {
     DiskIdentity(cluster: cluster, node: node, incarnation: incarnation, origin: origin)
   }
 
-  /// Whether both are the same disk, under any incarnation.
+  /// Whether `other` identifies the same formatted disk, even if its incarnation has changed since.
   func isSameDisk(as other: DiskIdentity) -> Bool {
     cluster == other.cluster && node == other.node && origin == other.origin
   }

@@ -17,7 +17,8 @@ public struct EpochChange<Files: FileSystem> {
     case interrupted
   }
 
-  // Old data is archived in this order; new data is installed in reverse order.
+  // The files and directories to swap. Old data is archived in this order and new data is installed
+  // in reverse order, so the identity file is removed first and installed last.
   private static var names: [String] {
     [
       OnDiskFormat.identityFile, OnDiskFormat.hardStateFile, OnDiskFormat.snapshotDirectory,
@@ -93,8 +94,8 @@ public struct EpochChange<Files: FileSystem> {
   /// The descriptor of the staged snapshot, which defines the new cluster and its membership.
   /// - Precondition: the new data is fully staged.
   public func snapshot() throws(LogError) -> SnapshotDescriptor {
-    // Snapshots are installed before the identity file, so they may have left the staging
-    // directory.
+    // An interrupted `complete` may already have moved the snapshots from the staging directory to
+    // the data directory.
     let directory = OnDiskFormat.snapshotDirectory
     let (pathPrefix, found) = try Self.mappingErrors {
       () throws(FileSystemError) -> (String, [String]) in
@@ -125,8 +126,8 @@ public struct EpochChange<Files: FileSystem> {
     }
   }
 
-  // Installed files are no longer in the staging directory, so a top-level name that also exists
-  // there is old data.
+  // Moves the old data to the archive directory. Only files whose replacement is still staged are
+  // moved, so that a retry does not archive new data that is already installed.
   private func archiveOldData() throws(FileSystemError) {
     try files.removeIfExists(OnDiskFormat.identityPartial)
     try files.createDirectory(aside)

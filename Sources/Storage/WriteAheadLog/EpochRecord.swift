@@ -1,7 +1,8 @@
 internal import BinaryCodec
 package import RaftTypes
 
-/// A newer recovery epoch that was detected at the address of a voter.
+/// A recovery epoch newer than this node's, and the voter at whose address it was detected. It
+/// shows that the cluster went through disaster recovery without this node.
 package struct SupersedingEpoch: Hashable, Sendable {
   package let epoch: ClusterID
   package let voter: NodeID
@@ -9,30 +10,32 @@ package struct SupersedingEpoch: Hashable, Sendable {
   package init(by epoch: ClusterID, at voter: NodeID) { (self.epoch, self.voter) = (epoch, voter) }
 }
 
-/// The file `epochs` of a data directory: the recovery epochs that supersede the node, and those
-/// that an operator has dismissed.
+/// The contents of the data directory's `epochs` file: the newer recovery epochs that this node has
+/// detected, and those that an operator has told it to ignore (dismissed).
 ///
 ///     cluster NUMBER EPOCH ID
 ///     superseded EPOCH ID VOTER
 ///     dismissed EPOCH ID
 ///
-/// The first line names the epoch in which the file was written. A recovery, a restore or a rejoin
-/// puts the directory into another epoch, which voids the supersessions without a second write.
+/// The first line is the node's own recovery epoch when the file was written. If a recovery,
+/// restore or rejoin later changes that epoch, the `superseded` lines are ignored, so the file need
+/// not be rewritten.
 package struct EpochRecord: Hashable, Sendable {
-  /// Why an epoch cannot be dismissed.
+  /// Thrown when an operator's request to ignore a recovery epoch is rejected.
   package struct DismissalError: Error, Hashable, CustomStringConvertible {
     package let description: String
   }
 
-  /// The node's own epoch.
+  /// This node's cluster ID, including its recovery epoch.
   package let cluster: ClusterID
   package private(set) var supersessions: [SupersedingEpoch] = []
   package private(set) var dismissed: [ClusterID] = []
 
   package init(of cluster: ClusterID) { self.cluster = cluster }
 
-  /// - Returns: whether the epoch was added. An epoch dropped because the list is full is detected
-  ///   again after a dismissal.
+  /// Records a newer recovery epoch, unless it is already known, was dismissed, or the list is
+  /// full. An epoch that did not fit is detected again once another has been dismissed.
+  /// - Returns: whether the epoch was added.
   package mutating func add(_ new: SupersedingEpoch) -> Bool {
     guard !dismissed.contains(new.epoch), supersessions.count < Limits.supersessions,
       !supersessions.contains(where: { $0.epoch == new.epoch })
@@ -41,7 +44,8 @@ package struct EpochRecord: Hashable, Sendable {
     return true
   }
 
-  /// Records that `epoch` must be ignored and no longer supersedes this node. Idempotent.
+  /// Records an operator's decision that this node should ignore the recovery epoch `epoch`.
+  /// Idempotent.
   package mutating func dismiss(_ epoch: ClusterID) throws(DismissalError) {
     guard epoch != cluster, epoch.epoch >= cluster.epoch else {
       throw DismissalError(
@@ -81,7 +85,7 @@ package struct EpochRecord: Hashable, Sendable {
     return record
   }
 
-  /// Replaces the file; durable when it returns.
+  /// Atomically replaces the `epochs` file and syncs it to disk.
   package func write(_ files: some FileSystem) throws(LogError) {
     var text = "cluster \(cluster.number) \(cluster.epoch) \(cluster.epochID)\n"
     for entry in supersessions {

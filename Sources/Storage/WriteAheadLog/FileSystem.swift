@@ -10,7 +10,8 @@ public protocol FileSystem {
   /// An open file, closed when its last reference is released.
   associatedtype File: StoredFile
 
-  /// A new, empty file, readable and writable; `.exists` when the name is taken.
+  /// Creates an empty file, open for reading and writing. Throws `.exists` if the path already
+  /// exists.
   func create(_ path: String) throws(FileSystemError) -> File
 
   /// Opens an existing file, or throws `.notFound`.
@@ -25,7 +26,7 @@ public protocol FileSystem {
   /// Atomically renames a file, replacing any existing target.
   func rename(_ path: String, to target: String) throws(FileSystemError)
 
-  /// Removes a file; `.notFound` when there is none.
+  /// Removes a file. Throws `.notFound` if it does not exist.
   func remove(_ path: String) throws(FileSystemError)
 
   /// Durably frees a large file's blocks in small steps before its removal, because freeing them

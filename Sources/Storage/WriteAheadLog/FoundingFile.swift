@@ -4,7 +4,7 @@ package import BinaryCodec
 /// opaque bytes with a checksum.
 package enum FoundingFile {
   private static let file = ChecksummedFile(
-    name: OnDiskFormat.foundingFile, limit: Limits.foundingFile)
+    name: OnDiskFormat.foundingFile, maxFileSize: Limits.foundingFile)
 
   /// Returns nil if the file is missing or corrupt. In both cases the node is treated as having a
   /// new disk.
@@ -12,12 +12,12 @@ package enum FoundingFile {
     try file.read(files)
   }
 
-  /// Durable when it returns.
+  /// Atomically replaces the stored bootstrap state and syncs it to disk.
   package static func write(_ bytes: Bytes, to files: some FileSystem) throws(LogError) {
     try file.write(bytes, to: files)
   }
 
-  /// Durable when it returns.
+  /// Removes the stored bootstrap state and syncs the directory.
   package static func remove(from files: some FileSystem) throws(LogError) {
     try file.remove(from: files)
   }

@@ -26,7 +26,8 @@ struct HardStateFile<Files: FileSystem> {
     self.hardState = hardState
   }
 
-  /// A new file for a disk that never took part in an election. The caller syncs the directory.
+  /// Creates the file with an empty hard state (term 0, no vote). The caller must sync the
+  /// directory.
   static func create(_ files: Files, _ identity: DiskIdentity) throws(FileSystemError) {
     try files.removeIfExists(OnDiskFormat.hardStateFile)
     let file = try files.create(OnDiskFormat.hardStateFile)
@@ -56,8 +57,8 @@ struct HardStateFile<Files: FileSystem> {
     }
   }
 
-  /// Reads the newer valid copy and rewrites the other one if it differs; nil when both are lost,
-  /// or when there is no file.
+  /// Reads the newer valid copy of the hard state and rewrites the other copy if it differs.
+  /// Returns nil if the file is missing or neither copy is valid.
   static func open(
     _ files: Files, _ identity: DiskIdentity, _ notes: inout [RecoveryNote]
   ) throws(LogError) -> HardStateFile? {
@@ -65,8 +66,8 @@ struct HardStateFile<Files: FileSystem> {
     let sectors = try mirror.read(file)
     let copies = try decode(sectors, identity)
     guard let newest = newest(of: copies) else { return nil }
-    // Otherwise the node could act on a term or vote that is only in the page cache, and lose it in
-    // a power failure.
+    // Rewrite and sync the copies just read. Otherwise the node could act on a term or vote that is
+    // only in the page cache, and lose it in a power failure.
     do { try mirror.makeDurable(sectors, in: file) } catch { throw .poisoned(error) }
     var stateFile = HardStateFile(
       file: file, identity: identity, generation: newest.generation, hardState: newest.hardState)
@@ -75,8 +76,8 @@ struct HardStateFile<Files: FileSystem> {
     }
     if copies[0] != copies[1] {
       // Write the bad copy first, so that a crash cannot destroy the only good one.
-      let lost = copies[0] == newest ? 1 : 0
-      do { try stateFile.write(newest.hardState, first: lost) } catch { throw .poisoned(error) }
+      let badCopy = copies[0] == newest ? 1 : 0
+      do { try stateFile.write(newest.hardState, first: badCopy) } catch { throw .poisoned(error) }
     }
     return stateFile
   }
@@ -128,7 +129,7 @@ struct HardStateFile<Files: FileSystem> {
   }
 
   private static func decode(
-    _ sectors: [MirroredSectors.Copy?], _ identity: DiskIdentity
+    _ sectors: [MirroredSectors.DecodedSector?], _ identity: DiskIdentity
   ) throws(LogError) -> [DecodedCopy?] {
     var copies: [DecodedCopy?] = []
     for copy in sectors {
@@ -138,7 +139,7 @@ struct HardStateFile<Files: FileSystem> {
   }
 
   private static func decode(
-    _ copy: MirroredSectors.Copy, _ identity: DiskIdentity
+    _ copy: MirroredSectors.DecodedSector, _ identity: DiskIdentity
   ) throws(LogError) -> DecodedCopy? {
     let owner: DiskIdentity
     let hardState: HardState

@@ -53,7 +53,7 @@ enum IdentityFile {
   }
 
   /// Durably replaces the stored identity.
-  static func replace(_ files: some FileSystem, by identity: DiskIdentity) throws(LogError) {
+  static func replace(_ files: some FileSystem, with identity: DiskIdentity) throws(LogError) {
     let file = try open(files)
     let generation = try newest(file).newest.generation + 1
     do {
@@ -69,7 +69,9 @@ enum IdentityFile {
 
   private static func newest(
     _ file: any StoredFile
-  ) throws(LogError) -> (copies: [MirroredSectors.Copy?], newest: MirroredSectors.Copy) {
+  ) throws(LogError) -> (
+    copies: [MirroredSectors.DecodedSector?], newest: MirroredSectors.DecodedSector
+  ) {
     let copies = try mirror.read(file)
     guard let newest = copies.compactMap({ $0 }).max(by: { $0.generation < $1.generation }) else {
       throw corruptionError("both copies are corrupt")

@@ -6,28 +6,28 @@ enum Limits {
   /// one corrupt sector and the time to decode a record. Larger records would save nothing more.
   static let recordTarget = 1 << 20
 
-  /// The longest body of a record before compression: one entry of the longest payload, and its
-  /// header.
+  /// The maximum uncompressed size of a record body in bytes: one entry with the largest allowed
+  /// payload, plus the entry's header.
   static let rawRecord = EntryFormat.payloadLimit + EntryFormat.headerSize
 
-  /// Batches from this size on are compressed; below it LZ4 saves less than the padding to a sector
-  /// costs.
+  /// The minimum size in bytes of a record body that is compressed. Records are padded to a full
+  /// sector, which would cancel out the savings on smaller bodies.
   static let compressionThreshold = 8 << 10
 
-  /// A compressed block is kept only if it saves at least 1/n of the size. Below that, compression
-  /// costs more time than it saves in disk I/O.
+  /// A compressed block is kept only if it saves at least `size / minSavingDivisor` bytes. For
+  /// smaller savings, compression costs more time than it saves in disk I/O.
   static let minSavingDivisor = 4
 
-  /// The maximum number of records stored without attempting compression after an incompressible
-  /// one. Trying one in 33 costs 3 % of trying all, and at most this many are missed when the data
-  /// becomes compressible.
+  /// The maximum number of consecutive records for which compression is skipped after
+  /// incompressible data. Trying one record in 33 takes 3 % of the CPU time of trying all, and at
+  /// most 32 records stay uncompressed once the data becomes compressible again.
   static let maxCompressionSkips = 32
 
-  /// Smallest segment that can hold its header and one small record.
+  /// The minimum segment size in bytes: enough for the segment header and one small record.
   static let minSegmentSize = 4 * OnDiskFormat.sectorSize
 
-  /// Raw bytes of a snapshot chunk: large enough for LZ4 to reach its ratio, small enough that
-  /// reader and writer stay in the processor's cache.
+  /// The maximum uncompressed size of a snapshot chunk in bytes: large enough for LZ4 to compress
+  /// well, and small enough to fit in the CPU cache.
   static let snapshotChunk = 256 << 10
 
   /// The maximum unsynced bytes while writing a snapshot: 2 to 3 ms of disk time, so that a log
@@ -41,19 +41,22 @@ enum Limits {
   /// Bytes per write when filling the reserve file. Larger writes are no faster.
   static let reserveWriteSize = 1 << 20
 
-  /// The maximum size in bytes of one address, and of the addresses file with a line for each of
-  /// 256 members.
+  /// The maximum length in bytes of one member address in the `addresses` file.
   static let address = 300
+  /// The maximum size in bytes of the `addresses` file: enough for 256 members.
   static let addressFile = 256 << 10
 
-  /// Limits for the epochs file: superseding epochs, dismissed epochs (a weekly recovery drill for
-  /// twenty years) and file size. Each epoch takes a line of at most 60 bytes.
+  /// The maximum number of newer recovery epochs recorded in the `epochs` file.
   static let supersessions = 16
+  /// The maximum number of recovery epochs that an operator can tell a node to ignore: enough for a
+  /// weekly recovery drill for twenty years.
   static let dismissedEpochs = 1024
+  /// The maximum size in bytes of the `epochs` file. Each recovery epoch takes a line of at most 60
+  /// bytes.
   static let epochFile = 64 << 10
 
-  /// Longest encoded snapshot descriptor: 256 members with two addresses of 300 bytes each, rounded
-  /// up.
+  /// The maximum size in bytes of an encoded snapshot descriptor: enough for 256 members with two
+  /// 300-byte addresses each.
   static let snapshotHeader = 256 << 10
   /// The maximum size of the cluster bootstrap file. A proposal for nine founding members with long
   /// names takes under 8 KiB.

@@ -70,7 +70,7 @@ public struct LogContents: Equatable, Sendable {
       ? newest : replay.last
   }
 
-  /// The slot at `index`; nil outside the log.
+  /// The log entry (intact or corrupt) at `index`, or nil if `index` is outside the log.
   public func slot(at index: LogIndex) -> LogSlot? { replay.slot(at: index) }
 
   /// Whether the log contains `position` or starts immediately after it.

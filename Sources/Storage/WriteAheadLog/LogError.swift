@@ -15,7 +15,7 @@ public enum LogError: Error, Equatable, Sendable {
   /// The file belongs to another cluster, node or disk, probably because directories were mixed up.
   /// The node must not start.
   case foreign(path: String, found: String, expected: String)
-  /// The directory holds data already: it is never formatted twice.
+  /// Formatting was refused because the directory already contains the files listed in `found`.
   case alreadyFormatted(found: [String])
   /// A file system operation failed and left the log unchanged. Safe to retry.
   case file(FileSystemError)
@@ -54,9 +54,9 @@ extension LogError: CustomStringConvertible {
 
 /// The location of on-disk corruption and how an operator can fix it.
 public struct CorruptionReport: Hashable, Sendable, CustomStringConvertible {
-  /// Relative to the data directory.
+  /// The path of the corrupt file, relative to the data directory.
   public let path: String
-  /// Bytes from the file's beginning.
+  /// The byte offset of the corruption in the file.
   public let offset: Int
   /// A description of the corruption.
   public let finding: String
@@ -71,7 +71,8 @@ public struct CorruptionReport: Hashable, Sendable, CustomStringConvertible {
     self.remedy = remedy
   }
 
-  /// The remedy that always works while a majority is healthy.
+  /// The default advice to the operator: wipe the node and let it resynchronize. This always works
+  /// while a majority of nodes is healthy.
   public static let rejoin =
     "if the other nodes have a quorum, empty the data directory and start the node to "
     + "resynchronize it"

@@ -31,9 +31,9 @@ public enum LogFinding: Equatable, Sendable {
   }
 }
 
-/// A segment of the log.
+/// Metadata of one log segment file, as reported by `LogInspection`.
 public struct SegmentDescription: Hashable, Sendable {
-  /// Relative to the data directory.
+  /// The path of the segment file, relative to the data directory.
   public let path: String
   public let sequence: UInt64
   /// Length of the file in bytes.
@@ -44,9 +44,9 @@ public struct SegmentDescription: Hashable, Sendable {
   public let isReset: Bool
 }
 
-/// A record of the log.
+/// Metadata of one on-disk log record, which holds a batch of consecutive entries.
 public struct RecordDescription: Hashable, Sendable {
-  /// Relative to the data directory.
+  /// The path of the segment file that contains the record, relative to the data directory.
   public let path: String
   /// The offset of this record's header; `end` is the offset of the next record's.
   public let offset: Int
@@ -64,18 +64,18 @@ public struct RecordDescription: Hashable, Sendable {
   public let lostIdentity: Int?
 
   init(_ record: SegmentScanner.ScannedRecord, path: String) {
-    let identity = record.header
+    let header = record.header
     self.path = path
-    offset = identity.offset
-    end = identity.end
-    isFill = identity.kind == .repair
-    first = LogPosition(term: identity.term, index: identity.first)
-    last = LogPosition(term: identity.term, index: identity.last)
-    stored = identity.stored
-    raw = identity.raw
-    isCompressed = identity.encoding == .lz4
-    checksum = identity.checksum
+    offset = header.offset
+    end = header.end
+    isFill = header.kind == .repair
+    first = LogPosition(term: header.term, index: header.first)
+    last = LogPosition(term: header.term, index: header.last)
+    stored = header.stored
+    raw = header.raw
+    isCompressed = header.encoding == .lz4
+    checksum = header.checksum
     lostIdentity =
-      !record.headIsValid ? identity.offset : !record.copyIsValid ? identity.copyOffset : nil
+      !record.headIsValid ? header.offset : !record.copyIsValid ? header.copyOffset : nil
   }
 }

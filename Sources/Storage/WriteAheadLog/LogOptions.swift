@@ -11,12 +11,13 @@ public struct LogOptions: Hashable, Sendable {
   /// segments totaling the state size, up to 1 GiB (more for states above 4 GiB). Keeping them all
   /// avoids zero-filling new segments while clients write.
   public let spareLimit: Int
-  /// The number of log bytes before the newest snapshot's segment that are loaded at startup, for
-  /// slightly lagging followers.
+  /// How many bytes of older log to load at startup, counted back from the segment that contains
+  /// the newest snapshot's index. These entries let slightly lagging followers catch up without a
+  /// snapshot.
   public let readTail: Int
 
-  /// Bytes at the end of the last segment reserved for leader election entries when the disk is
-  /// full.
+  /// The number of bytes reserved at the end of the last segment, so that a new leader's first
+  /// entry can be stored even when the disk is full.
   var electionReserve: Int { segmentSize / 4 }
 
   /// - Precondition: `segmentSize` is a multiple of 4096, at least four sectors, below 4 GiB.

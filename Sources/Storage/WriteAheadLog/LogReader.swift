@@ -1,20 +1,20 @@
 internal import BinaryCodec
 public import RaftTypes
 
-/// Reads entries that were evicted from memory back from the segments of a live log.
+/// Reads log entries from the segment files after they have been evicted from memory.
 ///
-/// Read-only, and safe to run concurrently with the thread that owns the log. Results are always
-/// correct: a position identifies one entry forever (Raft §5.3), and a record's checksum covers
-/// both. If a segment is recycled or written concurrently, the reader finds fewer entries, never
-/// wrong ones.
+/// Read-only, and safe to run concurrently with the thread that owns the log. A term and index
+/// identify one entry forever (Raft §5.3), and a record's checksum covers the terms, indexes and
+/// payloads. So if a segment is recycled or written concurrently, the reader finds fewer entries,
+/// never wrong ones.
 public struct LogReader<Files: FileSystem> {
   private let files: Files
   private var buffer: [UInt8] = []
   /// Cursors of recent reads, newest last.
-  private var cursors: [Cursor] = []
+  private var cursors: [ReadCursor] = []
 
   /// The location where an earlier read ended, cached because reads are usually sequential.
-  private struct Cursor {
+  private struct ReadCursor {
     /// The first index requested; `highest` is the highest index scanned so far.
     let first: LogIndex
     var highest: LogIndex
@@ -32,7 +32,8 @@ public struct LogReader<Files: FileSystem> {
     [2 * Limits.recordTarget, Limits.rawRecord + 4 * OnDiskFormat.sectorSize]
   }
 
-  /// The number of cached cursors. Usually exceeds the number of followers lagging at once.
+  /// The maximum number of cached read cursors. Each lagging follower needs one, and more than four
+  /// rarely lag at once.
   private static var maxCursors: Int { 4 }
 
   public init(_ files: Files) { self.files = files }
@@ -52,9 +53,9 @@ public struct LogReader<Files: FileSystem> {
 
   private mutating func read(from first: LogIndex, for search: inout EntrySearch) throws(LogError) {
     let headers = try segments(from: first)
-    var cursor = takeCursor(to: first, within: headers)
+    var cursor = takeCursor(before: first, within: headers)
     for header in headers where header.sequence >= cursor?.sequence ?? .zero {
-      var current = Cursor(
+      var current = ReadCursor(
         first: cursor?.first ?? first, highest: cursor?.highest ?? .zero,
         sequence: header.sequence, offset: OnDiskFormat.firstRecord, chain: header.previous)
       if let cursor, cursor.sequence == header.sequence { current = cursor }
@@ -68,7 +69,9 @@ public struct LogReader<Files: FileSystem> {
 
   /// Removes and returns the cached cursor closest before `first` within the given segments, if
   /// any.
-  private mutating func takeCursor(to first: LogIndex, within headers: [SegmentHeader]) -> Cursor? {
+  private mutating func takeCursor(before first: LogIndex, within headers: [SegmentHeader])
+    -> ReadCursor?
+  {
     let candidates = cursors.indices.filter { candidate in
       cursors[candidate].canResume(at: first)
         && headers.contains { $0.sequence == cursors[candidate].sequence }
@@ -93,14 +96,16 @@ public struct LogReader<Files: FileSystem> {
     return headers.reversed()
   }
 
-  /// Reads the records of one segment until everything is found or no record follows. Stops before
-  /// the record that completed the search, because the next one may need it too.
+  /// Scans one segment until all wanted entries are found or its records end. The cursor stays
+  /// before the record that completed the search, because the next read may need more entries from
+  /// that record.
   private mutating func scan(
-    _ header: SegmentHeader, using cursor: inout Cursor, for search: inout EntrySearch
+    _ header: SegmentHeader, using cursor: inout ReadCursor, for search: inout EntrySearch
   ) throws(LogError) {
     let file = try open(header)
     while true {
-      // `||` would lose the error's type.
+      // The two calls are not joined with `||`, because its autoclosure would erase the typed
+      // `throws(LogError)`.
       if try scanWindow(header, file, Self.windowSizes[0], using: &cursor, for: &search) {
         continue
       }
@@ -121,7 +126,7 @@ public struct LogReader<Files: FileSystem> {
   /// Reads the records in one window of `window` bytes.
   /// - Returns: true if records were read and the search is still incomplete.
   private mutating func scanWindow(
-    _ header: SegmentHeader, _ file: Files.File, _ window: Int, using cursor: inout Cursor,
+    _ header: SegmentHeader, _ file: Files.File, _ window: Int, using cursor: inout ReadCursor,
     for search: inout EntrySearch
   ) throws(LogError) -> Bool {
     let start = cursor.offset

@@ -18,7 +18,7 @@ struct LogReplay: Equatable {
 
   var last: LogPosition { slots.last?.position ?? base }
 
-  /// The slot at `index`, nil outside the log.
+  /// The log entry (intact or corrupt) at `index`, or nil if `index` is outside the log.
   func slot(at index: LogIndex) -> LogSlot? {
     guard let first = slots.first?.position.index, index >= first, index <= last.index else {
       return nil
@@ -54,7 +54,7 @@ struct LogReplay: Equatable {
     return true
   }
 
-  /// Whether the record of `index` was skipped.
+  /// Whether the entry at `index` was skipped during replay instead of being loaded into memory.
   func hasSkipped(_ index: LogIndex) -> Bool { index <= lastSkipped }
 
   private mutating func append(

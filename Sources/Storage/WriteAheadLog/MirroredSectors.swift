@@ -8,8 +8,7 @@ struct MirroredSectors {
   static let fileSize = 2 * OnDiskFormat.sectorSize
   private static let headerSize = 16
 
-  /// The decoded content of one sector.
-  struct Copy: Equatable {
+  struct DecodedSector: Equatable {
     /// Incremented on every write, to identify the newer copy.
     let generation: UInt64
     let value: [UInt8]
@@ -46,7 +45,7 @@ struct MirroredSectors {
 
   /// Rewrites and syncs each intact copy in turn. The data read may exist only in the page cache if
   /// the previous process died before syncing or its sync failed.
-  func makeDurable(_ copies: [Copy?], in file: some StoredFile) throws(FileSystemError) {
+  func makeDurable(_ copies: [DecodedSector?], in file: some StoredFile) throws(FileSystemError) {
     for (slot, copy) in copies.enumerated() {
       guard let copy else { continue }
       let sector = encode(copy.value, generation: copy.generation)
@@ -55,21 +54,22 @@ struct MirroredSectors {
     }
   }
 
-  /// Both copies, nil where one is damaged or missing.
-  func read(_ file: some StoredFile) throws(LogError) -> [Copy?] {
-    var copies: [Copy?] = []
+  /// Reads both copies of the value. An element is nil if that copy is corrupt or missing.
+  func read(_ file: some StoredFile) throws(LogError) -> [DecodedSector?] {
+    var copies: [DecodedSector?] = []
     for slot in 0..<2 {
       copies.append(try decode(readSector(file, slot)))
     }
     return copies
   }
 
-  // A sector that cannot be read is a damaged copy; the other one may be good.
+  // Returns no bytes on a read error, so that this copy counts as corrupt and the other copy can
+  // still be used.
   private func readSector(_ file: some StoredFile, _ slot: Int) -> [UInt8] {
     (try? file.read(OnDiskFormat.sectorSize, at: slot * OnDiskFormat.sectorSize)) ?? []
   }
 
-  private func decode(_ sector: [UInt8]) throws(LogError) -> Copy? {
+  private func decode(_ sector: [UInt8]) throws(LogError) -> DecodedSector? {
     guard sector.count == OnDiskFormat.sectorSize,
       ByteReader.littleEndian32(sector[..<4]) == magic,
       ByteReader.littleEndian32(sector.suffix(4)) == Checksum.crc32c(sector.dropLast(4))
@@ -83,6 +83,6 @@ struct MirroredSectors {
         path: path, found: Int(version), supported: OnDiskFormat.version)
     }
     guard let value = try? reader.readRaw(Int(length)) else { return nil }
-    return Copy(generation: generation, value: Array(value))
+    return DecodedSector(generation: generation, value: Array(value))
   }
 }

@@ -11,7 +11,7 @@ public struct MovedMembers: Hashable, Sendable {
 
   public init(_ endpoints: [MemberEndpoints]) { self.places = endpoints }
 
-  /// Nil when there is no such file.
+  /// Reads the address overrides, or returns nil if the data directory has no `addresses` file.
   public static func read(_ files: some FileSystem) throws(LogError) -> MovedMembers? {
     let bytes: [UInt8]
     do throws(FileSystemError) {

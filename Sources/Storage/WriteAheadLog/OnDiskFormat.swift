@@ -52,9 +52,10 @@ internal import BinaryCodec
 ///   as unformatted.
 enum OnDiskFormat {
   static let version = 2
-  /// Common disks write a sector as a whole, and lose it as a whole. Smaller sectors work too.
+  /// The assumed unit of disk writes and of corruption, in bytes. The format is also safe on disks
+  /// with smaller sectors.
   static let sectorSize = 4096
-  /// Bytes of a record's identity; records begin at multiples of it.
+  /// The size of a record header in bytes. Records are aligned to multiples of this size.
   static let recordHeaderSize = 64
   static let segmentHeaderSize = 128
 
@@ -67,11 +68,12 @@ enum OnDiskFormat {
   static let foundingFile = "founding"
   static let shutdownFile = "shutdown"
   static let lockFile = "lock"
-  /// Made by mkfs in the root of ext2 to ext4: a mount point that holds nothing else is empty.
+  /// mkfs creates this directory on ext2, ext3 and ext4. It is ignored when checking that a data
+  /// directory is empty.
   static let lostAndFoundDirectory = "lost+found"
   static let logDirectory = "wal"
   static let snapshotDirectory = "snapshots"
-  /// The names of a node's own data in its directory.
+  /// The files and subdirectories whose presence shows that a directory contains node data.
   static let nodeDataNames = [
     identityFile, identityPartial, hardStateFile, reserveFile, logDirectory, snapshotDirectory,
   ]
@@ -96,7 +98,8 @@ enum OnDiskFormat {
     copyOffset(head: head, stored: stored) + recordHeaderSize
   }
 
-  /// The size of a segment that takes one record of `stored` bytes, at least `nominal`.
+  /// The segment size needed for one record with a body of `stored` bytes, or the configured size
+  /// `nominal` if that is larger.
   static func segmentSize(nominal: Int, stored: Int) -> Int {
     max(nominal, sectorBoundary(from: nextRecord(head: firstRecord, stored: stored)))
   }
@@ -112,7 +115,8 @@ enum OnDiskFormat {
     name.hasPrefix("spare-") ? canonicalNumber(name.dropFirst(6)) : nil
   }
 
-  /// A decimal number in its one canonical spelling.
+  /// Parses a decimal number. Returns nil for non-canonical forms, such as leading zeros or a plus
+  /// sign.
   static func canonicalNumber(_ text: Substring) -> UInt64? {
     guard let number = UInt64(text), String(number) == text else { return nil }
     return number

@@ -10,7 +10,7 @@ struct RecordBatch {
   /// The record that still accepts entries. Its header placeholder and uncompressed body are at the
   /// end of the buffer.
   private struct OpenRecord {
-    let kind: RecordHeader.Kind
+    let kind: RecordHeader.RecordType
     let term: Term
     let first: LogIndex
     var count: Int

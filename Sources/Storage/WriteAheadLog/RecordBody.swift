@@ -4,7 +4,7 @@ internal import RaftTypes
 
 /// The body of a record: concatenated entries, optionally LZ4-compressed.
 enum RecordBody {
-  /// Bytes of an entry without payload.
+  /// The encoded size in bytes of an entry with an empty payload.
   static let minEntrySize = EntryFormat.headerSize
 
   /// Decodes the entries of a body whose checksum was verified. The entries do not retain the

@@ -3,7 +3,7 @@ internal import RaftTypes
 
 /// Consecutive entries of one term that fit in a single record.
 struct RecordChunk {
-  let kind: RecordHeader.Kind
+  let kind: RecordHeader.RecordType
   let entries: ArraySlice<Entry>
   /// The encoded size of the entries in bytes, before compression.
   let size: Int
@@ -13,7 +13,7 @@ struct RecordChunk {
   var next: LogIndex { first + entries.count }
 
   /// Splits `entries` into as few chunks as possible, preserving order.
-  static func chunks(_ kind: RecordHeader.Kind, _ entries: [Entry]) -> [RecordChunk] {
+  static func chunks(_ kind: RecordHeader.RecordType, _ entries: [Entry]) -> [RecordChunk] {
     var chunks: [RecordChunk] = []
     var start = entries.startIndex
     while start < entries.endIndex {

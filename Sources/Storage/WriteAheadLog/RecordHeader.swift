@@ -7,25 +7,25 @@ internal import RaftTypes
 /// A decoded header has lengths within `Limits`, at least one entry, and no more entries than fit
 /// in the uncompressed length.
 struct RecordHeader: Equatable {
-  enum Kind: UInt8 {
+  enum RecordType: UInt8 {
     /// Appends entries from index `first`, replacing any existing log suffix from that index.
     case append = 1
     /// Replaces corrupt entries at the same positions, without truncating the log.
     case repair = 2
   }
-  enum Encoding: UInt8 {
+  enum BodyCompression: UInt8 {
     case raw = 1
     case lz4 = 2
   }
-  /// Whether a header is the one before the body or the copy after it. The raw value is its magic
-  /// number.
-  enum Placement: UInt32 {
+  /// The first four bytes of a record header. They distinguish the primary header before the body
+  /// from the redundant copy after it.
+  enum MagicNumber: UInt32 {
     case head = 0x4345_5251  // "QREC"
     case copy = 0x5950_4351  // "QCPY"
   }
 
-  let kind: Kind
-  let encoding: Encoding
+  let kind: RecordType
+  let encoding: BodyCompression
   /// The segment's sequence number, which distinguishes new records from stale ones in a recycled
   /// file.
   let sequence: UInt64
@@ -37,7 +37,7 @@ struct RecordHeader: Equatable {
   let offset: Int
   /// The offset up to which the segment was synced when the record was written.
   let durable: Int
-  /// Length of the body as stored, and before compression.
+  /// The body's size on disk in bytes. `raw` is its uncompressed size.
   let stored: Int
   let raw: Int
   /// Checksum of the record before this one.
@@ -53,7 +53,7 @@ struct RecordHeader: Equatable {
   private static let checksumOffset = 56
 
   /// Encodes this header into the 64 bytes of `block`.
-  func write(for placement: Placement, over block: UnsafeMutableRawBufferPointer) {
+  func write(for magic: MagicNumber, over block: UnsafeMutableRawBufferPointer) {
     precondition(
       block.count == OnDiskFormat.recordHeaderSize, "RecordIdentity: \(block.count) bytes")
     var offset = 0
@@ -61,7 +61,7 @@ struct RecordHeader: Equatable {
       block.storeBytes(of: field.littleEndian, toByteOffset: offset, as: Field.self)
       offset += MemoryLayout<Field>.size
     }
-    write(placement.rawValue)
+    write(magic.rawValue)
     write(UInt8(OnDiskFormat.version))
     write(kind.rawValue)
     write(encoding.rawValue)
@@ -91,15 +91,15 @@ struct RecordHeader: Equatable {
   /// Decodes the header at `offset`. Returns nil if it is out of bounds or its magic number or
   /// checksum is wrong.
   static func decode(
-    _ placement: Placement, in bytes: [UInt8], at offset: Int
+    _ magic: MagicNumber, in bytes: [UInt8], at offset: Int
   ) throws(BinaryDecodingError) -> RecordHeader? {
     let end = offset + OnDiskFormat.recordHeaderSize
     guard offset >= 0, end <= bytes.count,
-      bytes[offset] == UInt8(truncatingIfNeeded: placement.rawValue)
+      bytes[offset] == UInt8(truncatingIfNeeded: magic.rawValue)
     else { return nil }
     let block = bytes[offset..<end]
     var reader = ByteReader(block)
-    guard try reader.readUInt32() == placement.rawValue,
+    guard try reader.readUInt32() == magic.rawValue,
       ByteReader.littleEndian32(block.suffix(4)) == Checksum.crc32c(block.dropLast(4))
     else { return nil }
     let version = try reader.readUInt8()
@@ -114,10 +114,10 @@ struct RecordHeader: Equatable {
   ) throws(BinaryDecodingError) -> RecordHeader {
     let kindCode = try reader.readUInt8()
     let encodingCode = try reader.readUInt8()
-    guard let kind = Kind(rawValue: kindCode) else {
+    guard let kind = RecordType(rawValue: kindCode) else {
       throw .unknown("record kind", value: UInt64(kindCode))
     }
-    guard let encoding = Encoding(rawValue: encodingCode), try reader.readUInt8() == 0 else {
+    guard let encoding = BodyCompression(rawValue: encodingCode), try reader.readUInt8() == 0 else {
       throw .unknown("record encoding", value: UInt64(encodingCode))
     }
     let sequence = try reader.readUInt64()
@@ -144,7 +144,8 @@ struct RecordHeader: Equatable {
 }
 
 extension ByteReader {
-  /// The four bytes as a little-endian number; nil unless there are four.
+  /// Decodes the first four bytes as a little-endian integer. Returns nil if there are fewer than
+  /// four.
   static func littleEndian32(_ bytes: Bytes) -> UInt32? {
     var reader = ByteReader(bytes)
     return try? reader.readUInt32()

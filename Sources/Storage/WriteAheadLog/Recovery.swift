@@ -15,7 +15,8 @@ public struct Recovery: Equatable, Sendable {
   /// Repairs and warnings from recovery, in order, to be shown to the operator.
   public let notes: [RecoveryNote]
 
-  /// The snapshot to start from; nil when the log reaches back to entry 1, or the state is lost.
+  /// The snapshot to restore the state machine from. Nil if the log is replayed from entry 1, or if
+  /// the required snapshot is corrupt.
   public var snapshot: SnapshotFile? {
     switch state {
     case .sound(let snapshot): snapshot
@@ -24,13 +25,14 @@ public struct Recovery: Equatable, Sendable {
   }
 }
 
-/// Whether there is a state to apply the log to.
+/// Whether the state machine can be rebuilt from this node's disk, and from which snapshot.
 public enum RecoveredState: Equatable, Sendable {
   /// The state can be restored from the snapshot, or, if that is nil, by replaying the log from
   /// entry 1.
   case sound(SnapshotFile?)
-  /// The log begins after a snapshot that cannot be restored, and nothing older replaces it. The
-  /// node can keep and acknowledge entries and vote, but apply nothing until it has a state again.
+  /// The log starts after a snapshot that cannot be restored, and no older snapshot can be used
+  /// instead. The node can store and acknowledge entries and vote, but cannot apply entries until
+  /// it gets a valid snapshot.
   case lost(LostSnapshot)
 }
 
@@ -41,7 +43,8 @@ public struct LostSnapshot: Hashable, Sendable {
   public let position: LogPosition
   /// The descriptor from the file header, or nil if neither header copy is valid.
   public let descriptor: SnapshotDescriptor?
-  /// Whether its bytes can be repaired; false when the state itself was found wrong.
+  /// Whether the file can be repaired with chunks from other nodes. False if the snapshot was
+  /// quarantined because the state in it is incorrect.
   public let isRepairable: Bool
 
   public init(position: LogPosition, descriptor: SnapshotDescriptor?, isRepairable: Bool = true) {
@@ -68,12 +71,13 @@ public enum RecoveryNote: Hashable, Sendable {
   case incarnationRenewed(from: DiskIncarnation, to: DiskIncarnation)
   /// A snapshot file is corrupt.
   case snapshotDamaged(path: String, offset: Int, finding: String)
-  /// The newest snapshot is damaged; the one before it and the log replace it.
+  /// The newest snapshot is corrupt, so the state is rebuilt from the previous snapshot and the
+  /// log.
   case fellBack(to: LogPosition)
-  /// The newest snapshot is damaged and nothing on this disk replaces it: the state has to come
+  /// The newest snapshot is corrupt and the state cannot be rebuilt locally, so it must be fetched
   /// from other nodes.
   case stateLost(at: LogPosition)
-  /// The log ended below the snapshot or contradicted it; the snapshot replaces it (§7).
+  /// The log was discarded because it ended before the snapshot or conflicted with it (Raft §7).
   case logReplaced(by: LogPosition)
   /// A file that a crash left unfinished was removed.
   case unfinishedRemoved(path: String)
@@ -86,7 +90,7 @@ public enum RecoveryNote: Hashable, Sendable {
 /// A completed snapshot file on disk.
 public struct SnapshotFile: Hashable, Sendable {
   public let descriptor: SnapshotDescriptor
-  /// Relative to the data directory.
+  /// The path of the snapshot file, relative to the data directory.
   public let path: String
   /// Length of the file in bytes.
   public let size: Int

@@ -17,7 +17,7 @@ public struct Scrub<Files: FileSystem> {
       .sorted { $0.index > $1.index }
   }
 
-  /// The numbers of the finished segments, oldest first.
+  /// The sequence numbers of all segments except the one being written, oldest first.
   public func sealedSegments() throws(LogError) -> [UInt64] {
     try names(OnDiskFormat.logDirectory).compactMap(OnDiskFormat.segmentSequence).sorted()
       .dropLast()

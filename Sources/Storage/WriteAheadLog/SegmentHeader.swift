@@ -1,8 +1,8 @@
 internal import BinaryCodec
 internal import RaftTypes
 
-/// Identifies a segment's log and its predecessor. Written to two sectors before the file gets its
-/// final name.
+/// The header of a segment file, which identifies the owning disk and links to the previous
+/// segment. Two copies are written, in separate sectors, before the file gets its final name.
 struct SegmentHeader: Equatable {
   let sequence: UInt64
   let disk: DiskIdentity
@@ -42,7 +42,7 @@ struct SegmentHeader: Equatable {
     return sector + sector
   }
 
-  /// The header from either copy; nil when both are damaged.
+  /// Decodes the first intact copy of the segment header. Returns nil if both copies are corrupt.
   static func decode(in bytes: [UInt8], path: String) throws(LogError) -> SegmentHeader? {
     for offset in [0, OnDiskFormat.segmentHeaderCopy] {
       let end = offset + OnDiskFormat.segmentHeaderSize

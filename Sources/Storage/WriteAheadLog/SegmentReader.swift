@@ -1,6 +1,6 @@
 internal import RaftTypes
 
-/// A segment as it was read from the disk.
+/// Loads a segment file into memory, tolerating unreadable sectors.
 struct SegmentReader {
   let path: String
   let header: SegmentHeader
@@ -54,7 +54,8 @@ struct SegmentReader {
     try self.init(files, header, reusing: &buffer)
   }
 
-  /// - Parameter buffer: memory of a segment that was read before, to be reused; empty afterwards.
+  /// - Parameter buffer: the buffer of a previously read segment. Its storage is reused, and it is
+  ///   left empty.
   init<Files: FileSystem>(
     _ files: Files, _ header: SegmentHeader, reusing buffer: inout [UInt8]
   ) throws(LogError) {
@@ -70,9 +71,8 @@ struct SegmentReader {
     }
   }
 
-  /// Reads bytes of a segment from `start` on. A sector that cannot be read counts as damaged and
-  /// does not stop the rest.
-  /// - Returns: the bytes, with zeros for sectors that cannot be read, and the offsets of those.
+  /// Reads `count` bytes at offset `start`, continuing past unreadable sectors.
+  /// - Returns: the bytes, with unreadable sectors zero-filled, and the offsets of those sectors.
   static func read(
     _ file: some StoredFile, _ count: Int, at start: Int = 0, into memory: consuming [UInt8] = []
   ) throws(FileSystemError) -> ([UInt8], [Int]) {

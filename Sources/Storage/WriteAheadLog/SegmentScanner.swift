@@ -67,12 +67,12 @@ struct SegmentScanner {
   ) throws(LogError) -> Int? {
     let first = position / OnDiskFormat.sectorSize * OnDiskFormat.sectorSize
     for sector in stride(from: first, to: end, by: OnDiskFormat.sectorSize) {
-      let candidates: [(RecordHeader.Placement, Int)] = [
+      let candidates: [(RecordHeader.MagicNumber, Int)] = [
         (.copy, sector), (.head, sector + OnDiskFormat.recordHeaderSize),
         (.head, sector + OnDiskFormat.segmentHeaderSize),
       ]
-      for (placement, offset) in candidates where offset >= position {
-        if let header = try decode(placement, at: offset), condition(header) {
+      for (magic, offset) in candidates where offset >= position {
+        if let header = try decode(magic, at: offset), condition(header) {
           return offset
         }
       }
@@ -131,10 +131,10 @@ struct SegmentScanner {
   }
 
   private func decode(
-    _ placement: RecordHeader.Placement, at offset: Int
+    _ magic: RecordHeader.MagicNumber, at offset: Int
   ) throws(LogError) -> RecordHeader? {
     do {
-      let header = try RecordHeader.decode(placement, in: bytes, at: offset - origin)
+      let header = try RecordHeader.decode(magic, in: bytes, at: offset - origin)
       return header?.sequence == sequence ? header : nil
     } catch {
       guard case .unknown("record version", let version) = error else {

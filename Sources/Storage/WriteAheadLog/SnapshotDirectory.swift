@@ -1,6 +1,6 @@
 internal import RaftTypes
 
-/// The snapshot files of a directory, as recovery finds them.
+/// The snapshot files found at startup, classified as usable, corrupt, obsolete or incomplete.
 struct SnapshotDirectory {
   /// At most two restorable snapshots, newest first. Only the first is fully verified.
   let usable: [SnapshotFile]

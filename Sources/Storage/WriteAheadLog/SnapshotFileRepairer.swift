@@ -59,7 +59,8 @@ public struct SnapshotFileRepairer<Files: FileSystem> {
     }
   }
 
-  /// Continues the check, over at most `limit` bytes.
+  /// Verifies the next part of the file, stopping at corruption or once `limit` bytes have been
+  /// verified.
   public mutating func advance(limit: Int = .max) throws(LogError) -> Progress {
     let end = offset > .max - limit ? .max : offset + limit
     while !isComplete, offset < end {

@@ -17,7 +17,8 @@ enum SnapshotFormat {
   static let headerPrefix = 12
   static let chunkPrefix = 12
   static let trailerSize = 28
-  /// LZ4's worst case for one chunk, with the frame's own header and checksum, rounded up.
+  /// The maximum compressed size of a chunk in bytes: LZ4's worst case plus the frame header and
+  /// checksum, rounded up.
   static let storedLimit = Limits.snapshotChunk + (4 << 10)
 
   static func header(_ snapshot: SnapshotDescriptor) -> [UInt8] {
@@ -84,7 +85,8 @@ enum SnapshotFormat {
     "snapshots/\(receivingPrefix)\(position.index.number)-\(position.term.number)-\(size)"
   }
 
-  /// The index in the name of a snapshot that is being received.
+  /// Parses the log index from the file name of a partially received snapshot. Returns nil for any
+  /// other file.
   static func receivingIndex(name: String) -> LogIndex? {
     let parts = name.split(separator: "-", omittingEmptySubsequences: false)
     guard parts.count == 4, name.hasPrefix(receivingPrefix) else { return nil }
@@ -117,7 +119,8 @@ enum SnapshotFormat {
     "snapshots/condemned-\(position.index.number)-\(position.term.number)"
   }
 
-  /// The position in the name of a finished snapshot that may be restored.
+  /// Parses the log position from a snapshot's file name. Returns nil for incomplete or quarantined
+  /// snapshots and for other files.
   static func position(name: String) -> LogPosition? {
     FileName(name).flatMap { $0.isQuarantined ? nil : $0.position }
   }

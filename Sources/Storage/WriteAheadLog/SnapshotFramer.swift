@@ -4,7 +4,7 @@ package import RaftTypes
 /// Encodes serialized state in the snapshot file format: `header`, the chunks, then `footer`.
 package struct SnapshotFramer: Sendable {
   package let header: [UInt8]
-  /// Bytes of the file so far.
+  /// The number of bytes encoded so far, including the header.
   private(set) var size: Int
   private(set) var totals = SnapshotTotals()
   private var checksum: UInt32

@@ -26,8 +26,8 @@ enum SnapshotHeader {
     return try? decode(Array(header), "")
   }
 
-  // The copy must start at a sector boundary and end the file, so client data cannot be mistaken
-  // for it.
+  // Finds the redundant header copy at the end of the file. The copy must start at a sector
+  // boundary and end exactly at the end of the file, so client data cannot be mistaken for it.
   private static func findTail(
     in file: some StoredFile, size: Int, path: String
   ) -> (SnapshotDescriptor, [UInt8])? {
@@ -58,7 +58,8 @@ enum SnapshotHeader {
     guard ByteReader.littleEndian32(header.suffix(4)) == Checksum.crc32c(checked) else {
       throw corruptionError(path, 0, "header checksum mismatch")
     }
-    // Checked after the checksum: a damaged version field is damage, not another version.
+    // Check the version only after the checksum, so that a corrupt version field is reported as
+    // corruption rather than as an unsupported version.
     let version = Int(checked[4]) | Int(checked[5]) << 8
     guard version == OnDiskFormat.version else {
       throw .unsupportedVersion(path: path, found: version, supported: OnDiskFormat.version)

@@ -5,7 +5,7 @@ public import RaftTypes
 /// bytes for streaming to a follower. `verify` checks the entire file up front.
 public struct SnapshotReader<Files: FileSystem> {
   private let file: Files.File
-  /// Relative to the data directory.
+  /// The path of the snapshot file, relative to the data directory.
   public let path: String
   /// The snapshot's cluster, log position and membership.
   public let descriptor: SnapshotDescriptor
@@ -44,7 +44,8 @@ public struct SnapshotReader<Files: FileSystem> {
     checksum = seed
   }
 
-  /// etcdctl accepts a snapshot only if it is padded to 512 bytes and followed by a SHA-256.
+  /// Returns the file length without the suffix that snapshots downloaded with etcdctl have:
+  /// padding to a multiple of 512 bytes and a SHA-256 digest, both of which etcdctl requires.
   private static func unpaddedSize(of file: Files.File, length: Int, header: [UInt8]) -> Int {
     let (block, digest) = (512, 32)
     let start = length - digest - (header.count + block - 1) / block * block
@@ -126,7 +127,7 @@ public struct SnapshotReader<Files: FileSystem> {
     }
   }
 
-  /// The file's length as it is now.
+  /// The current file size, which may differ from `size` after a header repair.
   func currentSize() throws(LogError) -> Int {
     do { return try file.size() } catch { throw LogError(error) }
   }

@@ -43,7 +43,7 @@ public struct SnapshotWriter<Files: FileSystem> {
     }
   }
 
-  /// Raw bytes written so far.
+  /// The number of uncompressed bytes appended so far.
   public var rawBytes: UInt64 { framer.totals.rawBytes + UInt64(pending.count) }
 
   /// Appends serialized state, in slices of any size.
@@ -96,8 +96,8 @@ public struct SnapshotWriter<Files: FileSystem> {
     try syncIfNeeded()
   }
 
-  // One sync of the whole file at the end would fill the disk's queue, and the log's syncs would
-  // wait.
+  // Syncs the snapshot incrementally. A single large sync at the end would fill the disk queue and
+  // delay the write-ahead log's syncs.
   private mutating func syncIfNeeded() throws(LogError) {
     guard framer.size - synced >= maxUnsyncedBytes else { return }
     synced = framer.size

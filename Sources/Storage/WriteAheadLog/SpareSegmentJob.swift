@@ -1,14 +1,14 @@
 /// A background job that creates a spare segment, or recycles or removes an obsolete file. It costs
 /// a directory sync or 64 MiB of zero-filling, so it runs off the log's thread.
 public struct SpareSegmentJob: Hashable, Sendable {
-  enum Action: Hashable, Sendable {
+  enum FileOperation: Hashable, Sendable {
     case create
     /// Turns an obsolete segment into a spare, reusing its allocated blocks.
     case recycle(path: String)
     case remove(path: String)
   }
 
-  let action: Action
+  let action: FileOperation
   let number: UInt64
   let size: Int
 
@@ -70,7 +70,8 @@ public struct SpareSegmentJob: Hashable, Sendable {
       try files.rename(partial, to: OnDiskFormat.sparePath(number))
       try files.syncDirectory(OnDiskFormat.logDirectory)
     } catch {
-      // Report the original error. The next start removes any leftover file.
+      // Ignore a cleanup failure, so that the error from creating the segment is the one thrown.
+      // The next start removes any leftover file.
       try? files.removeIfExists(partial)
       throw error
     }

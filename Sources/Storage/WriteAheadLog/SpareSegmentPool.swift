@@ -26,7 +26,8 @@ struct SpareSegmentPool<Files: FileSystem> {
     nextNumber = (spares.map(\.number).max() ?? 0) + 1
   }
 
-  /// Makes sure that for each size there is a spare of at least that size.
+  /// Ensures that a large enough spare segment exists for each of `sizes`, creating any that are
+  /// missing.
   mutating func reserve(_ sizes: [Int]) throws(LogError) {
     guard !sizes.isEmpty else { return }
     var free = spares.map(\.size).sorted()
@@ -77,7 +78,7 @@ struct SpareSegmentPool<Files: FileSystem> {
   }
 
   /// Creates a job with a unique spare file number.
-  mutating func makeJob(_ action: SpareSegmentJob.Action = .create) -> SpareSegmentJob {
+  mutating func makeJob(_ action: SpareSegmentJob.FileOperation = .create) -> SpareSegmentJob {
     defer { nextNumber += 1 }
     return SpareSegmentJob(action: action, number: nextNumber, size: options.segmentSize)
   }
@@ -129,7 +130,8 @@ struct SpareSegmentPool<Files: FileSystem> {
     return hasReserve
   }
 
-  // A failure here is ignored: the disk is full, and there is nothing else to remove.
+  // Deletes the reserve file to free space on a full disk. Errors are ignored, because there is no
+  // other way to free space.
   private mutating func releaseReserve() {
     try? files.removeIfExists(OnDiskFormat.reserveFile)
     try? files.syncDirectory("")

@@ -30,7 +30,7 @@ extension WriteAheadLog {
     try syncDirectories(files)
     let snapshotDirectory = try SnapshotDirectory(
       files, identity.cluster, &notes, restoring: restore)
-    let opened = try OpenedLog.read(
+    let opened = try RecoveredLog.read(
       files, identity, covered: snapshotDirectory.usable.first?.descriptor.position.index ?? .zero,
       tail: options.readTail, &notes)
     let (state, continuity) = try reconcile(snapshotDirectory, opened.replay, &notes)
@@ -73,9 +73,9 @@ extension WriteAheadLog {
     }
   }
 
-  // A process that dies between a rename and the directory sync leaves a directory entry that is
-  // not durable. If the log appended to that file, or deleted the one it replaces, a power loss
-  // could lose both.
+  // Syncs all directories at startup. The previous process may have died between a rename and its
+  // directory sync. If the log then appended to the renamed file, or deleted the file it replaces,
+  // a power failure could lose data.
   private static func syncDirectories(_ files: Files) throws(LogError) {
     do {
       for directory in ["", OnDiskFormat.logDirectory, OnDiskFormat.snapshotDirectory] {
@@ -98,7 +98,7 @@ extension WriteAheadLog {
       "WriteAheadLog: \(identity) cannot be renewed as \(renewal)")
     notes.append(.incarnationRenewed(from: identity.incarnation, to: renewal))
     identity = identity.renewed(renewal)
-    try IdentityFile.replace(files, by: identity)
+    try IdentityFile.replace(files, with: identity)
     return try HardStateFile.renew(files, identity, hardState)
   }
 
@@ -140,7 +140,8 @@ extension WriteAheadLog {
       log.base == position || log.slot(at: position.index)?.position == position
     }
     let newest = snapshotDirectory.lost?.position ?? start
-    // An older state is of use only if all entries from it to the newest snapshot can be read.
+    // Falling back to an older snapshot requires all log entries between that snapshot and the
+    // newest one to be intact.
     let isReadable = log.slots.allSatisfy { slot in
       guard case .faulty(let position) = slot else { return true }
       return position.index <= start.index || position.index > newest.index
@@ -206,8 +207,8 @@ extension WriteAheadLog {
     guard try files.exists(OnDiskFormat.reserveFile) else { return false }
     let file = try files.open(OnDiskFormat.reserveFile)
     guard try file.size() == options.reserveSize else { return false }
-    // Release 67a7e5d filled the reserve with zeros, which take no space on compressing file
-    // systems.
+    // Treat a zero-filled reserve file, as written by release 67a7e5d, as invalid: zeros reserve no
+    // space on compressing file systems.
     let beginning = try file.read(1 << 10, at: 0)
     return beginning.isEmpty || beginning.contains { $0 != 0 }
   }

@@ -34,8 +34,9 @@ extension WriteAheadLog {
     try startSegment(stored: 0, base: last, previous: batch.chain, isReset: false)
   }
 
-  // The next segment is already reserved, so only copy-on-write file systems can run out of space
-  // here. A partial rotation cannot be undone, so a full disk is fatal for the log.
+  // Syncs pending records before a segment rotation. A partial rotation cannot be undone, so even a
+  // full disk permanently fails the log here. Segments are preallocated, so only copy-on-write file
+  // systems can run out of space at this point.
   private func syncBatch() throws(LogError) {
     guard !batch.isEmpty else { return }
     try poisonOnFailure { () throws(FileSystemError) in
@@ -92,8 +93,8 @@ extension WriteAheadLog {
     try restart(after: snapshot.position)
   }
 
-  /// Discards the log, durably, and begins again after `position`, which a snapshot on the disk
-  /// covers, damaged or not.
+  /// Durably discards the log and starts an empty one after `position`. A snapshot on disk, even a
+  /// corrupt one, must cover `position`.
   func restart(after position: LogPosition) throws(LogError) {
     try startSegment(stored: 0, base: position, previous: 0, isReset: true)
     last = position
@@ -130,8 +131,8 @@ extension WriteAheadLog {
 }
 
 extension SegmentHeader {
-  /// Turns a spare into the segment of this header. The file gets its name only once the header is
-  /// durable.
+  /// Turns a preallocated spare file into a log segment: writes and syncs `header`, and only then
+  /// renames the file.
   static func install<Files: FileSystem>(
     _ header: SegmentHeader, in files: Files, spare: String
   ) throws(FileSystemError) -> Files.File {

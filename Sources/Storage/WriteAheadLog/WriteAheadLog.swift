@@ -18,7 +18,7 @@ public final class WriteAheadLog<Files: FileSystem> {
   public let options: LogOptions
   /// The cluster, node and disk that the directory belongs to.
   public let identity: DiskIdentity
-  /// Oldest first; the last is the one written to.
+  /// The log's segments, oldest first. New records are appended to the last one.
   var segments: [LogSegment]
   var file: Files.File
   var batch: RecordBatch
@@ -36,7 +36,7 @@ public final class WriteAheadLog<Files: FileSystem> {
   public internal(set) var snapshots: [SnapshotFile]
 
   init(
-    files: Files, options: LogOptions, identity: DiskIdentity, opened: OpenedLog<Files>,
+    files: Files, options: LogOptions, identity: DiskIdentity, opened: RecoveredLog<Files>,
     spares: SpareSegmentPool<Files>, hardStateFile: HardStateFile<Files>, snapshots: [SnapshotFile]
   ) {
     self.files = files
@@ -53,9 +53,10 @@ public final class WriteAheadLog<Files: FileSystem> {
     self.snapshots = snapshots
   }
 
-  /// Bytes of the log's files that hold records, padding included.
+  /// The number of bytes in use in the segment files, including padding.
   public var sizeOnDisk: Int {
-    // A loop, because this runs after every sync, and a closure and a slice cost more.
+    // A plain loop is faster than `dropLast().reduce`, which matters because the size is computed
+    // after every sync.
     var size = batch.worstCaseEnd
     for segment in segments { size += segment.size }
     return size - segments[segments.count - 1].size
@@ -74,7 +75,9 @@ public final class WriteAheadLog<Files: FileSystem> {
         && end.index == head.index + (entries.count - 1),
       "append \(head.position)...\(end.position) to a log that ends at \(last)")
     let chunks = RecordChunk.chunks(.append, entries)
-    // A new leader serves no read until a quorum has stored an entry of its term.
+    // The first append of a new term may use the space reserved for elections. Otherwise full disks
+    // would block reads too, because a new leader serves none until a quorum has stored an entry of
+    // its term.
     let isElection = last.term < hardStateFile.hardState.term
     try spares.reserve(requiredSegmentSizes(for: chunks, keepingElectionReserve: !isElection))
     for chunk in chunks {
@@ -168,7 +171,8 @@ public final class WriteAheadLog<Files: FileSystem> {
     return .poisoned(error)
   }
 
-  /// Runs `body`, and poisons the log when it fails.
+  /// Runs `body`. If it throws, marks the log as failed, so that all later writes throw
+  /// `.poisoned`.
   func poisonOnFailure<Result>(
     _ body: () throws(FileSystemError) -> Result
   ) throws(LogError) -> Result {

@@ -21,7 +21,7 @@ struct NetlinkReplyTests {
       for reply in NetlinkReply.all(in: bytes) ?? [] {
         read += 1
         _ = (reply.code, reply.attributes(after: 8).count, reply.wasInterrupted)
-        _ = (ConfiguredAddress(reply), LinkState(reply), SocketDiagnostics.Entry(reply))
+        _ = (ConfiguredAddress(reply), LinkState(reply), SocketDiagnostics.SocketEntry(reply))
       }
     }
     #expect(read > 5000)

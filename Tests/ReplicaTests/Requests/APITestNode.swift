@@ -14,14 +14,14 @@ final class APITestNode: AuditSink, Authenticator {
   private let number: Int
   private var inputs: [ReplicaInput] = []
   let port: ReplicaPort
-  let services: Services
+  let services: ClientRequestDispatcher
   var events: [AuditEvent] = []
 
   init(_ number: Int, of cluster: APITestCluster) {
     self.number = number
     self.cluster = cluster
     port = ReplicaPort(node: NodeID(UInt64(number)))
-    services = Services(port: port, environment: cluster)
+    services = ClientRequestDispatcher(port: port, environment: cluster)
     port.send = { [unowned self] in inputs.append($0) }
     services.audit = self
     services.authenticator = self

@@ -47,7 +47,8 @@ final class InMemoryNode {
       recovered: RecoveredRaftState(recovery), store: Store(), seed: member.id.number, at: now)
     storage = InMemoryStorage(log)
     gateway = InMemoryRequestPort(member.id)
-    let services = Services(port: gateway.port, environment: EventLoopEnvironment(loop))
+    let services = ClientRequestDispatcher(
+      port: gateway.port, environment: EventLoopEnvironment(loop))
     server = HTTPServer(on: loop, port: gateway, services: services)
     gateway.node = self
     gateway.port.send = { [weak self] in self?.offer($0) }

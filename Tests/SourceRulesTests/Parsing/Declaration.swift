@@ -8,8 +8,7 @@ struct Declaration {
   let modifiers: [String]
   /// The names of the enclosing types, outermost first.
   let parents: [String]
-  /// Whether the declaration is in an extension that adds a conformance, so the protocol documents
-  /// it.
+  /// Whether the declaration is inside an extension that adds a protocol conformance.
   let isWitness: Bool
   let firstLine: Int
   let lastLine: Int

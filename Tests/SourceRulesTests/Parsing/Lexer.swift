@@ -4,13 +4,13 @@
 /// Handles nested block comments, raw and multiline strings, and interpolation, which counts as
 /// code. Bare regex literals are not supported.
 struct Lexer {
-  enum Kind { case code, comment, string }
+  enum ByteCategory { case code, comment, string }
 
   private let bytes: [UInt8]
-  private var kinds: [Kind] = []
+  private var kinds: [ByteCategory] = []
 
-  /// The kind of every byte of `text`'s UTF-8.
-  static func kinds(of text: [UInt8]) -> [Kind] {
+  /// Classifies each UTF-8 byte of `text` as code, comment or string literal.
+  static func kinds(of text: [UInt8]) -> [ByteCategory] {
     var lexer = Lexer(bytes: text)
     lexer.lexCode(isInterpolation: false)
     return lexer.kinds
@@ -24,7 +24,7 @@ struct Lexer {
     text.withUTF8Buffer { bytes.dropFirst(position + offset).starts(with: $0) }
   }
 
-  private mutating func take(_ count: Int, as kind: Kind) {
+  private mutating func take(_ count: Int, as kind: ByteCategory) {
     for _ in 0..<min(count, bytes.count - position) { kinds.append(kind) }
   }
 

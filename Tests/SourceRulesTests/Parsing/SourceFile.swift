@@ -3,9 +3,9 @@ struct SourceFile {
   /// The path relative to the repository root.
   let path: String
   let lines: [String]
-  /// The lines with everything blanked that is not code; same count as `lines`.
+  /// A copy of `lines` with comments and string literals replaced by spaces.
   let code: [String]
-  /// The lines with everything blanked that is not a comment; same count as `lines`.
+  /// A copy of `lines` with everything except comments replaced by spaces.
   let comments: [String]
   let tokens: [Token]
   let declarations: [Declaration]
@@ -14,7 +14,7 @@ struct SourceFile {
     self.path = path
     let bytes = [UInt8](text.utf8)
     let kinds = Lexer.kinds(of: bytes)
-    func only(_ wanted: Lexer.Kind) -> [String] {
+    func only(_ wanted: Lexer.ByteCategory) -> [String] {
       let newline = UInt8(ascii: "\n")
       let kept = zip(bytes, kinds).map { byte, kind in
         kind == wanted || byte == newline ? byte : UInt8(ascii: " ")
@@ -46,7 +46,7 @@ struct SourceFile {
   var isSwift: Bool { path.hasSuffix(".swift") }
   var isTest: Bool { path.hasPrefix("Tests/") || path.contains("/Tests/") }
 
-  /// Nil for a file outside `Sources`.
+  /// The name of the file's module, or nil for a file outside `Sources`.
   var module: String? {
     let parts = path.split(separator: "/")
     return parts.count > 3 && parts[0] == "Sources" ? String(parts[2]) : nil

@@ -1,6 +1,6 @@
 import Foundation
 
-/// The files of the repository that the rules look at.
+/// The repository's source files, parsed for the lint rules.
 struct SourceTree {
   let root: String
   let files: [SourceFile]
@@ -18,7 +18,8 @@ struct SourceTree {
     }
   }
 
-  /// The text of a file outside the source folders; empty when there is none.
+  /// Returns the contents of the file at a repository-relative path, or an empty string if it
+  /// cannot be read.
   func text(of path: String) -> String {
     (try? String(contentsOfFile: "\(root)/\(path)", encoding: .utf8)) ?? ""
   }

@@ -6,7 +6,7 @@ struct Token: Equatable {
   /// Whether the token follows the previous one without whitespace.
   let isAttached: Bool
 
-  /// Expects code without comments and strings.
+  /// Splits `lines` into tokens. Comments and string literals must already be removed.
   static func tokens(of lines: [String]) -> [Token] {
     var tokens: [Token] = []
     for (number, line) in zip(1..., lines) {
@@ -43,7 +43,7 @@ extension [Token] {
     index > 0 && self[index - 1].text == text
   }
 
-  /// The tokens after `index` are `texts`, in this order.
+  /// Whether the tokens directly after `index` match `texts`, in order.
   func follows(_ index: Int, _ texts: String...) -> Bool {
     self[(index + 1)...].prefix(texts.count).map(\.text) == texts
   }

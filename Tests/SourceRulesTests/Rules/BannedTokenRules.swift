@@ -74,8 +74,8 @@ enum BannedTokenRules {
       || tokens.precedes(index, "func")
   }
 
-  // Allows `shuffled(using:)` with a seeded generator, and `hash(into:)`, which only passes a
-  // hasher on.
+  // Whether this use of a randomness API is deterministic, such as `shuffled(using:)` with a seeded
+  // generator or the `Hasher` parameter of `hash(into:)`.
   private static func isReproducible(_ tokens: [Token], _ index: Int) -> Bool {
     switch tokens[index].text {
     case "Hasher": tokens.precedes(index, "inout")

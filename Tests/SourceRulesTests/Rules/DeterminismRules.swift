@@ -2,8 +2,8 @@
 enum DeterminismRules {
   static let all = [unorderedCollections, exhaustiveSwitches]
 
-  /// Only iteration order is nondeterministic, but a token scan cannot detect iteration, so
-  /// `Dictionary` and `Set` are banned entirely.
+  /// Bans `Dictionary` and `Set` in deterministic modules. Only their iteration order is
+  /// nondeterministic, but a token scan cannot tell whether code iterates.
   static let unorderedCollections = LintRule(name: "no hashed collection in deterministic modules")
   {
     file in
@@ -40,8 +40,8 @@ enum DeterminismRules {
     return lines
   }
 
-  /// In deterministic modules every enum is our own, so a `default` beside `case .name` hides a new case from
-  /// the compiler.
+  /// Bans `default` in switches over enums in deterministic modules, so that the compiler flags
+  /// every switch when a case is added. All enums there are defined in this package.
   static let exhaustiveSwitches = LintRule(name: "no default over our enums") { file in
     guard file.isDeterministic else { return [] }
     var switches: [(depth: Int, sawOwnCase: Bool, line: Int?)] = []

@@ -2,10 +2,11 @@
 enum NameRules {
   static let all = [fileName, vagueFileNames, mainType, limits]
 
-  /// A secondary type that is longer than this needs its own file.
+  /// The maximum length, in lines, of a type that shares a file with the file's main type.
   static let maxSecondaryTypeLines = 60
 
-  /// File names that SwiftPM prescribes, and the file of a module's deprecated aliases.
+  /// File names that need not match a type: those required by SwiftPM, and `Deprecated.swift`,
+  /// which holds type aliases.
   private static let reservedNames = ["main", "Package", "Deprecated"]
 
   /// `Type.swift` must declare `Type`, and `Type+Topic.swift` must extend it. A plural name such as

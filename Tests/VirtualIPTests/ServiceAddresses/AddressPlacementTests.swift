@@ -39,9 +39,9 @@ struct AddressPlacementTests {
 
   private func place(
     _ entries: [ServiceAddressEntry], on numbers: [UInt64], held: [UInt8: UInt64] = [:]
-  ) -> [UInt8: AddressPlacement.Decision] {
+  ) -> [UInt8: AddressPlacementPlanner.Decision] {
     let holders = SortedMap(held.map { (address($0.key), NodeID($0.value)) })
-    var placement = AddressPlacement(
+    var placement = AddressPlacementPlanner(
       entries, nodes(numbers, for: entries), holders: holders, at: now)
     return Dictionary(uniqueKeysWithValues: placement.decisions().map { ($0.bytes[3], $1) })
   }
@@ -58,7 +58,7 @@ struct AddressPlacementTests {
   func unable() {
     var node = PlacementCandidate(NodeID(1))
     node.health[address(1)] = ServiceHealth(.unable, "conflict")
-    var placement = AddressPlacement(
+    var placement = AddressPlacementPlanner(
       [entry(1)], [node], holders: SortedMap([(address(1), NodeID(1))]), at: now)
     #expect(placement.decisions().values == [.unassign])
   }
@@ -92,7 +92,7 @@ struct AddressPlacementTests {
   @Test("a pool with one spare node tolerates one failure")
   func failureTolerance() {
     let entries = [entry(1, .pool), entry(2, .pool)]
-    let placement = AddressPlacement(
+    let placement = AddressPlacementPlanner(
       entries, nodes([1, 2, 3], for: entries), holders: SortedMap(), at: now)
     #expect(placement.failureTolerance(entries[0].service) == 1)
   }

@@ -5,8 +5,8 @@ import VirtualIP
 @Suite("A balancer's buckets")
 struct BucketTableTests {
   private func table(_ backends: String...) -> [String] {
-    let parsed = backends.compactMap(Balancer.Backend.init)
-    return BucketTable.assign(1024, to: parsed, seed: 7).map { parsed[Int($0)].endpoint }
+    let parsed = backends.compactMap(LoadBalancerConfig.Backend.init)
+    return BackendBucketTable.assign(1024, to: parsed, seed: 7).map { parsed[Int($0)].endpoint }
   }
 
   @Test("shares follow the weights, in whatever order backends are listed")

@@ -8,10 +8,10 @@ internal import KeyValueClient
 package struct AddressConflictScenario {
   package static let watchedAddressCount = 1
 
-  private let lab: AddressLab
-  private let address = AddressLab.addresses(1)[0]
+  private let lab: ServiceAddressTestHarness
+  private let address = ServiceAddressTestHarness.addresses(1)[0]
 
-  package init(_ lab: AddressLab) { self.lab = lab }
+  package init(_ lab: ServiceAddressTestHarness) { self.lab = lab }
 
   package func run(for duration: Duration) async throws {
     try lab.setAddress("add", address, in: LabTopology.observer)

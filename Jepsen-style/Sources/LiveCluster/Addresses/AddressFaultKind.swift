@@ -6,10 +6,10 @@ package enum AddressFaultKind: String, CaseIterable, Sendable {
   case oneWay = "one-way"
   /// The leader transfers leadership, is killed or is frozen, alternating by round.
   case leader
-  /// Two nodes fail (the most that five tolerate), and a third fails its health check.
+  /// Two of the five nodes fail, which still leaves a quorum, and a third fails its health check.
   case several
 
-  /// The limits for the median and 99th percentile of the downtime, in milliseconds.
+  /// Returns the maximum allowed median and 99th percentile of the downtime, in milliseconds.
   func bounds(sublease: UInt64, checkInterval: UInt64) -> (median: UInt64, high: UInt64) {
     switch self {
     case .move: (20, 100)

@@ -13,7 +13,7 @@ package struct AddressFaultScenario {
     fault    rounds  median    p99    max   connections broken elsewhere
     """
 
-  private struct Round {
+  private struct FaultRound {
     let number: Int
     let holders: [String: Int]
     let leader: Int
@@ -21,15 +21,15 @@ package struct AddressFaultScenario {
     let startTime = BootClock.now
     /// The addresses that the fault is meant to move.
     var affected: [String] = []
-    var gap: UInt64 = 0
+    var downtime: UInt64 = 0
   }
 
   private static let checkInterval: UInt64 = 200
-  private let lab: AddressLab
-  private let addresses = AddressLab.addresses(watchedAddressCount)
+  private let lab: ServiceAddressTestHarness
+  private let addresses = ServiceAddressTestHarness.addresses(watchedAddressCount)
   private var random: SeededRandom
 
-  package init(_ lab: AddressLab, seed: UInt64) async throws {
+  package init(_ lab: ServiceAddressTestHarness, seed: UInt64) async throws {
     (self.lab, random) = (lab, SeededRandom(seed: seed))
     let check =
       "--check http://127.0.0.1:\(LabHTTPServer.port)/health --interval \(Self.checkInterval)ms"
@@ -40,13 +40,14 @@ package struct AddressFaultScenario {
     try await lab.settle()
   }
 
-  /// Runs the rounds of one fault kind and prints its table row.
-  /// - Returns: A message for each target that was missed.
+  /// Injects faults of one kind `rounds` times and prints a row of downtime statistics.
+  /// - Returns: A message for each availability target that was missed.
   package mutating func run(_ kind: AddressFaultKind, rounds: Int) async throws -> [String] {
     var (gaps, broken, unaffected) = ([UInt64](), 0, 0)
     for number in 0..<rounds {
       try await lab.spread(addresses)
-      // A random delay avoids synchronizing with health checks and renewals.
+      // Wait a random time, so that the fault does not always start at the same point in the health
+      // check and sublease renewal cycles.
       try await Task.sleep(for: .milliseconds(random.below(Self.checkInterval)))
       var connections: [String: LabHTTPConnection] = [:]
       for address in addresses {
@@ -54,15 +55,16 @@ package struct AddressFaultScenario {
         try lab.require("a client reaches \(address)", await connections[address]?.get() != nil)
       }
       let (leader, term) = try await lab.leadership()
-      var round = Round(
+      var round = FaultRound(
         number: number, holders: try await lab.holders(of: addresses), leader: leader, term: term)
       do {
         try await runRound(kind, &round)
         try await lab.settle()
-      } catch let error as AddressGuaranteeError {
-        throw AddressGuaranteeError(description: "\(kind.rawValue), round \(number + 1): \(error)")
+      } catch let error as ServiceAddressViolationError {
+        throw ServiceAddressViolationError(
+          description: "\(kind.rawValue), round \(number + 1): \(error)")
       }
-      gaps.append((round.gap + 500_000) / 1_000_000)
+      gaps.append((round.downtime + 500_000) / 1_000_000)
       for (address, connection) in connections where !round.affected.contains(address) {
         unaffected += 1
         if await connection.get() == nil { broken += 1 }
@@ -91,7 +93,7 @@ package struct AddressFaultScenario {
     return missed.map { "\(kind.rawValue): \($0)" }
   }
 
-  private mutating func runRound(_ kind: AddressFaultKind, _ round: inout Round) async throws {
+  private mutating func runRound(_ kind: AddressFaultKind, _ round: inout FaultRound) async throws {
     let hosts = lab.lab.plan.hosts.shuffled(&random)
     switch kind {
     case .move: try await move(&round)
@@ -109,9 +111,11 @@ package struct AddressFaultScenario {
     }
   }
 
-  /// Keeps the faults active until clients reach the victims' addresses on other hosts.
+  /// Injects `faults` and keeps them active until the affected hosts' addresses have failed over
+  /// and are reachable again.
   private func inject(
-    _ faults: [(host: Int, fault: HostFault)], _ round: inout Round, then pause: Duration = .zero
+    _ faults: [(host: Int, fault: HostFault)], _ round: inout FaultRound,
+    then pause: Duration = .zero
   ) async throws {
     let victims = faults.map(\.host)
     let affected = round.holders.filter { victims.contains($1) }
@@ -120,7 +124,7 @@ package struct AddressFaultScenario {
       try await lab.holders(of: addresses, except: victims)
       for (address, host) in affected {
         let arrival = lab.observer.history(of: address).heldSince
-        round.gap = max(round.gap, arrival - min(arrival, startTime[host] ?? 0))
+        round.downtime = max(round.downtime, arrival - min(arrival, startTime[host] ?? 0))
       }
       for address in affected.keys {
         let server = await lab.server(address)
@@ -130,19 +134,20 @@ package struct AddressFaultScenario {
     }
   }
 
-  /// Moves one address and measures its downtime. The old holder keeps serving until it applies the
-  /// move.
-  private mutating func move(_ round: inout Round) async throws {
+  /// Moves one address to another host and measures how long pings go unanswered. The time before
+  /// the old holder applies the move is not downtime, because that host still serves the address.
+  private mutating func move(_ round: inout FaultRound) async throws {
     let address = addresses.pick(&random)
     let from = round.holders[address] ?? 0
     round.affected = [address]
     try await lab.move(address, to: lab.lab.plan.hosts.filter { $0 != from }.pick(&random))
     try await lab.holders(of: [address], except: [from])
-    round.gap = lab.observer.history(of: address).downtime(since: round.startTime)
+    round.downtime = lab.observer.history(of: address).downtime(since: round.startTime)
   }
 
-  /// Changes the leader and measures downtime until the old leader's last subleases have expired.
-  private func changeLeader(_ round: inout Round) async throws {
+  /// Forces a leader change and measures the downtime of the other nodes' addresses, until all
+  /// address subleases granted by the old leader have expired.
+  private func changeLeader(_ round: inout FaultRound) async throws {
     let span = lab.lab.plan.sublease * 1.2
     if let fault = [nil, HostFault.killed, .frozen][round.number % 3] {
       try await inject([(round.leader, fault)], &round, then: span)
@@ -151,7 +156,7 @@ package struct AddressFaultScenario {
       try await Task.sleep(for: span)
     }
     try await lab.wait("there is a new term") { try await lab.leadership().term > round.term }
-    round.gap = addresses.filter { !round.affected.contains($0) }
+    round.downtime = addresses.filter { !round.affected.contains($0) }
       .reduce(0) { max($0, lab.observer.history(of: $1).downtime(since: round.startTime)) }
   }
 }

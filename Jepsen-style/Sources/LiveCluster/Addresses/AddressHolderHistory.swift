@@ -1,6 +1,6 @@
 /// Records which host replied to each of the observer's pings for one address.
 struct AddressHolderHistory: Sendable {
-  /// One host has answered every ping from `first` to `last`, in nanoseconds of `BootClock`.
+  /// A period in which one host replied to every ping. Times are `BootClock` nanoseconds.
   private struct ReplyInterval {
     let host: Int
     let first: UInt64
@@ -9,7 +9,8 @@ struct AddressHolderHistory: Sendable {
   }
 
   private var intervals: [ReplyInterval] = []
-  /// Two hosts that answered the same ping.
+  /// Two hosts that replied to the same ping and thus held the address at once. Empty if that never
+  /// happened.
   private(set) var conflictingHosts: [Int] = []
 
   mutating func recordReply(by host: Int, sweep: UInt64, sent: UInt64) {

@@ -16,7 +16,8 @@ final class AddressHolderObserver: Sendable {
     var responses = 0
   }
 
-  /// The offset of the sweep number and send time, which follow the Ethernet, IP and ICMP headers.
+  /// The byte offset of the ping's payload (sequence number and send time), after the Ethernet, IP
+  /// and ICMP headers.
   private static let stampOffset = 42
   private static let frameSize = stampOffset + 16
   private static let etherType: UInt16 = 0x0800
@@ -89,7 +90,7 @@ final class AddressHolderObserver: Sendable {
         $0.loadUnaligned(fromByteOffset: Self.stampOffset, as: (UInt64, UInt64).self)
       }
       state.responses += 1
-      // A host's hardware address ends in its number.
+      // The last hex digit of the source MAC address is the number of the replying host.
       state.histories[address, default: AddressHolderHistory()].recordReply(
         by: Int(frame[11] & 0xF), sweep: stamp.0, sent: stamp.1)
     }

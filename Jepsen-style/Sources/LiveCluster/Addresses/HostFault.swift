@@ -22,13 +22,13 @@ enum HostFault: String, CaseIterable, Sendable {
     try labFault(host, lab)?.heal()
   }
 
-  private func labFault(_ host: Int, _ lab: NetworkLab) -> LabFault? {
+  private func labFault(_ host: Int, _ lab: NetworkLab) -> HostFaultInjector? {
     switch self {
-    case .killed: LabFault(.kill, at: host, round: 0, in: lab)
-    case .frozen: LabFault(.freeze, at: host, round: 0, in: lab)
-    case .unplugged: LabFault(.linkDown, at: host, round: 0, in: lab)
-    case .mute: LabFault(.oneWay, at: host, round: 0, in: lab)
-    case .deaf: LabFault(.oneWay, at: host, round: 1, in: lab)
+    case .killed: HostFaultInjector(.kill, at: host, round: 0, in: lab)
+    case .frozen: HostFaultInjector(.freeze, at: host, round: 0, in: lab)
+    case .unplugged: HostFaultInjector(.linkDown, at: host, round: 0, in: lab)
+    case .mute: HostFaultInjector(.oneWay, at: host, round: 0, in: lab)
+    case .deaf: HostFaultInjector(.oneWay, at: host, round: 1, in: lab)
     case .sick: nil
     }
   }

@@ -6,10 +6,10 @@ package struct ManyAddressesScenario {
   package static let watchedAddressCount = 100
   private static let limitMilliseconds: UInt64 = 500
 
-  private let lab: AddressLab
-  private let addresses = AddressLab.addresses(watchedAddressCount)
+  private let lab: ServiceAddressTestHarness
+  private let addresses = ServiceAddressTestHarness.addresses(watchedAddressCount)
 
-  package init(_ lab: AddressLab) { self.lab = lab }
+  package init(_ lab: ServiceAddressTestHarness) { self.lab = lab }
 
   package func run(rounds: Int) async throws {
     for address in addresses {
@@ -49,7 +49,8 @@ package struct ManyAddressesScenario {
       for address in moved {
         try lab.require("a client reaches \(address)", await lab.server(address) != nil)
       }
-      // A renewal delayed by the failover would cause an outage within one sublease.
+      // Keep observing for one sublease duration: if the failover delayed another node's sublease
+      // renewal, that node would drop its addresses within this time.
       try await Task.sleep(for: lab.lab.plan.sublease)
     }
     try await lab.settle()

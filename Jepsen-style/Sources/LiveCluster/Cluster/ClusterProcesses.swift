@@ -5,15 +5,16 @@ package import KeyValueClient
 package import RaftTypes
 internal import Synchronization
 
-/// The processes of one cluster.
+/// Configures, starts and stops the kvnode processes of a test cluster.
 package final class ClusterProcesses: Sendable {
   private struct State {
     var processes: [NodeID: ChildProcess] = [:]
-    /// Nodes that the nemesis has stopped or is about to stop.
+    /// Nodes that fault injection has stopped or is about to stop, so their exit is expected.
     var stoppedOnPurpose: Set<NodeID> = []
-    /// Nodes that use the other kvnode version on their next start.
+    /// In a mixed-version test, the nodes that will run the second kvnode binary at their next
+    /// start.
     var usingOtherVersion: Set<NodeID> = []
-    /// Nodes whose latest process was started with the other version.
+    /// In a mixed-version test, the nodes that were last started from the second kvnode binary.
     var startedAsOther: Set<NodeID> = []
     /// Nodes that run in a container.
     var containerized: Set<NodeID> = []
@@ -22,7 +23,7 @@ package final class ClusterProcesses: Sendable {
   package let ids: [NodeID]
   package let network: any FaultInjectingNetwork
   package let virtualAddress: Endpoint?
-  /// Nil if TLS and authentication are disabled.
+  /// The cluster's CA and users, or nil if TLS and authentication are disabled.
   let security: ClusterSecuritySetup?
   private let directory: String
   private let programs: ExecutablePaths
@@ -45,7 +46,8 @@ package final class ClusterProcesses: Sendable {
     self.fakesClock = fakesClock
     try Directory.make(directory)
     reaper = try ProcessGroupReaper(log: directory + "/janitor.log")
-    // Use the first feature level: an older release in a mixed-version run may support no other.
+    // Bootstrap at feature level 1, because the older release in a mixed-version test may not
+    // support a higher level.
     let specs = ids.map { Self.memberSpec($0, network, directory) }
     try ClusterBootstrap.write(specs, level: .first)
     let hosts = Set(
@@ -58,7 +60,7 @@ package final class ClusterProcesses: Sendable {
         in: directory)
   }
 
-  /// - Parameter endpoints: The endpoints to use, or nil for all nodes.
+  /// Creates a client that connects to `endpoints`, or to all nodes if `endpoints` is nil.
   func client(
     at endpoints: [Endpoint]? = nil, asRoot: Bool = true, deadline: Duration,
     replyTimeout: Duration = .seconds(2)
@@ -122,7 +124,7 @@ package final class ClusterProcesses: Sendable {
     // libfaketime modifies the environment of the first process that loads it, which hides the
     // command-line arguments from Swift. Start env(1) first and let it exec kvnode.
     let launcher = fakesClock ? ["env"] : []
-    let (program, isContained) = state.withLock { state in
+    let (program, isContainerized) = state.withLock { state in
       state.startedAsOther.remove(id)
       if state.usingOtherVersion.contains(id) { state.startedAsOther.insert(id) }
       return (
@@ -131,7 +133,7 @@ package final class ClusterProcesses: Sendable {
       )
     }
     let arguments =
-      network.commandPrefix(id) + (isContained ? ChildProcess.containerPrefix : []) + launcher
+      network.commandPrefix(id) + (isContainerized ? ChildProcess.containerPrefix : []) + launcher
       + [program ?? programs.kvnode, "--config", file]
     let variables = fakesClock ? FakeClock.variables(clockFile(id)) : []
     let process = try ChildProcess(
@@ -154,9 +156,9 @@ package final class ClusterProcesses: Sendable {
   }
 
   /// Sets whether the node runs as PID 1 of a container, effective at its next start.
-  func setContainerized(_ id: NodeID, _ isContained: Bool) {
+  func setContainerized(_ id: NodeID, _ isContainerized: Bool) {
     state.withLock { state in
-      if isContained { state.containerized.insert(id) } else { state.containerized.remove(id) }
+      if isContainerized { state.containerized.insert(id) } else { state.containerized.remove(id) }
     }
   }
 

@@ -8,7 +8,7 @@ internal import RaftTypes
 /// The CA and the users of a cluster with TLS and authentication.
 struct ClusterSecuritySetup: Sendable {
   static let root = ClientCredentials.password(user: "root", password: rootPassword)
-  /// The workloads run as this user, which can access only their keys.
+  /// The non-root user for test workloads. Its permissions cover only the workloads' key prefixes.
   static let user = (name: "app", password: "app-password")
   private static let rootPassword = "root-password"
   private static let prefixes = [
@@ -18,7 +18,8 @@ struct ClusterSecuritySetup: Sendable {
   let caFile: String
   let encryption: ClientEncryption
 
-  /// - Parameter hosts: the addresses at which any node may be reached.
+  /// Creates a CA and issues the nodes' certificates.
+  /// - Parameter hosts: The IP addresses to include in every certificate.
   init(
     _ nodes: [(id: NodeID, data: String)], hosts: [String], encryptsPeers: Bool,
     in directory: String
@@ -30,7 +31,7 @@ struct ClusterSecuritySetup: Sendable {
     encryption = ClientEncryption(authority: caPEM)
   }
 
-  /// Gives every node a certificate of a new CA, and returns the CA's certificate.
+  /// Creates a CA, issues a certificate to each node, and returns the CA certificate as PEM.
   static func issueCertificates(
     to nodes: [(id: NodeID, data: String)], hosts: [String], _ modes: TLSModes
   ) throws(HarnessError) -> String {
@@ -41,7 +42,8 @@ struct ClusterSecuritySetup: Sendable {
         let certificates = CertificateDirectory(in: data)
         try certificates.write(ca, for: .node(id.number, since: 0), hosts: hosts, at: now)
         try certificates.setDesiredModes(modes)
-        // Valid for ten years, because the `date` nemesis moves clocks past the normal expiry.
+        // Make the certificate valid for ten years, because the `date` fault sets a node's clock
+        // past the normal expiry date.
         let identity = try ca.issue(
           to: .node(id.number, since: 0), hosts: hosts, at: now, validity: 3650 * 86_400)
         try TextFile.write(try identity.chainText, to: certificates.path + "/node.pem")

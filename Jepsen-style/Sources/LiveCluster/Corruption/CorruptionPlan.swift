@@ -1,7 +1,8 @@
 internal import RaftTypes
 internal import WriteAheadLog
 
-/// Selects the copies to corrupt so that one intact copy of all acknowledged data remains.
+/// Selects which nodes' log entries and snapshots to corrupt, so that one intact copy of all
+/// acknowledged data remains.
 struct CorruptionPlan {
   /// The log range and snapshot on one node's disk.
   struct DiskContents {
@@ -15,11 +16,13 @@ struct CorruptionPlan {
     }
   }
 
-  /// The number of consecutive entries whose intact copy is on the same node.
-  static let block: UInt64 = 16
+  /// The log is corrupted in blocks of this many entries. One node keeps an intact copy of each
+  /// block.
+  static let entriesPerBlock: UInt64 = 16
 
   private let contents: [NodeID: DiskContents]
-  /// The nodes whose copies are all corrupted. If nil, the intact copy rotates among all nodes.
+  /// The nodes on which all data is corrupted. If nil, every node is corrupted, and the nodes take
+  /// turns keeping a block intact.
   private let victims: [NodeID]?
 
   init(_ contents: [NodeID: DiskContents], victims: [NodeID]) {
@@ -35,9 +38,10 @@ struct CorruptionPlan {
   /// Whether `node`'s copy of the entry may be corrupted.
   func mayCorrupt(_ index: UInt64, of node: NodeID) -> Bool {
     if let victims { return victims.contains(node) }
-    // Choose only among nodes that have the entry, because logs are compacted at different points.
+    // The node that keeps the intact copy must still have the entry; other nodes may have compacted
+    // it.
     let holders = contents.filter { $0.value.hasEntry(index) }.keys.sorted()
-    return Self.owner(index / Self.block, among: holders) != node
+    return Self.owner(index / Self.entriesPerBlock, among: holders) != node
   }
 
   /// Whether this slice of `node`'s newest snapshot may be corrupted. A snapshot that other nodes

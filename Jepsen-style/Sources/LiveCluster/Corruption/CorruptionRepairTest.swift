@@ -27,10 +27,11 @@ package struct CorruptionRepairTest: Sendable {
 
   private let nodes: ClusterProcesses
   private let client: KeyValueClient
-  private let load: CorruptionTestData
+  private let testData: CorruptionTestData
   private let takesSnapshot: Bool
   private let seed: UInt64
 
+  /// Starts a cluster, writes `megabytes` of data, corrupts it and verifies the repair.
   /// - Parameter snapshot: Whether every node takes a snapshot before the corruption.
   package static func run(
     _ options: FaultTestOptions, megabytes: Int, snapshot: Bool, _ emit: @Sendable (String) -> Void
@@ -47,13 +48,13 @@ package struct CorruptionRepairTest: Sendable {
     let client = KeyValueClient(
       ClientConfiguration(endpoints: ids.map(nodes.endpoint), deadline: .seconds(20)))
     let run = CorruptionRepairTest(
-      nodes: nodes, client: client, load: CorruptionTestData(client, megabytes: megabytes),
+      nodes: nodes, client: client, testData: CorruptionTestData(client, megabytes: megabytes),
       takesSnapshot: snapshot, seed: options.seed)
     for id in ids { try nodes.start(id) }
     try await ClusterHealthCheck(nodes, client).waitUntilReady()
-    try await run.load.write()
+    try await run.testData.write()
     if snapshot { try await run.takeSnapshots() }
-    emit("\(run.load.count) values, \(megabytes) MB, are acknowledged")
+    emit("\(run.testData.count) values, \(megabytes) MB, are acknowledged")
     var problems = await ClusterHealthCheck(nodes, client).convergenceProblems()
     for phase in [try await run.corruptMinority(), try await run.corruptAllNodes()] {
       emit(phase.description)
@@ -79,7 +80,8 @@ package struct CorruptionRepairTest: Sendable {
         if isEverywhere { return }
         try await Task.sleep(for: .milliseconds(100))
       }
-      // Retry: a node that was still writing an earlier snapshot has skipped this one.
+      // Request another snapshot: a node skips the request if it is still writing an earlier
+      // snapshot.
     }
     throw HarnessError("no snapshot is on every disk")
   }
@@ -128,7 +130,7 @@ package struct CorruptionRepairTest: Sendable {
     let seconds = Double(stopwatch.now) / 1e9
     if nodes.unexpectedExits.isEmpty {
       do {
-        let missing = try await load.missing()
+        let missing = try await testData.missing()
         if missing > 0 { problems.append("\(missing) values are not as they were acknowledged") }
       } catch {
         problems.append("the values cannot be read: \(error)")

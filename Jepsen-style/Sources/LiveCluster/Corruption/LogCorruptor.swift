@@ -30,7 +30,7 @@ struct LogCorruptor {
           mayCorrupt(LogIndex($0))
         })
       else { continue }
-      // Skip the record header. Its copy and the next record's header are in other sectors.
+      // Skip the 64-byte record header, so that only the record's body is corrupted.
       let body = record.offset + 64
       try flip(record.path, body + Int(random.below(UInt64(record.stored))))
       bytes += record.stored

@@ -3,14 +3,14 @@
 package struct FailoverDemo {
   private let lab: NetworkLab
   private let directory: String
-  private let text = DemoConsole()
+  private let console = DemoConsole()
 
   private static let steps: [(kind: FailoverKind, words: String)] = [
     (.kill, "kill -9 of its process"), (.freeze, "SIGSTOP of all its processes"),
     (.linkDown, "its cable is pulled"),
   ]
 
-  /// - Parameter directory: The directory for the probe and observer logs.
+  /// Creates a demo that writes the logs of its client and VIP observer to `directory`.
   package init(_ lab: NetworkLab, report directory: String) {
     self.lab = lab
     self.directory = directory
@@ -20,7 +20,8 @@ package struct FailoverDemo {
   package func run() async throws -> Bool {
     let isSafe = try await showQuoin()
     guard KeepalivedInstance.isInstalled else {
-      text.line("\nkeepalived is not installed; scripts/demos/failover --with-keepalived does that")
+      console.line(
+        "\nkeepalived is not installed; scripts/demos/failover --with-keepalived does that")
       return isSafe
     }
     try await showKeepalived()
@@ -29,34 +30,35 @@ package struct FailoverDemo {
 
   private func showQuoin() async throws -> Bool {
     let endpoint = lab.plan.endpoint
-    text.line(text.styled("Quoin, profile \(lab.plan.profile): three nodes, one address", .bold))
-    text.line(
+    console.line(
+      console.styled("Quoin, profile \(lab.plan.profile): three nodes, one address", .bold))
+    console.line(
       "A client counts at \(endpoint), every 5 ms over a new connection; an observer asks every 10 ms\n"
         + "who has the address.\n")
     let run = try FailoverRun(lab, report: directory, seed: 1) { _ in }
-    let counter = Task { [text, path = run.probeLogPath] in try await Self.count(path, text) }
+    let counter = Task { [console, path = run.probeLogPath] in try await Self.count(path, console) }
     defer { counter.cancel() }
     for step in Self.steps {
       try await Task.sleep(for: .seconds(1))
       guard let round = try await run.runRound(step.kind, 1) else { break }
-      let gap = "\(FailoverRound.milliseconds(round.gap)) ms"
-      text.line(
+      let gap = "\(FailoverRound.milliseconds(round.downtime)) ms"
+      console.line(
         "  \(DemoConsole.padded(step.words, 32)) h\(round.from) -> h\(round.to)   "
-          + text.styled("\(gap) without an answer", .good))
+          + console.styled("\(gap) without an answer", .good))
     }
     counter.cancel()
     _ = await counter.result
     let verdict = try await run.finish()
-    text.line(
+    console.line(
       verdict.isSafe
-        ? "  " + text.styled("never two holders; nothing left behind on any host", .good)
-        : "  " + text.styled("two holders: \(verdict.overlaps.count) times", .bad))
-    for problem in verdict.problems { text.line("  " + text.styled(problem, .bad)) }
+        ? "  " + console.styled("never two holders; nothing left behind on any host", .good)
+        : "  " + console.styled("two holders: \(verdict.overlaps.count) times", .bad))
+    for problem in verdict.problems { console.line("  " + console.styled(problem, .bad)) }
     return verdict.isSafe
   }
 
   /// Displays the client's counter until the task is canceled.
-  private static func count(_ path: String, _ text: DemoConsole) async throws {
+  private static func count(_ path: String, _ console: DemoConsole) async throws {
     let log = try ProbeLog(path)
     var last: WriteProbe?
     var written = 0
@@ -67,24 +69,24 @@ package struct FailoverDemo {
       log.discard(before: .max)
       if let last {
         let age = (BootClock.now - last.end) / 1_000_000
-        let message = age < 20 ? "" : text.styled("   no answer for \(age) ms", .bad)
-        text.showProgress("  counter \(last.number), \(written) written\(message)")
+        let message = age < 20 ? "" : console.styled("   no answer for \(age) ms", .bad)
+        console.showProgress("  counter \(last.number), \(written) written\(message)")
       }
       try await Task.sleep(for: .milliseconds(40))
     }
   }
 
   private func showKeepalived() async throws {
-    text.line("\n" + text.styled("keepalived, 1 s adverts, the same three faults", .bold))
-    text.line("Its address has no service behind it; nobody answering for it is its gap.\n")
+    console.line("\n" + console.styled("keepalived, 1 s adverts, the same three faults", .bold))
+    console.line("Its address has no service behind it; nobody answering for it is its gap.\n")
     for step in Self.steps {
       let trial = try KeepalivedScenario(lab, in: directory + "/keepalived-\(step.kind.rawValue)")
       let outcome = try await trial.run(step.kind)
       let message =
         outcome.hasTwoHolders
-        ? text.styled("two holders, until somebody ends it", .bad)
-        : text.styled("nobody for \(FailoverRound.milliseconds(outcome.downtime)) ms", .dim)
-      text.line("  \(DemoConsole.padded(step.words, 32)) \(message)")
+        ? console.styled("two holders, until somebody ends it", .bad)
+        : console.styled("nobody for \(FailoverRound.milliseconds(outcome.downtime)) ms", .dim)
+      console.line("  \(DemoConsole.padded(step.words, 32)) \(message)")
     }
   }
 }

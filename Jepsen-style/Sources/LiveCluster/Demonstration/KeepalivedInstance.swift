@@ -1,6 +1,6 @@
 internal import Glibc
 
-/// keepalived on one host of the lab.
+/// Configures and controls the keepalived daemon on one test host.
 struct KeepalivedInstance {
   static let address = "10.77.0.101"
   static var isInstalled: Bool { ExternalCommand.exists("keepalived") }
@@ -13,7 +13,7 @@ struct KeepalivedInstance {
     self.directory = directory
   }
 
-  private var process: LabDaemon { LabDaemon("keepalived", in: directory + "/h\(host)") }
+  private var process: DaemonProcess { DaemonProcess("keepalived", in: directory + "/h\(host)") }
 
   func start() throws(HarnessError) {
     let home = directory + "/h\(host)"

@@ -14,7 +14,7 @@ package struct ClientDisconnect: Equatable, Sendable {
   }
 
   package var behavior: ClientBehavior
-  /// Nanoseconds of CLOCK_BOOTTIME.
+  /// When the client detected the disconnect, in nanoseconds of CLOCK_BOOTTIME.
   package var at: UInt64
   package var cause: Cause
 
@@ -26,7 +26,7 @@ package struct ClientDisconnect: Equatable, Sendable {
 
   package var line: String { "\(behavior.rawValue) \(at) \(cause.rawValue)\n" }
 
-  /// Returns nil if the line is incomplete.
+  /// Parses a line of `faultlab clients` output. Returns nil if the line is incomplete.
   package init?(line: some StringProtocol) {
     let fields = line.split(separator: " ")
     guard fields.count == 3, let behavior = ClientBehavior(rawValue: String(fields[0])),

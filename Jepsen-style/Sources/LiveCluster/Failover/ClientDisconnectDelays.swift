@@ -3,7 +3,7 @@ package struct ClientDisconnectDelays: Equatable, Sendable {
   /// Nanoseconds from the observed VIP move until each connection closed, or 0 if it closed
   /// earlier.
   package private(set) var delays: [ClientDisconnect.ClientBehavior: [UInt64]] = [:]
-  /// The number of clients that never detected the move.
+  /// The number of clients that never detected that the VIP had moved.
   package private(set) var stillConnected: Int
 
   /// - Parameters:

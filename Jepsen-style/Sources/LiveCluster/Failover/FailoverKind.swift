@@ -1,18 +1,18 @@
 /// The fault that is injected on the VIP holder.
 package enum FailoverKind: String, CaseIterable, Sendable {
-  /// kill -9 of kvnode.
+  /// kvnode is killed with SIGKILL.
   case kill
-  /// SIGSTOP of all processes of the host.
+  /// All of the host's processes are paused with SIGSTOP.
   case freeze
-  /// The public link goes down while the private link stays up.
+  /// The client-facing network link goes down while the link to the peers stays up.
   case linkDown = "link-down"
-  /// kill -9 of kvnode and guard.
+  /// Both kvnode and the vipguard helper are killed with SIGKILL.
   case killBoth = "kill-both"
   /// The host is partitioned from the other nodes, but clients can still reach it.
   case partition
   /// Peer traffic is dropped in one direction, alternating by round.
   case oneWay = "one-way"
-  /// A leadership transfer.
+  /// The leader transfers leadership gracefully, and the VIP follows.
   case transfer
 
   /// The number of rounds in a full soak test.
@@ -23,8 +23,9 @@ package enum FailoverKind: String, CaseIterable, Sendable {
     }
   }
 
-  /// Returns the median and p99 downtime limits in milliseconds. A one-way partition has none,
-  /// because only the leader itself can detect that it sends but receives nothing.
+  /// Returns the maximum allowed median and p99 downtime in milliseconds. Returns nil for a one-way
+  /// partition, where followers may still receive heartbeats and only the leader can detect the
+  /// fault.
   package func bound(_ profile: String) -> (median: UInt64, high: UInt64)? {
     switch self {
     case .transfer: (20, 100)

@@ -19,7 +19,7 @@ package struct FailoverReport: Sendable {
   /// Returns the fault kinds whose downtime exceeded the limits.
   package func slowKinds(_ profile: String) -> [FailoverKind] {
     FailoverKind.allCases.filter { kind in
-      let gaps = SampleDistribution(rounds.filter { $0.kind == kind }.map(\.gap))
+      let gaps = SampleDistribution(rounds.filter { $0.kind == kind }.map(\.downtime))
       guard let bound = kind.bound(profile) else { return false }
       return gaps.quantile(0.5) > bound.median * 1_000_000
         || gaps.quantile(0.99) > bound.high * 1_000_000
@@ -33,7 +33,7 @@ package struct FailoverReport: Sendable {
       let kindRounds = rounds.filter { $0.kind == kind }
       guard !kindRounds.isEmpty else { continue }
       let valid = kindRounds.filter { $0.evidence != nil }
-      let gaps = SampleDistribution(valid.map(\.gap))
+      let gaps = SampleDistribution(valid.map(\.downtime))
       let bound = kind.bound(profile).map { "\($0.median)/\($0.high)" } ?? "-"
       let overlapCount = overlaps.count { time in
         kindRounds.contains { $0.begin <= time && time <= $0.end }

@@ -9,16 +9,17 @@ package struct FailoverRound: Equatable, Sendable {
   package var begin: UInt64
   package var end: UInt64
   /// The longest time between two successful writes, in nanoseconds.
-  package var gap: UInt64
+  package var downtime: UInt64
   /// Evidence that the fault took effect. If nil, the round is invalid.
   package var evidence: String?
-  /// Nil if there were no long-lived clients or the VIP did not move.
+  /// How long open connections took to detect the failover. Nil if there were no long-lived clients
+  /// or the VIP did not move.
   package var disconnects: ClientDisconnectDelays?
 
   /// A human-readable summary.
   package var line: String {
     let length = Double((end - begin) / 1_000_000) / 1000
-    return "\(kind.rawValue) \(number): h\(from) -> h\(to), gap \(Self.milliseconds(gap)) ms, "
+    return "\(kind.rawValue) \(number): h\(from) -> h\(to), gap \(Self.milliseconds(downtime)) ms, "
       + "\(evidence ?? "NOT INJECTED"), \(length) s"
       + (disconnects.map { ", " + $0.line } ?? "")
   }

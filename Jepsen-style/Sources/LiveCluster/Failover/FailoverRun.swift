@@ -5,7 +5,7 @@ internal import Glibc
 /// VIP.
 package final class FailoverRun {
   private let lab: NetworkLab
-  private let view: LabStatusClient
+  private let statusClient: LabStatusClient
   private let directory: String
   private let reaper: ProcessGroupReaper
   private let prober: ChildProcess
@@ -13,7 +13,7 @@ package final class FailoverRun {
   private let observer: VIPObserverProcess?
   private let clients: Int
   private var random: SeededRandom
-  private var verdict = FailoverReport()
+  private var failoverReport = FailoverReport()
   private let emit: @Sendable (String) -> Void
 
   /// Starts the prober and the observer. The lab must be ready, and this process must be in the
@@ -31,7 +31,7 @@ package final class FailoverRun {
     self.clients = clients
     self.emit = emit
     random = SeededRandom(seed: seed)
-    view = LabStatusClient(lab)
+    statusClient = LabStatusClient(lab)
     try Directory.make(directory)
     reaper = try ProcessGroupReaper(log: directory + "/janitor.log")
     guard let program = ExecutablePaths.ownPath else { throw HarnessError("/proc is not mounted") }
@@ -55,46 +55,49 @@ package final class FailoverRun {
     }
   }
 
-  /// Runs one round. Returns nil if the nodes do not converge beforehand.
+  /// Injects one fault on the VIP holder and measures the failover. Returns nil if the nodes do not
+  /// converge beforehand.
   package func runRound(_ kind: FailoverKind, _ number: Int) async throws -> FailoverRound? {
     if let problem = observer?.problem {
       throw HarnessError("the observer ended: \(problem)")
     }
-    guard let holder = await view.waitForConvergence() else {
-      verdict.problems.append("\(kind.rawValue) \(number): the nodes did not become equal")
+    guard let holder = await statusClient.waitForConvergence() else {
+      failoverReport.problems.append("\(kind.rawValue) \(number): the nodes did not become equal")
       return nil
     }
     let open = try await openClients()
-    // A random delay avoids synchronizing with heartbeats, renewals or announcements.
+    // Wait a random time, so that the fault does not always start at the same point in the
+    // heartbeat, VIP renewal or ARP announcement cycle.
     try await Task.sleep(for: .milliseconds(100 + random.below(200)))
-    let fault = LabFault(kind, at: holder.leader, round: number, in: lab)
+    let fault = HostFaultInjector(kind, at: holder.leader, round: number, in: lab)
     let begin = BootClock.now
     try fault.inject()
-    if kind == .transfer { try? await view.transfer(from: holder.leader) }
+    if kind == .transfer { try? await statusClient.transfer(from: holder.leader) }
     let successor = await successor(of: holder, under: fault)
-    // Allow a few more probes, because the downtime ends with the first successful write.
+    // Let a few more probe writes complete, because downtime is measured up to the first successful
+    // write.
     try await Task.sleep(for: .milliseconds(100))
     let evidence = try fault.evidence()
     try fault.heal()
-    let settled = await view.waitForConvergence()
+    let settled = await statusClient.waitForConvergence()
     let end = BootClock.now
     log.refresh()
     let disconnects = await disconnects(of: open, since: begin)
     var round = FailoverRound(
       kind: kind, number: number, from: holder.leader, to: successor?.leader ?? 0, begin: begin,
-      end: end, gap: WriteDowntime.longest(log.probes, in: begin...end), evidence: evidence)
+      end: end, downtime: WriteDowntime.longest(log.probes, in: begin...end), evidence: evidence)
     if kind == .transfer, successor == nil { round.evidence = nil }
     log.discard(before: end)
     round.disconnects = disconnects
-    verdict.rounds.append(round)
+    failoverReport.rounds.append(round)
     if successor == nil, kind != .transfer {
-      verdict.problems.append("\(kind.rawValue) \(number): nobody took over")
+      failoverReport.problems.append("\(kind.rawValue) \(number): nobody took over")
     }
     if settled == nil {
-      verdict.problems.append("\(kind.rawValue) \(number): not equal 20 s after the fault")
+      failoverReport.problems.append("\(kind.rawValue) \(number): not equal 20 s after the fault")
     }
     for host in lab.plan.hosts where try !HostCleanupCheck.hasOwnAddress(host) {
-      verdict.problems.append("\(kind.rawValue) \(number): h\(host) lost its own address")
+      failoverReport.problems.append("\(kind.rawValue) \(number): h\(host) lost its own address")
     }
     return round
   }
@@ -118,12 +121,12 @@ package final class FailoverRun {
 
   /// Waits up to 10 s for the unaffected nodes to report a new VIP holder.
   private func successor(
-    of holder: LabStatusClient.LeaderAndTerm, under fault: LabFault
+    of holder: LabStatusClient.LeaderAndTerm, under fault: HostFaultInjector
   ) async -> LabStatusClient.LeaderAndTerm? {
     let others = lab.plan.hosts.filter { $0 != fault.host }
     let deadline = ContinuousClock.now + .seconds(10)
     while ContinuousClock.now < deadline {
-      if let found = await view.holder(querying: others), found.term > holder.term,
+      if let found = await statusClient.holder(querying: others), found.term > holder.term,
         found.leader != holder.leader
       {
         return found
@@ -137,16 +140,17 @@ package final class FailoverRun {
   package func finish() async throws -> FailoverReport {
     prober.terminate()
     if let observer {
-      if await observer.stop() == nil { verdict.problems.append("the observer saw nothing") }
-      verdict.overlaps = observer.events.filter { $0.name == "two_holders" }.map(\.at)
+      if await observer.stop() == nil { failoverReport.problems.append("the observer saw nothing") }
+      failoverReport.overlaps = observer.events.filter { $0.name == "two_holders" }.map(\.at)
     }
-    view.close()
+    statusClient.close()
     for host in lab.plan.hosts { lab.stop(host) }
-    verdict.problems += try HostCleanupCheck.find(lab)
+    failoverReport.problems += try HostCleanupCheck.find(lab)
     try TextFile.write(
-      verdict.table(lab.plan.profile).joined(separator: "\n") + "\n", to: directory + "/table.txt")
+      failoverReport.table(lab.plan.profile).joined(separator: "\n") + "\n",
+      to: directory + "/table.txt")
     try TextFile.write(
-      verdict.rounds.map { $0.line + "\n" }.joined(), to: directory + "/rounds.txt")
-    return verdict
+      failoverReport.rounds.map { $0.line + "\n" }.joined(), to: directory + "/rounds.txt")
+    return failoverReport
   }
 }

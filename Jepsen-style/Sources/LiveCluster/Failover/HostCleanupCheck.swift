@@ -16,13 +16,13 @@ enum HostCleanupCheck {
       let tables = try ExternalCommand.run(LabNamespaces.enter(name) + ["nft", "list", "tables"])
       found += tables.split(separator: "\n").map { "\(name): \($0)" }
       let rules = try ExternalCommand.run(["ip", "-n", name, "rule"]).split(separator: "\n")
-      // A clean host has three rules: local, main and default.
+      // By default, Linux has three routing policy rules: local, main and default.
       if rules.count > 3 { found += rules.map { "\(name): rule \($0)" } }
     }
     return found
   }
 
-  /// Whether the host has its own address now.
+  /// Whether the host still has its permanent (non-virtual) IP address.
   static func hasOwnAddress(_ host: Int) throws(HarnessError) -> Bool {
     try addresses(on: LabTopology.host(host)).contains(LabTopology.publicAddress(host) + "/24")
   }

@@ -4,7 +4,7 @@ internal import RaftTypes
 
 /// Queries the status of the lab's nodes from the client host.
 final class LabStatusClient: Sendable {
-  /// The values on which all nodes must agree before a round starts or ends.
+  /// The leader and term that all nodes must report before and after each injected fault.
   struct LeaderAndTerm: Equatable, Sendable {
     let leader: Int
     let term: UInt64
@@ -62,7 +62,8 @@ final class LabStatusClient: Sendable {
     return found
   }
 
-  /// Returns nil if the nodes do not converge within 20 s.
+  /// Waits until all nodes are caught up and report the same leader and term. Returns nil after 20
+  /// s.
   func waitForConvergence() async -> LeaderAndTerm? {
     let deadline = ContinuousClock.now + .seconds(20)
     while ContinuousClock.now < deadline {

@@ -14,7 +14,7 @@ package struct LongLivedClients {
     "PUT /v1/kv/open HTTP/1.1\r\nHost: quoin\r\nContent-Length: 1\r\n\r\nx".utf8)
 
   private var clients: [Client] = []
-  private var next = BootClock.now
+  private var nextWriteTime = BootClock.now
 
   /// Connects all clients.
   package init(host: String, port: UInt16, idle: Int, writing: Int) throws(HarnessError) {
@@ -45,16 +45,16 @@ package struct LongLivedClients {
   /// Polls for at most one write interval and returns the new disconnects.
   package mutating func step() -> [ClientDisconnect] {
     var now = BootClock.now
-    if now >= next {
+    if now >= nextWriteTime {
       for client in clients where client.behavior == .writing {
-        // The poll below detects a broken connection.
+        // Ignore send errors, because the poll(2) call below detects broken connections.
         _ = send(
           client.socket, Self.request, Self.request.count, Int32(MSG_NOSIGNAL | MSG_DONTWAIT))
       }
-      next = now + Self.interval
+      nextWriteTime = now + Self.interval
     }
     var pollDescriptors = clients.map { pollfd(fd: $0.socket, events: Int16(POLLIN), revents: 0) }
-    let wait = Int32((next - now) / 1_000_000 + 1)
+    let wait = Int32((nextWriteTime - now) / 1_000_000 + 1)
     guard poll(&pollDescriptors, nfds_t(pollDescriptors.count), wait) > 0 else { return [] }
     now = BootClock.now
     var finished: [ClientDisconnect] = []

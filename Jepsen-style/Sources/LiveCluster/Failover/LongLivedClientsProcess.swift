@@ -1,7 +1,7 @@
 /// A `faultlab clients` child process that keeps connections open during a failover round.
 final class LongLivedClientsProcess {
   /// The number of writing clients, in addition to the requested idle ones.
-  static let writing = 10
+  static let writingClientCount = 10
 
   private let process: ChildProcess
   private let output: String
@@ -14,10 +14,13 @@ final class LongLivedClientsProcess {
   ) async throws(HarnessError) {
     guard let program = ExecutablePaths.ownPath else { throw HarnessError("/proc is not mounted") }
     self.output = output
-    count = idle + Self.writing
+    count = idle + Self.writingClientCount
     try TextFile.write("", to: output)
     process = try ChildProcess(
-      [program, "clients", endpoint, "--idle", "\(idle)", "--writing", "\(Self.writing)"],
+      [
+        program, "clients", endpoint, "--idle", "\(idle)", "--writing",
+        "\(Self.writingClientCount)",
+      ],
       log: output, group: reaper.group)
     for _ in 0..<1000 where !TextFile.read(output).contains("connected\n") {
       try? await Task.sleep(for: .milliseconds(10))
@@ -25,7 +28,8 @@ final class LongLivedClientsProcess {
     guard process.exitStatus() == nil else {
       throw HarnessError("the clients ended: \(TextFile.read(output).suffix(300))")
     }
-    // Wait for several updates: the holder sends its connection list once per heartbeat interval.
+    // The VIP holder sends its list of client connections to its peers once per heartbeat. Wait
+    // several heartbeats, so that the next holder can reset these connections.
     try? await Task.sleep(for: .milliseconds(300))
   }
 

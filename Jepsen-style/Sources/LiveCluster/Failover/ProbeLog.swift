@@ -1,6 +1,6 @@
 internal import Glibc
 
-/// Incrementally reads the prober's output file.
+/// Incrementally reads the write results that `faultlab probe` appends to a file.
 final class ProbeLog {
   private let descriptor: Int32
   private var partialLine: [UInt8] = []

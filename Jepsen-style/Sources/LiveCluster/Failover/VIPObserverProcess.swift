@@ -6,7 +6,7 @@ final class VIPObserverProcess {
   /// One output line of `kvctl vip observe -o json`.
   struct Event: Equatable, Sendable {
     var name = ""
-    /// Nanoseconds of CLOCK_BOOTTIME; 0 in the summary.
+    /// The event time in nanoseconds of CLOCK_BOOTTIME, or 0 for the final summary event.
     var at: UInt64 = 0
     var begin: UInt64 = 0
     var queries: UInt64 = 0

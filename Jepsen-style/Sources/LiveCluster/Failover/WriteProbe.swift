@@ -12,7 +12,7 @@ package struct WriteProbe: Equatable, Sendable {
   }
 
   package var number: UInt64
-  /// Nanoseconds of CLOCK_BOOTTIME.
+  /// When the write was scheduled to start, in nanoseconds of CLOCK_BOOTTIME.
   package var begin: UInt64
   package var end: UInt64
   package var outcome: Outcome
@@ -27,7 +27,7 @@ package struct WriteProbe: Equatable, Sendable {
   /// The probe formatted as a line of the prober's output.
   package var line: String { "\(number) \(begin) \(end) \(outcome.rawValue)\n" }
 
-  /// Returns nil if the line is incomplete.
+  /// Parses a line of `faultlab probe` output. Returns nil if the line is incomplete.
   package init?(line: some StringProtocol) {
     let fields = line.split(separator: " ")
     guard fields.count == 4, let number = UInt64(fields[0]), let begin = UInt64(fields[1]),

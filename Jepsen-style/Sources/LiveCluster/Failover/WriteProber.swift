@@ -3,24 +3,24 @@ internal import Glibc
 /// Writes to one address at a fixed rate, using a new connection each time. It does not wait for
 /// earlier responses, which avoids coordinated omission.
 package struct WriteProber {
-  /// A new write every 5 ms.
+  /// The time between the starts of two writes, in nanoseconds.
   package static let interval: UInt64 = 5_000_000
   /// Each write times out after one second.
   package static let timeout: UInt64 = 1_000_000_000
 
   private let address: sockaddr_in
   private var connections: [ProbeConnection] = []
-  private var next: UInt64
+  private var nextWriteTime: UInt64
   private var number: UInt64 = 0
 
-  /// Nil unless the host is an IPv4 address.
+  /// Returns nil if `host` is not an IPv4 address.
   package init?(host: String, port: UInt16) {
     var address = sockaddr_in()
     address.sin_family = sa_family_t(AF_INET)
     address.sin_port = port.bigEndian
     guard inet_pton(AF_INET, host, &address.sin_addr) == 1 else { return nil }
     self.address = address
-    next = BootClock.now
+    nextWriteTime = BootClock.now
   }
 
   /// Polls for at most one interval and returns the probes that completed.
@@ -28,7 +28,7 @@ package struct WriteProber {
     var finished = begin(BootClock.now)
     var pollDescriptors = connections.map(\.pollDescriptor)
     let now = BootClock.now
-    let wait = next > now ? Int32((next - now) / 1_000_000 + 1) : 0
+    let wait = nextWriteTime > now ? Int32((nextWriteTime - now) / 1_000_000 + 1) : 0
     guard poll(&pollDescriptors, nfds_t(pollDescriptors.count), wait) >= 0 else { return finished }
     finished += proceed(pollDescriptors, BootClock.now)
     return finished
@@ -37,14 +37,15 @@ package struct WriteProber {
   /// Starts all writes that are due, and returns those that failed immediately.
   private mutating func begin(_ now: UInt64) -> [WriteProbe] {
     var finished: [WriteProbe] = []
-    while next <= now {
+    while nextWriteTime <= now {
       number += 1
-      if let connection = ProbeConnection(number: number, begin: next, to: address) {
+      if let connection = ProbeConnection(number: number, begin: nextWriteTime, to: address) {
         connections.append(connection)
       } else {
-        finished.append(WriteProbe(number: number, begin: next, end: now, outcome: .broken))
+        finished.append(
+          WriteProbe(number: number, begin: nextWriteTime, end: now, outcome: .broken))
       }
-      next += Self.interval
+      nextWriteTime += Self.interval
     }
     return finished
   }

@@ -69,7 +69,7 @@ enum LabNamespaces {
     _ = try ExternalCommand.run(inside + ["link", "set", "dev", link.interface, "up"])
   }
 
-  /// The lab's namespaces that exist.
+  /// The names of the lab's network namespaces that currently exist.
   static var present: [String] {
     let names = Directory.names(in: "/run/netns")
     return LabTopology.allNamespaces.filter(names.contains)

@@ -13,7 +13,8 @@ package struct LabTopology: Equatable, Sendable {
   package let profile: String
   /// Whether the cluster is configured with a VIP.
   package let hasVIP: Bool
-  /// Whether vipguard is deliberately broken, to show that the observer detects two holders.
+  /// Whether the vipguard helper is deliberately broken, to prove that the test detects two hosts
+  /// holding the VIP.
   package let isNegativeControl: Bool
 
   /// Returns nil unless the profile exists and there are 1 to 9 hosts; the host number is the last
@@ -43,8 +44,8 @@ package struct LabTopology: Equatable, Sendable {
   package static func host(_ number: Int) -> String { "quoin-h\(number)" }
   package static func publicAddress(_ host: Int) -> String { "10.77.0.1\(host)" }
   package static func privateAddress(_ host: Int) -> String { "10.78.0.1\(host)" }
-  /// Returns the MAC address of the host's public interface: 02:00, then the network, then the
-  /// host.
+  /// Returns the MAC address of the host's client-facing interface. Its last digit is the host
+  /// number.
   package static func hardwareAddress(_ host: Int) -> String { "02:00:0a:4d:00:1\(host)" }
   /// Returns the name of the host's port on the public bridge.
   package static func publicPort(_ host: Int) -> String { "pub-h\(host)" }
@@ -68,14 +69,15 @@ package struct LabTopology: Equatable, Sendable {
     Endpoint(host: publicAddress(host), port: clientPort)
   }
 
-  /// How long a node may hold a service address without renewal, as the manual states it.
+  /// How long a node may hold a service address without renewal. The values are the documented ones
+  /// for each timing profile.
   var sublease: Duration { .milliseconds(profile == "lan-fast" ? 480 : 1800) }
 
   var namespaces: [String] {
     [Self.bridgeNamespace, Self.client, Self.observer] + hosts.map(Self.host)
   }
 
-  /// Every namespace that any lab may have.
+  /// The namespace names of the largest possible lab (nine hosts), used to find leftovers.
   static var allNamespaces: [String] {
     LabTopology(hosts: 9, profile: profiles[0])?.namespaces ?? []
   }

@@ -13,8 +13,8 @@ package struct NetworkLab: Sendable {
   private let directory: String
   private let programs: ExecutablePaths
 
-  /// - Parameter directory: The absolute path for data, logs and PID files. It is deleted with the
-  ///   lab.
+  /// Describes a lab without starting it. `directory` is the absolute path for data, logs and PID
+  /// files, and is deleted with the lab.
   package init(_ plan: LabTopology, in directory: String, _ programs: ExecutablePaths) {
     self.plan = plan
     self.directory = directory
@@ -38,7 +38,7 @@ package struct NetworkLab: Sendable {
       return "missing programs: \(missing.joined(separator: ", ")) "
         + "(Debian: iproute2, nftables, util-linux)"
     }
-    // In a container, even root may lack the permission.
+    // Try to create a namespace, because inside a container even root may not be allowed to.
     guard (try? ExternalCommand.run(["unshare", "--net", "--mount", "true"])) != nil else {
       return "this root may not make network namespaces: the container needs CAP_SYS_ADMIN"
     }
@@ -54,8 +54,12 @@ package struct NetworkLab: Sendable {
     return (try? LabNamespaces.directoryOfOtherLab(than: "")) == .some(nil)
   }
 
-  package func vipguard(_ host: Int) -> LabDaemon { LabDaemon("vipguard", in: hostDirectory(host)) }
-  package func node(_ host: Int) -> LabDaemon { LabDaemon("kvnode", in: hostDirectory(host)) }
+  package func vipguard(_ host: Int) -> DaemonProcess {
+    DaemonProcess("vipguard", in: hostDirectory(host))
+  }
+  package func node(_ host: Int) -> DaemonProcess {
+    DaemonProcess("kvnode", in: hostDirectory(host))
+  }
   package func hostDirectory(_ host: Int) -> String { "\(directory)/h\(host)" }
 
   /// Creates the lab if necessary and starts any process that is not running.
@@ -68,13 +72,14 @@ package struct NetworkLab: Sendable {
       try Directory.make(directory)
       try Directory.make(hookDirectory)
       try ClusterBootstrap.write(plan.hosts.map(memberSpec), level: .newest)
-      // As in an installed cluster: TLS changes how peers learn of a dead node.
+      // Enable TLS between peers, as in production, because TLS affects how peers detect a dead
+      // node.
       _ = try ClusterSecuritySetup.issueCertificates(
         to: plan.hosts.map(memberSpec).map { ($0.id, $0.data) },
         hosts: plan.hosts.map(LabTopology.privateAddress), TLSModes(clients: .off, members: .on))
       try LabNamespaces.build(plan)
-      // Write the plan last: the next command treats a lab without one as incomplete and removes
-      // it.
+      // Write the `plan` file last. If setup is interrupted, the next command finds no such file
+      // and removes the incomplete lab.
       try TextFile.write(plan.text, to: directory + "/plan")
     }
     for host in plan.hosts { try start(host) }
@@ -95,7 +100,8 @@ package struct NetworkLab: Sendable {
   /// Replaces any existing lab, waits until the new one is ready, and enters the client's
   /// namespace.
   package func recreateAndEnter() async throws {
-    // This runs a second time after `enterClientNamespace` re-executes the program.
+    // `enterClientNamespace` re-executes the program, which calls this method again. The second
+    // call has nothing to do.
     guard !LabNamespaces.isInClientNamespace else { return }
     unlink(directory + "/plan")
     try up()
@@ -134,8 +140,9 @@ package struct NetworkLab: Sendable {
   /// Removes the processes, namespaces and directory of any earlier lab.
   package static func down(in directory: String) throws(HarnessError) {
     for host in 1...9 {
-      // Also kill by PID file, because processes outlive the deletion of their namespace's name.
-      for name in ["kvnode", "vipguard"] { LabDaemon(name, in: "\(directory)/h\(host)").kill() }
+      // Kill by PID file too: a process whose namespace was already deleted keeps running, but `ip
+      // netns pids` no longer finds it.
+      for name in ["kvnode", "vipguard"] { DaemonProcess(name, in: "\(directory)/h\(host)").kill() }
     }
     try LabNamespaces.remove()
     Directory.empty(directory)

@@ -95,7 +95,8 @@ package final class NamespaceNetwork: FaultInjectingNetwork {
   /// Removes the namespaces and links, because the next run in this process reuses their names.
   package func close() {
     for node in nodes {
-      // The kernel removes the interfaces of a deleted namespace only later.
+      // Delete the veth pair explicitly, because the kernel removes a deleted namespace's
+      // interfaces asynchronously.
       _ = try? ExternalCommand.run(["ip", "link", "delete", "qlive-p\(node.number)"])
       _ = try? ExternalCommand.run(["ip", "netns", "delete", Self.name(node)])
     }

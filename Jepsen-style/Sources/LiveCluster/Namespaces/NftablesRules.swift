@@ -26,7 +26,8 @@ struct NftablesRules {
         )
       }
       if let rate = impairment.bytesPerSecond {
-        // The burst lets at least one whole packet of a virtual link pass.
+        // Allow a 64 KiB burst, so that even the largest packet on a veth link can pass the rate
+        // limit.
         lines.append(
           "\(rule) limit rate over \(max(rate, 1)) bytes/second burst 65536 bytes "
             + "counter name rate\(node.number) drop")

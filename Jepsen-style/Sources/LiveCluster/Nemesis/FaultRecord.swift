@@ -8,12 +8,12 @@ package enum FaultInjectionResult: Equatable, Sendable {
   case notInjected(String)
 }
 
-/// One line of the fault log.
+/// One attempted fault, as recorded in `faults.ndjson`.
 package struct FaultRecord: Equatable, Sendable {
   package let kind: NemesisKind
   /// A description of the fault for the log and the timeline.
   package let summary: String
-  /// Nanoseconds since the beginning of the run.
+  /// When the fault started, in nanoseconds since the start of the test run.
   package let from: UInt64
   package let to: UInt64
   package let injection: FaultInjectionResult

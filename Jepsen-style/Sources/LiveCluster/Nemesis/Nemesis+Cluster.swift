@@ -62,8 +62,8 @@ extension Nemesis {
   private func add(_ node: NodeID) async {
     let nodeClient = nodes.client(at: [nodes.endpoint(node)], deadline: .seconds(1))
     defer { nodeClient.close() }
-    // The disk need not be empty: the leader removes a joining node that another fault makes
-    // unreachable.
+    // Add the node even if its disk is not empty. It may have data from an earlier join, which the
+    // leader aborted because another fault made the node unreachable.
     guard let response = try? await nodeClient.node() else { return }
     let (peer, address) = nodes.addresses(node)
     _ = try? await client.addMember(response, peerAddress: peer, clientAddress: address)

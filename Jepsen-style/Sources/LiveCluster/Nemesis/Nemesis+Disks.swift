@@ -72,8 +72,8 @@ extension Nemesis {
     }
   }
 
-  /// Claims a random node for disk damage. Returns nil if the node is taken or too many disks are
-  /// already damaged.
+  /// Reserves a random node for a disk fault. Returns nil if another fault is using the node or too
+  /// many disks are already damaged.
   func claimDamageVictim(_ random: inout SeededRandom) -> NodeID? {
     let node = nodes.ids.pick(&random)
     guard claims.claim([node]) else { return nil }
@@ -84,7 +84,8 @@ extension Nemesis {
     return node
   }
 
-  /// Starts the node, waits up to 60 s for it to catch up, and releases its claim.
+  /// Starts the node, waits up to 60 s for it to catch up, and makes it available to other faults
+  /// again.
   func startAndAwaitCatchUp(
     _ node: NodeID, _ evidence: String?, mayWipe: Bool
   ) async throws(HarnessError) -> FaultInjectionResult {
@@ -107,7 +108,8 @@ extension Nemesis {
       }
       try? await Task.sleep(for: .milliseconds(100))
     }
-    // The node still counts as damaged, which protects the other disks. The final check reports it.
+    // The node did not catch up. Leave it marked as damaged, so that later faults cannot damage a
+    // majority of disks. The convergence check after the run reports the lag.
     return .injected("\(evidence ?? ""); \(wiped)not in step within 60 s")
   }
 

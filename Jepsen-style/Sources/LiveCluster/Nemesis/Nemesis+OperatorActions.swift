@@ -4,7 +4,7 @@ internal import Faults
 internal import Glibc
 internal import RaftTypes
 
-// Faults caused by well-meant operator actions on machines and data directories.
+// Faults that simulate operator actions, such as restoring a backup or cloning a machine.
 extension Nemesis {
   /// Restores an old copy of a follower's data directory without changing the leader. Safety is
   /// only guaranteed if the other nodes have every entry that the follower acknowledged since, so
@@ -67,7 +67,8 @@ extension Nemesis {
   func setWrongDate(_ random: inout SeededRandom) async throws(HarnessError) -> ActiveFault? {
     let node = await leader() ?? nodes.ids.pick(&random)
     guard claims.claim([node]) else { return nil }
-    // Also shift the hour, because only the time of day is read from the Date header.
+    // Shift the hour as well as the day: the fault is verified through the node's HTTP Date header,
+    // of which only the time of day is parsed.
     let hours = 2 + Int(random.below(9))
     let file = nodes.clockFile(node)
     try FakeClock.set(400 * 86_400 + hours * 3600, file)
@@ -130,7 +131,8 @@ extension ClusterHealthCheck {
         else { break }
         count += 1
       }
-      // Applied entries may not have reached the local disk yet.
+      // Wait longer once all nodes have applied the entry, because they may not have flushed it to
+      // disk yet.
       try? await Task.sleep(for: .milliseconds(count == ids.count ? 300 : 100))
       if count == ids.count { return true }
     }

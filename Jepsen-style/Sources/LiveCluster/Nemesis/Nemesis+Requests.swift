@@ -8,7 +8,8 @@ extension Nemesis {
   /// Deletes or compares a very large key range in one request, and checks that this blocks no
   /// node's event loop for long.
   func sendLargeRequest(_ random: inout SeededRandom) async throws(HarnessError) -> ActiveFault? {
-    // Claim all nodes: a concurrent pause would show up as a slow event-loop iteration.
+    // Reserve all nodes, because a concurrent SIGSTOP fault would be mistaken for a slow event-loop
+    // iteration.
     guard claims.claim(nodes.ids) else { return nil }
     let isDeletion = random.chance(1, in: 2)
     let summary = isDeletion ? "delete many keys" : "compare many keys"
@@ -68,7 +69,8 @@ extension Nemesis {
     }
   }
 
-  /// Returns each node's count of event-loop iterations above the limit since it started.
+  /// Returns, for each node, how many event-loop iterations have exceeded
+  /// `Limits.maxIterationSeconds`.
   private func slowIterations() async -> [NodeID: Int] {
     var counts: [NodeID: Int] = [:]
     for id in nodes.ids {

@@ -4,11 +4,11 @@ internal import RaftTypes
 internal import Synchronization
 
 extension Nemesis {
-  /// Restarts one node with the other kvnode version. Repeated upgrades and downgrades cover every
-  /// mix of versions.
+  /// Restarts one node, switching it between the two kvnode versions under test. Repeated calls
+  /// cover every combination of versions.
   func changeVersion(_ random: inout SeededRandom) async throws(HarnessError) -> ActiveFault? {
-    // Gray code order: toggling the node at the counter's lowest set bit visits all 2^n mixes in
-    // 2^n steps.
+    // Pick nodes in Gray code order (by the lowest set bit of `step`), which visits all 2^n version
+    // combinations of n nodes in 2^n steps.
     let step = versionsChanged.load(ordering: .relaxed) + 1
     let node = nodes.ids[step.trailingZeroBitCount % nodes.ids.count]
     guard claims.claim([node]) else { return nil }

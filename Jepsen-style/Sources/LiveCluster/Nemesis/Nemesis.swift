@@ -16,9 +16,9 @@ package final class Nemesis: Sendable {
   private let impairments = Mutex(LinkImpairmentTable())
   private let records = Mutex<[FaultRecord]>([])
   /// The fault kinds that have yet to run in the current cycle.
-  private let due = Mutex<[NemesisKind]>([])
+  private let pendingKinds = Mutex<[NemesisKind]>([])
   private let recordedProblems = Mutex<[String]>([])
-  /// The number of version switches so far.
+  /// How many times a node has been switched between the two kvnode versions.
   let versionsChanged = Atomic<Int>(0)
 
   package init(
@@ -58,7 +58,7 @@ package final class Nemesis: Sendable {
       let kind = next(&random)
       let from = stopwatch.now
       guard let fault = try await begin(kind, &random) else {
-        // Another fault has claimed the required nodes.
+        // Another fault is using the required nodes, so retry this kind later.
         postpone(kind)
         try? await Task.sleep(for: .milliseconds(200))
         continue
@@ -78,13 +78,13 @@ package final class Nemesis: Sendable {
   // Every fault kind runs once before any kind repeats.
   private func next(_ random: inout SeededRandom) -> NemesisKind {
     let shuffled = kinds.shuffled(&random)
-    return due.withLock { due in
-      if due.isEmpty { due = shuffled }
-      return due.removeFirst()
+    return pendingKinds.withLock { pendingKinds in
+      if pendingKinds.isEmpty { pendingKinds = shuffled }
+      return pendingKinds.removeFirst()
     }
   }
 
-  private func postpone(_ kind: NemesisKind) { due.withLock { $0.append(kind) } }
+  private func postpone(_ kind: NemesisKind) { pendingKinds.withLock { $0.append(kind) } }
 
   private func begin(
     _ kind: NemesisKind, _ random: inout SeededRandom

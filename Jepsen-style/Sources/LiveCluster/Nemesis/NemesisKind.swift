@@ -3,7 +3,7 @@ package enum NemesisKind: String, CaseIterable, Sendable {
   case kill, pause, restart, partition, oneway, delay, loss, bandwidth, duplicate, reorder
   case transfer, clock, flip, truncate, wipe, member
   case fullDisk = "full-disk"
-  /// Restores an old copy of a data directory. This and the next cases simulate operator actions.
+  /// Replaces a node's data directory with an older copy, as an operator restoring a backup would.
   case oldCopy = "old-copy"
   case clone, date, container, version
   /// Sends one request that covers a very large number of keys.

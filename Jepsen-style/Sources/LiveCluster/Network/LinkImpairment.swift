@@ -6,7 +6,8 @@ package struct LinkImpairment: Hashable, Sendable {
   package var delay: UInt64 = 0
   /// The maximum additional random delay, in milliseconds.
   package var jitter: UInt64 = 0
-  /// The loss probability, in parts per thousand, like `duplication` and `reordering`.
+  /// The probability of packet loss, in parts per thousand. `duplication` and `reordering` use the
+  /// same unit.
   package var loss: UInt64 = 0
   package var duplication: UInt64 = 0
   package var reordering: UInt64 = 0

@@ -80,7 +80,8 @@ package final class ChildProcess: Sendable {
   package func terminate() {
     reapedStatus.withLock { status in
       guard status == nil else { return }
-      // unshare(1) exits with the same status as the container's init process.
+      // In a container, kill the init process. Its parent, unshare(1), then exits with the same
+      // status.
       kill(containerInitPID ?? pid, SIGKILL)
       status = reap(0)
     }

@@ -10,7 +10,8 @@ package final class ProcessGroupReaper: Sendable {
 
   package init(log: String) throws(HarnessError) {
     var ends: [Int32] = [0, 0]
-    // No child may inherit the write end, or the shell would never see EOF.
+    // Mark the pipe close-on-exec. If a child inherited the write end, the cleanup shell would not
+    // see EOF when the harness exits.
     let didCreate = ProcessSpawnLock.withLock {
       guard pipe(&ends) == 0 else { return false }
       for end in ends { _ = fcntl(end, F_SETFD, FD_CLOEXEC) }

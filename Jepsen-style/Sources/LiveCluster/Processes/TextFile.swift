@@ -2,12 +2,12 @@ internal import Glibc
 
 /// Reads and writes whole files.
 package enum TextFile {
-  /// The content; empty when there is no such file.
+  /// Returns the file's contents as UTF-8 text, or an empty string if it cannot be opened.
   package static func read(_ path: String) -> String {
     String(decoding: bytes(of: path), as: UTF8.self)
   }
 
-  /// The content; empty when there is no such file.
+  /// Returns the file's contents, or an empty array if it cannot be opened.
   package static func bytes(of path: String) -> [UInt8] {
     let descriptor = open(path, O_RDONLY | O_CLOEXEC)
     guard descriptor >= 0 else { return [] }
@@ -21,7 +21,7 @@ package enum TextFile {
     }
   }
 
-  /// Replaces the content.
+  /// Creates or overwrites the file at `path`.
   package static func write(_ bytes: some Collection<UInt8>, to path: String) throws(HarnessError) {
     let descriptor = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o644)
     guard descriptor >= 0 else { throw failure("open", path) }
@@ -34,7 +34,7 @@ package enum TextFile {
     }
   }
 
-  /// Replaces the content.
+  /// Creates or overwrites the file at `path` with UTF-8 text.
   package static func write(_ text: String, to path: String) throws(HarnessError) {
     try write(text.utf8, to: path)
   }

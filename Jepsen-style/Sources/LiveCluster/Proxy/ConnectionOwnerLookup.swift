@@ -4,7 +4,7 @@ internal import RaftTypes
 /// Identifies the node that connected to the proxy when TLS hides its hello message, by finding the
 /// descendant process that owns the remote socket.
 enum ConnectionOwnerLookup {
-  /// Returns nil if the connecting process has exited.
+  /// Returns the node that opened the connection `accepted`, or nil if its process has exited.
   static func node(_ accepted: Int32) -> NodeID? {
     guard let own = address(of: accepted, getsockname),
       let peer = address(of: accepted, getpeername),
@@ -38,7 +38,8 @@ enum ConnectionOwnerLookup {
     let netlink = socket(AF_NETLINK, Int32(SOCK_RAW.rawValue | SOCK_CLOEXEC.rawValue), sockDiag)
     guard netlink >= 0 else { return nil }
     defer { close(netlink) }
-    // An nlmsghdr and an inet_diag_req_v2, in little-endian words.
+    // Build the netlink request: an `nlmsghdr` followed by an `inet_diag_req_v2`, as little-endian
+    // 32-bit words.
     let header: [UInt32] = [72, byFamily | isRequest << 16, 0, 0]
     let filter: [UInt32] = [UInt32(AF_INET) | UInt32(IPPROTO_TCP) << 8, .max]
     let ports = UInt32(local.sin_port) | UInt32(remote.sin_port) << 16

@@ -26,7 +26,7 @@ enum LoopbackSocket {
     return socket
   }
 
-  /// The next connection of a listening socket.
+  /// Accepts a pending connection and returns its socket, or nil if there is none.
   static func accepted(_ listener: Int32) -> Int32? {
     ProcessSpawnLock.withLock {
       let socket = accept(listener, nil, nil)
@@ -36,7 +36,7 @@ enum LoopbackSocket {
     }
   }
 
-  /// Whether a connecting socket is connected.
+  /// Whether a non-blocking connect(2) succeeded. Call this once the socket is writable.
   static func isConnected(_ socket: Int32) -> Bool {
     var code: Int32 = 0
     var size = socklen_t(MemoryLayout<Int32>.size)

@@ -10,7 +10,7 @@ struct ProxiedConnection {
     let socket: Int32
     var isConnecting = false
     var unwritten: [UInt8] = []
-    /// No more data follows `unwritten`.
+    /// Whether to close the socket once the `unwritten` bytes are sent.
     var closesAfterWrite = false
     /// The remote side will send no more data.
     var reachedEOF = false
@@ -28,8 +28,8 @@ struct ProxiedConnection {
   /// Whether both sockets should be closed.
   private(set) var shouldClose = false
 
-  /// - Parameter from: The dialing node of an encrypted connection, or nil to read it from the
-  ///   hello frame.
+  /// Pairs the two sockets. `from` is the dialing node of an encrypted connection; if nil, the node
+  /// ID is read from the hello frame.
   init(inbound: Int32, outbound: Int32, from: NodeID?, to: NodeID, _ random: inout SeededRandom) {
     self.inbound = SocketState(socket: inbound)
     self.outbound = SocketState(socket: outbound, isConnecting: true)
@@ -57,11 +57,12 @@ struct ProxiedConnection {
     var events: Int32 = 0
     if hasRoom, !end.reachedEOF, !end.isConnecting { events |= POLLIN }
     if end.isConnecting || !end.unwritten.isEmpty { events |= POLLOUT }
-    // poll(2) ignores negative descriptors. Otherwise an unhandled POLLHUP would cause a busy loop.
+    // Pass -1, which poll(2) ignores, if no events are wanted. Otherwise an unhandled POLLHUP would
+    // cause a busy loop.
     return pollfd(fd: events == 0 ? -1 : end.socket, events: Int16(events), revents: 0)
   }
 
-  /// Returns the earliest release time of either direction.
+  /// Returns the earliest time at which delayed data must be forwarded in either direction.
   func deadline(_ impairments: [NetworkPath: LinkImpairment]) -> UInt64? {
     guard let forwardPath, let backwardPath else { return nil }
     let forwarded =
@@ -77,7 +78,8 @@ struct ProxiedConnection {
       if LoopbackSocket.isConnected(outbound.socket) {
         outbound.isConnecting = false
       } else {
-        // The failure reaches the dialing node through the return path, subject to its impairments.
+        // Connecting to the target failed. Queue an EOF for the dialing node, so that injected
+        // network faults delay it like any other data.
         reject(at: now)
       }
     }

@@ -14,7 +14,7 @@ struct ProxyConnectionTable {
   var listeners: [Listener] = []
   var impairments: [NetworkPath: LinkImpairment] = [:]
   private var links: [ProxiedConnection] = []
-  /// The accumulated counters of closed connections.
+  /// The counts of impaired frames from connections that have since closed, by network path.
   private var closedCounters: [NetworkPath: LinkImpairmentCounters] = [:]
   private var random: SeededRandom
   private let isEncrypted: Bool
@@ -32,7 +32,7 @@ struct ProxyConnectionTable {
     return links.reduce(into: connections) { $0 += $1.pollDescriptors() }
   }
 
-  /// The earliest release time of any connection.
+  /// The earliest time at which any connection has delayed data to forward.
   var deadline: UInt64? { links.compactMap { $0.deadline(impairments) }.min() }
 
   /// Handles the sockets in `ready` and forwards the data that is due.

@@ -4,7 +4,7 @@ internal import Determinism
 /// reads no clock.
 struct ProxyDelayQueue {
   /// The data and events that are due for delivery.
-  struct Output: Equatable {
+  struct DueData: Equatable {
     var bytes: [UInt8] = []
     /// The sender has closed the connection and all earlier data has been released.
     var isEOF = false
@@ -12,7 +12,7 @@ struct ProxyDelayQueue {
     var resetsConnection = false
   }
 
-  private enum Content {
+  private enum StreamEvent {
     case bytes([UInt8])
     case end
     case lost
@@ -20,13 +20,13 @@ struct ProxyDelayQueue {
 
   private struct QueuedItem {
     let release: UInt64
-    let content: Content
+    let content: StreamEvent
   }
 
   private(set) var effects = LinkImpairmentCounters()
   private(set) var waitingBytes = 0
   private var splitter = FrameSplitter()
-  /// Sorted by release time, then by arrival.
+  /// The data waiting to be forwarded, sorted by due time, then by arrival.
   private var queue: [QueuedItem] = []
   private var lastRelease: UInt64 = 0
   /// Whether the times in `queue` were computed for a limited bandwidth.
@@ -85,7 +85,7 @@ struct ProxyDelayQueue {
       enqueue(.bytes(chunk.bytes), release + Limits.reorderDelay)
       return
     }
-    // Preserve TCP ordering: never release before earlier data.
+    // Preserve TCP ordering: a chunk is never forwarded before one that arrived earlier.
     lastRelease = max(release, lastRelease)
     enqueue(.bytes(chunk.bytes), lastRelease)
     if isRaft, random.chance(impairment.duplication, in: 1000) {
@@ -94,23 +94,25 @@ struct ProxyDelayQueue {
     }
   }
 
-  private mutating func enqueue(_ content: Content, _ release: UInt64) {
+  private mutating func enqueue(_ content: StreamEvent, _ release: UInt64) {
     if case .bytes(let bytes) = content { waitingBytes += bytes.count }
     let index = queue.lastIndex { $0.release <= release }.map { $0 + 1 } ?? 0
     queue.insert(QueuedItem(release: release, content: content), at: index)
   }
 
-  /// Returns the next release time, or nil if the queue is empty or the link is cut.
+  /// Returns when the next item is due to be forwarded, or nil if the queue is empty or the link is
+  /// cut.
   func deadline(_ impairment: LinkImpairment) -> UInt64? {
     guard !impairment.isCut, let first = queue.first else { return nil }
     return isThrottled && impairment.bytesPerSecond == nil ? 0 : first.release
   }
 
   /// Removes and returns everything that is due at `now`.
-  mutating func release(_ impairment: LinkImpairment, at now: UInt64) -> Output {
-    var release = Output()
+  mutating func release(_ impairment: LinkImpairment, at now: UInt64) -> DueData {
+    var release = DueData()
     guard !impairment.isCut else { return release }
-    // A megabyte of backlog would keep the link down for many seconds after the fault has ended.
+    // Flush the backlog once the bandwidth limit is lifted. Draining it at the throttled rate would
+    // block the link for many seconds after the fault.
     if isThrottled, impairment.bytesPerSecond == nil {
       queue = queue.map { QueuedItem(release: min($0.release, now), content: $0.content) }
       (lastRelease, isThrottled) = (min(lastRelease, now), false)

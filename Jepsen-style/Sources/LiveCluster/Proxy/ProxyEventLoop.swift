@@ -67,7 +67,8 @@ final class ProxyEventLoop: Sendable {
 
   private func wakeUp() { _ = write(wakeupPipe.writes, [1], 1) }
 
-  // Rounded up: a frame that leaves a little late is better than a thread that spins.
+  // Returns the poll(2) timeout in milliseconds, rounded up so that the loop does not spin just
+  // before the deadline.
   private func timeout(until deadline: UInt64?) -> Int32 {
     guard let deadline else { return 1000 }
     let now = clock.now

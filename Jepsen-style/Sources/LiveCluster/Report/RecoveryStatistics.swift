@@ -2,7 +2,7 @@ package import Histories
 
 /// Measures the cluster's availability after all faults were healed.
 package struct RecoveryStatistics: Equatable, Sendable {
-  /// Requests that began after the end of the faults.
+  /// The number of requests that started after the last fault was healed.
   package private(set) var requests = 0
   /// The number of requests that got a response within `Limits.responseTime`.
   package private(set) var completedInTime = 0
@@ -10,7 +10,8 @@ package struct RecoveryStatistics: Equatable, Sendable {
   /// if there was none.
   package private(set) var lastUnanswered: UInt64?
 
-  /// - Parameter end: when the last fault was undone, in nanoseconds since the beginning.
+  /// Evaluates the operations that started after `end`, the time at which the last fault was
+  /// healed, in nanoseconds since the start of the run.
   package init(_ history: History, after end: UInt64) {
     for operation in history.operations {
       guard let startTime = operation.invokedAt, startTime >= end else { continue }

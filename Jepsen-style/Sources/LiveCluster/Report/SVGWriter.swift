@@ -1,4 +1,4 @@
-/// Writes a drawing as SVG: the few shapes that a timeline needs.
+/// Builds an SVG document from rectangles, lines and text.
 struct SVGWriter {
   private var body = ""
   let width: Double

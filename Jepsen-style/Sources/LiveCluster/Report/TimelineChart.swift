@@ -110,7 +110,7 @@ struct TimelineChart {
       top - 8)
   }
 
-  // From 0.1 ms to 10 s, a fifth of the height for each power of ten.
+  // Maps a latency to a y coordinate on a logarithmic axis from 0.1 ms to 10 s.
   private func latencyY(_ milliseconds: Double, _ top: Double) -> Double {
     let powers = log10(min(max(milliseconds, 0.1), 10_000)) + 1
     return top + Self.plotHeight * (1 - powers / 5)

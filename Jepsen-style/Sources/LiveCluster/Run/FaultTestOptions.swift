@@ -22,7 +22,7 @@ package struct FaultTestOptions: Sendable {
   package var network: NetworkKind
   /// The directory for the report.
   package var directory: String
-  /// Another version of kvnode, for `NemesisKind.version`.
+  /// The path of a second kvnode version, which the `version` fault switches nodes to.
   package var otherKvnode: String?
   package var isInsecure = false
 
@@ -39,13 +39,13 @@ package struct FaultTestOptions: Sendable {
     self.directory = directory
   }
 
-  /// The strongest mode that the selected faults allow. The proxy cannot duplicate or reorder
-  /// encrypted messages, and an older version may lack TLS and authentication.
+  /// The strongest security mode that the selected faults allow. The proxy cannot duplicate or
+  /// reorder encrypted messages, and an older kvnode may lack TLS and authentication.
   package var security: SecurityMode {
     if isInsecure || nemeses.contains(.version) { return .off }
     return nemeses.contains(.duplicate) || nemeses.contains(.reorder) ? .clientsOnly : .full
   }
 
-  /// Whether nodes run with a wall clock that the nemesis sets.
+  /// Whether any selected fault changes the nodes' wall clocks.
   var skewsClocks: Bool { nemeses.contains(.clock) || nemeses.contains(.date) }
 }

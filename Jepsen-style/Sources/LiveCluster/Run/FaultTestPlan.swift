@@ -1,7 +1,8 @@
-/// The runs of one command: one, or a matrix of workloads and nemeses.
+/// The list of fault-injection runs for one `faultlab live` command: a single run, or every
+/// combination of workload and fault kind.
 package struct FaultTestPlan: Sendable {
   private var runs: [FaultTestOptions] = []
-  /// Messages about the coverage that is skipped because this machine does not support it.
+  /// A message for each fault or workload that is skipped because this machine does not support it.
   private var uncovered: [String] = []
 
   /// - Throws: `HarnessError` if a name is unknown or an explicitly requested fault is unavailable.
@@ -59,7 +60,8 @@ package struct FaultTestPlan: Sendable {
       let verdict = try await FaultTestRun(options).run()
       verdicts.append(verdict)
       if runs.count > 1, verdict.conclusion == .passed {
-        // Each run writes about 500 MB of data. Keep only the logs of runs that passed.
+        // Each run writes about 500 MB, so delete the data directories of a run that passed. Its
+        // logs are kept.
         for node in 1...options.nodes { Directory.empty("\(options.directory)/nodes/n\(node)") }
       }
       emit(runs.count == 1 ? "\(verdict)" : verdict.line)

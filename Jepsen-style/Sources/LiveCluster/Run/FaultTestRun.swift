@@ -75,7 +75,8 @@ package struct FaultTestRun: Sendable {
     let load = WorkloadRunner(options.workload.make(), stores, recording)
     let faultsEnd = UInt64(max(1, options.seconds - options.recovery)) * 1_000_000_000
     let (nemesisRandom, loadRandom) = (random.split(), random.split())
-    // Another version may not have etcd's API.
+    // Skip the etcdctl workload in mixed-version tests, because the older kvnode may not serve the
+    // etcd API.
     let hasEtcd = EtcdctlWorkload.unavailableReason == nil && !options.nemeses.contains(.version)
     let etcd = hasEtcd ? EtcdctlWorkload(nodes, in: options.directory + "/nodes", stopwatch) : nil
     let etcdRandom = random.split()

@@ -34,7 +34,8 @@ final class StatusAccuracyChecker: Sendable {
         // Skip older releases, which may report readiness too early.
         guard !nodes.runsOtherVersion(id) else { continue }
         let isReady = await nodes.get("/readyz", of: id)?.status == 200
-        // Read the status after /readyz: within one process, the applied index never decreases.
+        // Read the status after /readyz. The applied index never decreases within a process, so a
+        // node that lags now also lagged when it reported ready.
         guard let status = await ClusterHealthCheck(nodes, client).status(id) else { continue }
         let known = commits.last { $0.seenAt + Limits.readyLag < stopwatch.now }?.index ?? .zero
         if isReady, status.pid == process, status.appliedIndex < known {
@@ -51,8 +52,9 @@ final class StatusAccuracyChecker: Sendable {
     }
   }
 
-  /// The first status in which a voter may fail, or else the last one. A status does not count a
-  /// voter whose report is late, so a single one proves nothing on a busy machine.
+  /// Polls the cluster status until it reports that at least one voter may fail, and returns the
+  /// last status on timeout. One sample is not enough: on a busy machine, a voter that reports late
+  /// is briefly not counted.
   private func statusWithFaultTolerance() async -> ClusterStatus? {
     let stopwatch = Stopwatch()
     while true {
@@ -62,8 +64,8 @@ final class StatusAccuracyChecker: Sendable {
     }
   }
 
-  /// Kills as many voters of a healthy cluster as its status reports it can lose, and checks that a
-  /// write still succeeds.
+  /// Kills as many voters as the cluster status claims can be tolerated, and checks that a write
+  /// still succeeds.
   /// - Returns: The violations found.
   func verifyFaultTolerance() async throws(HarnessError) -> [String] {
     guard let status = await statusWithFaultTolerance() else { return ["nobody tells the status"] }

@@ -6,7 +6,7 @@ package struct Stopwatch: Sendable {
 
   package init() { begin = Self.reading() }
 
-  /// Nanoseconds since the beginning.
+  /// Nanoseconds since the stopwatch was created.
   package var now: UInt64 { Self.reading() - begin }
 
   private static func reading() -> UInt64 {

@@ -5,7 +5,7 @@ internal import KeyValueClient
 internal import RaftTypes
 internal import Synchronization
 
-/// The clients of a run: two at each node, and two at the virtual address if there is one.
+/// Runs a workload with two clients per node, plus two that use the VIP if there is one.
 struct WorkloadRunner: Sendable {
   private let workload: any Workload
   private let clients: [WorkloadClient]
@@ -17,8 +17,9 @@ struct WorkloadRunner: Sendable {
     }
   }
 
-  /// Returns when every client has been served once. Each node must verify the password first,
-  /// which on a busy machine would last into the faults and leave them without load.
+  /// Creates the clients and waits until each has completed a request. The first request needs a
+  /// slow password check; on a busy machine, the first faults would otherwise be injected before
+  /// there is any load.
   static func connect(to nodes: ClusterProcesses) async throws(HarnessError) -> [KeyValueClient] {
     let endpoints = nodes.ids.map(nodes.endpoint) + (nodes.virtualAddress.map { [$0] } ?? [])
     let stores = (endpoints + endpoints).map {
@@ -53,14 +54,14 @@ struct WorkloadRunner: Sendable {
     var random = random
     while !client.recording.isFinished {
       let gotResponse = await workload.performOperation(client, &random)
-      // Pause so that two cores suffice for the nodes, clients and faults.
+      // Pause between operations to limit CPU use, so that the whole test can run on two cores.
       let pause = gotResponse ? 1 + random.below(5) : 20 + random.below(30)
       try? await Task.sleep(for: .milliseconds(pause))
     }
   }
 
-  /// Distributes the final reads over the clients. A client whose endpoint keeps failing leaves
-  /// them to the others.
+  /// Reads the final state of all keys, sharing the reads among the clients. A client stops after
+  /// two failures, and the other clients take over its reads.
   func readAll() async {
     let pending = PendingReads(workload.finalReads())
     await withTaskGroup(of: Void.self) { group in
@@ -78,7 +79,7 @@ struct WorkloadRunner: Sendable {
   }
 }
 
-/// The final reads that no client has completed yet.
+/// A queue of the end-of-run verification reads that no client has completed yet.
 private final class PendingReads: Sendable {
   typealias Read = @Sendable (WorkloadClient) async -> Bool
 

@@ -94,7 +94,8 @@ extension AppendWorkload.ListOperation {
 
   fileprivate var range: KeyRange { .key(Array(key.utf8)[...]) }
 
-  /// Returns the history form `[name key value]`. `list` is the value that was read.
+  /// Encodes the operation for the history as `[name key value]`. For a read, `list` is the stored
+  /// text.
   fileprivate func history(_ list: String?) -> HistoryValue {
     switch self {
     case .append(let key, let element): .list([.text("append"), .text(key), .integer(element)])

@@ -7,8 +7,8 @@ internal import KeyValueClient
 internal import Properties
 internal import RaftTypes
 
-/// Runs beside every workload: etcd's own `etcdctl` and a client of `/v1` read, write and
-/// compare-and-set the same keys, and their joint history must be linearizable.
+/// A background workload in which `etcdctl` and a client of Quoin's native API read, write and
+/// compare-and-set the same keys. Their combined history must be linearizable.
 struct EtcdctlWorkload: Sendable {
   let recording: SharedHistoryRecorder
   private let nodes: ClusterProcesses
@@ -122,7 +122,8 @@ struct EtcdctlWorkload: Sendable {
     let exitStatus = await process?.exitStatus(within: .seconds(5))
     let output = TextFile.read(log)
     guard exitStatus == .exit(0) else {
-      // The credentials and permissions are valid, so a denial is reported as an error.
+      // The test user's credentials and permissions are valid, so a denial must fail the run
+      // instead of counting as a timeout.
       let isDenied = output.contains("invalid user ID") || output.contains("permission denied")
       throw ClientError(
         isDenied ? .permissionDenied : .timeout, output, outcome: .unknown, retryable: false)

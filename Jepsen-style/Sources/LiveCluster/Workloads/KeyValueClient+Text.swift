@@ -3,12 +3,13 @@ internal import Histories
 internal import KeyValueClient
 
 extension KeyValueClient {
-  /// The text of a key; nil when there is no such key.
+  /// Returns the key's value as a string, or nil if the key does not exist.
   func text(_ key: String) async throws(ClientError) -> String? {
     try await get(Array(key.utf8)[...]).map { String(decoding: $0.value, as: UTF8.self) }
   }
 
-  /// The text of a key and the revision that wrote it, 0 when there is no such key.
+  /// Returns the key's value as a string and its modification revision, or nil and 0 if the key
+  /// does not exist.
   func versioned(_ key: String) async throws(ClientError) -> (text: String?, revision: Revision) {
     let found = try await get(Array(key.utf8)[...])
     return (found?.text, found?.modRevision ?? Revision(0))

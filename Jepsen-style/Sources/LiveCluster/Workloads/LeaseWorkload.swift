@@ -8,7 +8,8 @@ internal import Synchronization
 /// Attaches keys to leases, renews them a few times and lets them expire. A key must survive the
 /// full TTL after the last renewal was sent, and expire soon after.
 final class LeaseWorkload: Workload {
-  /// The history records only the puts. This class checks the expiry times itself.
+  /// The history checker sees only the puts, as additions to a set. This class checks lease expiry
+  /// times itself.
   let property = ConsistencyProperty.set
   private let keySet = RotatingKeySet("e", width: 1, lifetime: 1_000_000)
   private let violations = Mutex<[String]>([])
@@ -31,7 +32,7 @@ final class LeaseWorkload: Workload {
         try await client.store.put(timing.key, "x", lease: id, ifUnknown: .sendAgain)
         lease = id
       } catch {
-        // The put may have taken longer than the lease's TTL.
+        // A missing lease is legitimate here if the put took longer than the lease's TTL.
         guard error.code == .leaseNotFound else { throw error }
         checkNotEarly(timing, endedBy: .now)
         return .contended
@@ -47,7 +48,7 @@ final class LeaseWorkload: Workload {
     return isPut
   }
 
-  /// - Returns: False if the lease has expired.
+  /// Renews the lease and updates `timing`. Returns false if the lease has expired.
   private func renew(_ lease: LeaseID, _ timing: inout LeaseTiming, _ store: KeyValueClient) async
     -> Bool
   {
@@ -87,13 +88,14 @@ final class LeaseWorkload: Workload {
     }
   }
 
-  /// Returns nil if the request fails.
+  /// Returns whether the key exists, or nil if the request fails.
   private func exists(_ key: String, _ store: KeyValueClient) async -> Bool? {
     do throws(ClientError) { return try await store.text(key) != nil } catch { return nil }
   }
 
   private static let pause = Duration.milliseconds(50)
-  /// Expiry is guaranteed within one second. Another second allows for a busy test machine.
+  /// The maximum time that a key may outlive its lease: the guaranteed one second, plus one second
+  /// for a busy test machine.
   private static let expiryTolerance = Duration.seconds(2)
 
   private func checkNotEarly(_ timing: LeaseTiming, endedBy end: ContinuousClock.Instant) {
@@ -110,7 +112,7 @@ final class LeaseWorkload: Workload {
     let timeToLive: Duration
     /// When the last acknowledged renewal was sent.
     var sent: ContinuousClock.Instant
-    /// When the last renewal that may have been applied completed.
+    /// The completion time of the latest renewal request that succeeded or had an unknown outcome.
     var responded: ContinuousClock.Instant
   }
 }

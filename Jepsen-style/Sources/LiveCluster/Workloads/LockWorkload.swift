@@ -33,8 +33,8 @@ struct LockWorkload: Workload {
     Self.keys.map { key in { await RegisterWorkload.read(key, $0) } }
   }
 
-  /// Returns nil if another client holds the lock. Errors count as not applied, because the
-  /// increment has not started yet.
+  /// Acquires the counter's lock, or returns nil if another client holds it. Errors are marked as
+  /// not applied, because the counter has not been written yet.
   private static func lock(
     _ key: String, _ client: WorkloadClient
   ) async throws(ClientError) -> HeldLock? {

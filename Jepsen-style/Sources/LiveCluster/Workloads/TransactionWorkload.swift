@@ -80,7 +80,8 @@ final class TransactionWorkload: Workload {
 }
 
 extension TransactionWorkload.KeyOperation {
-  /// Returns the history form `[name key value]`. `read` is the value that was read.
+  /// Encodes the operation for the history as `[name key value]`. `read` is the value that a read
+  /// returned.
   fileprivate func history(_ read: HistoryValue) -> HistoryValue {
     switch self {
     case .read(let key): .list([.text("r"), .text(key), read])

@@ -35,7 +35,8 @@ final class WatchWorkload: Workload {
       return collector
     }
     return await client.record("read", key: .text(set)) { () throws(ClientError) in
-      // All earlier additions precede this marker, so the watch must deliver them before it.
+      // Write a marker key. Once the watch reaches the marker's revision, it must have delivered
+      // every earlier write.
       let marker = try await client.store.put("w/mark", "\(client.process)", ifUnknown: .sendAgain)
       return .ok(.list(try await collector.elements(of: set, upTo: marker.revision)))
     }

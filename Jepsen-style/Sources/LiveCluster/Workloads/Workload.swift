@@ -8,7 +8,7 @@ protocol Workload: Sendable {
   func performOperation(_ client: WorkloadClient, _ random: inout SeededRandom) async -> Bool
   /// Returns the reads that record the final state.
   func finalReads() -> [@Sendable (WorkloadClient) async -> Bool]
-  /// Violations that the history cannot express.
+  /// Violations that the workload detected itself, because the history checker cannot see them.
   var problems: [String] { get }
 }
 
@@ -16,7 +16,7 @@ extension Workload {
   var problems: [String] { [] }
 }
 
-/// The workloads by name.
+/// The workloads that can be selected on the command line.
 package enum WorkloadKind: String, CaseIterable, Sendable {
   case register, cas, txn, append, counter, watch, lock, lease
 

@@ -5,10 +5,10 @@ internal import KeyValueClient
 /// A sequential client that sends requests to the cluster and records them in the history.
 struct WorkloadClient: Sendable {
   /// The result of an operation that did not throw.
-  enum Response {
+  enum OperationResult {
     /// The operation succeeded. If the value is nil, the argument is recorded as the result.
     case ok(HistoryValue?)
-    /// Every attempt lost to another client, so nothing was applied.
+    /// Every attempt conflicted with another client, so the operation had no effect.
     case contended
   }
 
@@ -22,7 +22,7 @@ struct WorkloadClient: Sendable {
   @discardableResult
   func record(
     _ function: String, key: HistoryValue? = nil, _ argument: HistoryValue = .null,
-    _ body: () async throws(ClientError) -> Response
+    _ body: () async throws(ClientError) -> OperationResult
   ) async -> Bool {
     guard recording.invoke(process, function, key: key, argument) else { return false }
     do throws(ClientError) {

@@ -1,6 +1,6 @@
 public import Histories
 
-/// The checker of linearizability for any sequential model.
+/// Checks whether a history is linearizable with respect to a sequential model.
 public enum Linearizability {
   /// An object's sequential model and the calls observed on it. A history is linearizable if each
   /// object's subhistory is (Herlihy and Wing, 1990, theorem 1).
@@ -24,8 +24,8 @@ public enum Linearizability {
     }
   }
 
-  /// Checks each object in turn with a shared budget. A violation takes precedence over undecided
-  /// objects.
+  /// Checks each object in turn, sharing one work budget. A violation is reported even if the check
+  /// of an earlier object was inconclusive.
   public static func check<Model: SequentialModel>(
     _ objects: [Object<Model>], of history: History, budget: LinearizabilityBudget = .standard
   ) -> LinearizabilityResult {
@@ -55,14 +55,14 @@ public enum Linearizability {
       let outcome = search.run()
       steps = search.steps
       guard case .tooNarrow = outcome, width < widest else { return outcome }
-      width = min(width * Self.widening, widest)
+      width = min(width * Self.widthGrowthFactor, widest)
     }
   }
 
-  // A linearizable history usually has many linearizations, so a narrow search almost always finds
-  // one.
+  // The number of candidate orders that the first search attempt keeps. A few are almost always
+  // enough, because a linearizable history usually has many valid orders.
   private static let firstWidth = 4
-  private static let widening = 16
+  private static let widthGrowthFactor = 16
 
   private static func witness<Model: SequentialModel>(
     _ counterexample: LinearizationSearch<Model>.Counterexample, _ object: Object<Model>,

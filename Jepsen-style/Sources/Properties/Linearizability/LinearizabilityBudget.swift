@@ -1,9 +1,11 @@
 /// The work that a check may do before it returns `undecided`. All objects of a history share one
 /// budget.
 public struct LinearizabilityBudget: Hashable, Sendable {
-  /// The maximum number of model steps and configuration comparisons.
+  /// The maximum number of search steps. A step applies one call to the model or compares two
+  /// search states.
   public var steps: Int
-  /// The maximum number of configurations in memory, at about 100 bytes each.
+  /// The maximum number of search states (candidate orders) kept in memory, at about 100 bytes
+  /// each.
   public var configurations: Int
 
   public init(steps: Int, configurations: Int) {

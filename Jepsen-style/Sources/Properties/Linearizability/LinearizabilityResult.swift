@@ -17,16 +17,18 @@ public struct LinearizabilityWitness: Sendable {
   public let key: HistoryValue?
   /// The length of the linearizable prefix: all events before the completion of `blocked`.
   public let explainedEvents: Int
-  /// The number of operations in the linearization of that prefix.
+  /// The number of operations in the valid order found for the history's linearizable prefix.
   public let explainedOperations: Int
-  /// The last operations of that linearization, up to `Limits.witnessOperations`.
+  /// The last operations of the valid order found for the linearizable prefix, at most
+  /// `Limits.witnessOperations`.
   public let order: [HistoryOperation]
   /// The first operation that cannot be linearized, given the responses of all operations.
   public let blocked: HistoryOperation
   /// The operations concurrent with `blocked`, none of which can make it valid. Limited to the
   /// latest `Limits.witnessOperations`.
   public let open: [HistoryOperation]
-  /// The states in which the object could be, at most `Limits.witnessStates`.
+  /// The object's possible states at the point where linearization fails, at most
+  /// `Limits.witnessStates`.
   public let states: [String]
 }
 

@@ -1,23 +1,25 @@
 /// Searches for a linearization of the calls on one object.
 ///
 /// Uses just-in-time linearization (Lowe, "Testing for linearizability", 2017, after Wing and Gong,
-/// 1993). Events are processed in order, keeping all possible configurations. When a call
-/// completes, each configuration that lacks it is extended by sequences of open calls that end with
-/// it. If none remains, the preceding events are the longest linearizable prefix.
+/// 1993). Events are processed in order, keeping all possible configurations (candidate orders).
+/// When a call completes, each configuration that lacks it is extended by sequences of pending
+/// calls that end with it. If none remains, the preceding events are the longest linearizable
+/// prefix.
 ///
 /// Three reductions keep the set small without changing the result:
 /// - A read is linearized as soon as the state matches, since it has no side effects.
 /// - Equal calls with unknown outcomes are used in invocation order.
-/// - Dominated configurations are dropped (`SearchConfiguration.constraints`).
+/// - Dominated configurations are dropped (`LinearizationCandidate.constraints`).
 ///
-/// A width limit prunes configurations. Success is still conclusive, but a failure must be retried
-/// with a greater width. Linearizable histories rarely need that.
+/// At most `width` configurations are kept. Success is still conclusive, but a failure after
+/// pruning must be retried with a greater width. Linearizable histories rarely need that.
 struct LinearizationSearch<Model: SequentialModel> {
-  /// The result of searching one object.
+  /// The result of searching for a linearization of one object's calls.
   enum Outcome {
     case linearizable
     case blocked(Counterexample)
-    /// The search failed after pruning configurations, so the result is inconclusive.
+    /// No linearization was found, but candidates were discarded to stay within `width`, so the
+    /// result is inconclusive.
     case tooNarrow
     case outOfSteps
   }
@@ -32,10 +34,10 @@ struct LinearizationSearch<Model: SequentialModel> {
     let states: [Model.State]
   }
 
-  private typealias Config = SearchConfiguration<Model.State>
-  private typealias Configs = SearchConfigurationSet<Model.State>
+  private typealias Config = LinearizationCandidate<Model.State>
+  private typealias Configs = LinearizationCandidateSet<Model.State>
 
-  private struct OpenCall {
+  private struct PendingCall {
     let call: Model.Call
     let slot: Int
     let operation: Int
@@ -44,21 +46,23 @@ struct LinearizationSearch<Model: SequentialModel> {
   private let model: Model
   private let calls: [TimedCall<Model.Call>]
   private let width: Int
-  private var isComplete = true
-  private var trail = LinearizationTrail()
+  private var isExhaustive = true
+  private var trail = LinearizationOrderTree()
   private var frontier: [Config]
-  private var openReads: [OpenCall] = []
-  private var openWrites: [OpenCall] = []
+  private var openReads: [PendingCall] = []
+  private var openWrites: [PendingCall] = []
   // Calls with unknown outcomes, grouped by equality and in invocation order.
-  private var unknowns: [[OpenCall]] = []
+  private var unknowns: [[PendingCall]] = []
   private var unknownGroupIndexes: [Model.Call: Int] = [:]
   private var freeSlots: [Int] = []
   private var slotCount = 0
 
-  /// The remaining budget of model steps and dominance comparisons.
+  /// The remaining work budget. Applying a call to the model or comparing two configurations costs
+  /// one step.
   private(set) var steps: Int
 
-  /// The capacity of the visited and reached sets, as a multiple of the width.
+  /// The maximum size of each working set of configurations in `extend`, as a multiple of the
+  /// search width.
   static var capacityPerWidth: Int { 4 }
 
   /// - Parameters:
@@ -70,7 +74,7 @@ struct LinearizationSearch<Model: SequentialModel> {
     self.calls = calls
     self.width = width
     self.steps = steps
-    frontier = [Config(state: model.initial, trail: LinearizationTrail.start)]
+    frontier = [Config(state: model.initial, trail: LinearizationOrderTree.start)]
   }
 
   mutating func run() -> Outcome {
@@ -88,20 +92,21 @@ struct LinearizationSearch<Model: SequentialModel> {
       let passed = complete(calls[index].operation, isRead: isRead)
       guard steps > 0 else { return .outOfSteps }
       guard passed else {
-        return isComplete ? .blocked(counterexample(at: event, calls[index].operation)) : .tooNarrow
+        return isExhaustive
+          ? .blocked(counterexample(at: event, calls[index].operation)) : .tooNarrow
       }
       collectTrail()
     }
     return .linearizable
   }
 
-  // MARK: Opening
+  // MARK: Invocation events
 
   private mutating func open(_ call: TimedCall<Model.Call>) {
     guard call.completed != nil else {
-      // A read with an unknown outcome constrains nothing.
+      // Ignore a read with an unknown outcome: it changes no state and has no result to check.
       guard !model.isReadOnly(call.call) else { return }
-      let unknown = OpenCall(call: call.call, slot: takeSlot(), operation: call.operation)
+      let unknown = PendingCall(call: call.call, slot: takeSlot(), operation: call.operation)
       if let position = unknownGroupIndexes[call.call] {
         unknowns[position].append(unknown)
       } else {
@@ -110,7 +115,7 @@ struct LinearizationSearch<Model: SequentialModel> {
       }
       return
     }
-    let opened = OpenCall(call: call.call, slot: takeSlot(), operation: call.operation)
+    let opened = PendingCall(call: call.call, slot: takeSlot(), operation: call.operation)
     guard model.isReadOnly(call.call) else {
       openWrites.append(opened)
       return
@@ -132,10 +137,10 @@ struct LinearizationSearch<Model: SequentialModel> {
     return slotCount - 1
   }
 
-  // MARK: Completing
+  // MARK: Completion events
 
-  // Advances every configuration past the completion of `operation`. Returns false if none
-  // survives.
+  // Handles the completion of `operation` by keeping only the candidate orders in which it can have
+  // taken effect. Returns false if there are none.
   private mutating func complete(_ operation: Int, isRead: Bool) -> Bool {
     let list = isRead ? openReads : openWrites
     guard let position = list.firstIndex(where: { $0.operation == operation }) else {
@@ -162,8 +167,8 @@ struct LinearizationSearch<Model: SequentialModel> {
     return true
   }
 
-  // A completed call's bit is set in every configuration, so clear it and drop any that become
-  // dominated.
+  // Clears a completed call's bit in every configuration so that its slot can be reused, and drops
+  // configurations that become redundant.
   private mutating func clearSlot(_ slot: Int) {
     guard frontier.count > 1 else {
       for index in frontier.indices { frontier[index].done.remove(slot) }
@@ -177,10 +182,11 @@ struct LinearizationSearch<Model: SequentialModel> {
     frontier = kept.live
   }
 
-  // Keeps the least constrained configurations, which have the most continuations.
+  // Prunes `configs` to at most `width`, keeping those with the fewest constraints, which are the
+  // most likely to lead to a valid order.
   private mutating func narrowed(_ configs: [Config]) -> [Config] {
     guard configs.count > width else { return configs }
-    isComplete = false
+    isExhaustive = false
     let constraintCounts = configs.map(\.constraints.count)
     // Break ties by index, so that the order does not depend on the sort algorithm.
     let order = configs.indices.sorted { (constraintCounts[$0], $0) < (constraintCounts[$1], $1) }
@@ -191,9 +197,10 @@ struct LinearizationSearch<Model: SequentialModel> {
     isRead ? !config.constraints.contains(slot) : config.done.contains(slot)
   }
 
-  // Extends `seeds` by every sequence of open calls that ends when `target` takes effect.
+  // Extends each configuration in `seeds` with every valid sequence of pending calls that ends with
+  // `target` taking effect, and adds the results to `reached`.
   private mutating func extend(
-    _ seeds: [Config], until target: OpenCall, isRead: Bool, into reached: inout Configs
+    _ seeds: [Config], until target: PendingCall, isRead: Bool, into reached: inout Configs
   ) {
     var visited = Configs()
     for seed in seeds { visited.insert(seed) }
@@ -207,7 +214,7 @@ struct LinearizationSearch<Model: SequentialModel> {
       for (successor, open) in successors(of: config, first: isRead ? nil : target) {
         let reachesTarget = hasEffect(target.slot, isRead: isRead, in: successor)
         guard (reachesTarget ? reached.inserted.count : visited.inserted.count) < capacity else {
-          isComplete = false
+          isExhaustive = false
           if reachesTarget { return }
           continue
         }
@@ -221,11 +228,12 @@ struct LinearizationSearch<Model: SequentialModel> {
     }
   }
 
-  // Try the target first, because its direct successor dominates longer sequences.
+  // Returns the configurations that result from applying one pending call to `config`. `target` is
+  // tried first, because applying it directly can make longer sequences redundant.
   private mutating func successors(
-    of config: Config, first target: OpenCall?
-  ) -> [(Config, OpenCall)] {
-    var successors: [(Config, OpenCall)] = []
+    of config: Config, first target: PendingCall?
+  ) -> [(Config, PendingCall)] {
+    var successors: [(Config, PendingCall)] = []
     if let target { addSuccessor(target, isUnknown: false, in: config, &successors) }
     for open in openWrites where open.slot != target?.slot && !config.done.contains(open.slot) {
       addSuccessor(open, isUnknown: false, in: config, &successors)
@@ -238,8 +246,9 @@ struct LinearizationSearch<Model: SequentialModel> {
     return successors
   }
 
-  // Binary search works because used calls precede unused ones.
-  private func firstUnused(of equal: [OpenCall], in config: Config) -> OpenCall? {
+  // Returns the first of these identical calls that `config` has not linearized yet. They are
+  // linearized in order, so a binary search finds it.
+  private func firstUnused(of equal: [PendingCall], in config: Config) -> PendingCall? {
     var low = 0
     var high = equal.count
     while low < high {
@@ -250,11 +259,13 @@ struct LinearizationSearch<Model: SequentialModel> {
   }
 
   private mutating func addSuccessor(
-    _ open: OpenCall, isUnknown: Bool, in config: Config, _ successors: inout [(Config, OpenCall)]
+    _ open: PendingCall, isUnknown: Bool, in config: Config,
+    _ successors: inout [(Config, PendingCall)]
   ) {
     steps -= 1
     guard let state = model.apply(open.call, to: config.state) else { return }
-    // An unknown-outcome call that leaves the state unchanged would only add a constraint.
+    // Skip a call with an unknown outcome if it would not change the state. Leaving it unused keeps
+    // it available for later.
     guard !(isUnknown && state == config.state) else { return }
     var successor = config
     successor.state = state
@@ -273,7 +284,8 @@ struct LinearizationSearch<Model: SequentialModel> {
     }
   }
 
-  // Appends the operation, if any, and the reads that it satisfied to the trail.
+  // Records in `trail` that `operation`, if any, and the reads that it satisfied were linearized.
+  // Returns the last trail node.
   private mutating func record(_ operation: Int?, from config: Config, to next: Config) -> Int32 {
     var node = config.trail
     if let operation { node = trail.append(operation, after: node) }
@@ -292,7 +304,7 @@ struct LinearizationSearch<Model: SequentialModel> {
       guard states.count < Limits.witnessStates else { break }
       states.append(config.state)
     }
-    let node = frontier.first?.trail ?? LinearizationTrail.start
+    let node = frontier.first?.trail ?? LinearizationOrderTree.start
     let open = openReads + openWrites + unknowns.flatMap { $0 }
     return Counterexample(
       operation: operation, event: event,

@@ -6,7 +6,8 @@
 struct RegisterHistorySimplifier {
   typealias Call = RegisterModel.Call
 
-  /// Represents every value that no call observed. Real values are numbered from zero.
+  /// A placeholder for all written values that no call ever read or compared. Real values have IDs
+  /// from zero up.
   static let unobserved: Int32 = -1
 
   /// Values that a compare-and-set expected but did not find.
@@ -34,9 +35,9 @@ struct RegisterHistorySimplifier {
     return remaining.map { $0.completed == nil ? $0.with(Self.normalized($0.call, observed)) : $0 }
   }
 
-  // Removing a write leaves the previous value in place until the next write. That changes no
-  // response if the written value was never observed and no compare-and-set reported a mismatch on
-  // the previous value.
+  // Whether a call with an unknown outcome can be dropped without changing the check's result.
+  // Dropping a write leaves the previous value in place, which is harmless if the written value was
+  // never observed and no compare-and-set reported a mismatch on the previous value.
   private func isRemovable(_ call: Call, _ observed: Set<Int32>, _ written: Set<Int32>) -> Bool {
     switch call {
     case .read, .mismatch: true
@@ -47,7 +48,7 @@ struct RegisterHistorySimplifier {
     }
   }
 
-  /// The values that some response depends on.
+  /// Returns the values that a read returned or a compare-and-set compared against.
   private func observed(by calls: [TimedCall<Call>]) -> Set<Int32> {
     var observed = mismatched
     for timed in calls {
@@ -70,8 +71,9 @@ struct RegisterHistorySimplifier {
     return written
   }
 
-  // Unobserved values are indistinguishable, and merging them makes states and calls equal.
-  // Completed calls keep their values for counterexample reports.
+  // Replaces a written value that was never observed with `unobserved`, so that the search can
+  // treat such calls as identical. Not used for completed calls, whose values appear in
+  // counterexamples.
   private static func normalized(_ call: Call, _ observed: Set<Int32>) -> Call {
     switch call {
     case .read, .mismatch: call

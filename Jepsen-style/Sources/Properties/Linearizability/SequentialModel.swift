@@ -3,7 +3,8 @@
 /// A call includes both request and response. The model returns the next state, or reports that the
 /// response is impossible.
 public protocol SequentialModel: Sendable {
-  /// Equal states must behave alike from then on. Compared and hashed often: keep it small.
+  /// The object's state. Equal states must respond identically to all future calls. Keep it small,
+  /// because the search compares and hashes it often.
   associatedtype State: Hashable & Sendable
   /// A request with its response. Equal calls must be interchangeable.
   associatedtype Call: Hashable & Sendable

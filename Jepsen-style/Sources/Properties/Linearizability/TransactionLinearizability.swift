@@ -8,7 +8,8 @@ public import Histories
 /// that no transaction connects are checked separately.
 public enum TransactionLinearizability {
   public static let functions = ["txn"]
-  /// The names of micro-operations.
+  /// The operations allowed inside a transaction: read, write, equality condition and
+  /// compare-and-set.
   public static let parts = ["r", "w", "eq", "cas"]
 
   public static func check(

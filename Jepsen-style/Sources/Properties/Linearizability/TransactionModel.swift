@@ -1,7 +1,7 @@
 /// The sequential model of atomic transactions over several registers. Keys and values are interned
 /// as integers.
 public struct TransactionModel: SequentialModel {
-  /// A micro-operation. It sees earlier writes of the same transaction.
+  /// One step of a transaction. It observes the earlier writes of the same transaction.
   public enum Part: Hashable, Sendable {
     /// A read's result or a condition's expected value. Nil if the result is unknown.
     case read(key: Int, Int32?)

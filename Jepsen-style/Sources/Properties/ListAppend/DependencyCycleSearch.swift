@@ -7,12 +7,14 @@ struct DependencyCycleSearch {
   private let graph: DependencyGraph
   private let operations: [HistoryOperation]
   private let keys: [HistoryValue]
-  // Of two cycles through one transaction, the one found first is the simpler.
+  // Whether each transaction belongs to a component with a reported cycle. Simpler anomalies are
+  // searched first, so later cycles in that component are skipped.
   private var isReported: [Bool]
   private var anomalies: [ListAppendAnomaly] = []
 
-  /// How many edges per component to try as the single anti-dependency, since each costs a
-  /// traversal. If all fail, the cycle is reported as G2-item.
+  /// The maximum number of starting edges to try per strongly connected component, since each costs
+  /// a graph traversal. A G-single cycle missed because of this limit is reported as the more
+  /// general G2-item.
   private static let triedEdges = 256
 
   init(_ graph: DependencyGraph, _ operations: [HistoryOperation], keys: [HistoryValue]) {
@@ -66,8 +68,8 @@ struct DependencyCycleSearch {
     _ kind: ListAppendAnomaly.Kind, _ order: ListAppendAnomaly.Order,
     _ cycle: [DependencyGraph.Edge]
   ) -> ListAppendAnomaly {
-    // Nodes beyond the operations are virtual end-of-list nodes. Start the cycle at a real
-    // operation.
+    // Start the reported cycle at a real transaction. Node indexes from `operations.count` up are
+    // virtual nodes that represent the end of a list.
     let start = cycle.firstIndex { $0.from < operations.count } ?? 0
     let cycle = Array(cycle[start...] + cycle[..<start])
     var names: [Int: String] = [:]

@@ -2,7 +2,7 @@ import Histories
 
 extension DependencyGraph {
   /// Adds the write-write, write-read and read-write edges implied by the reads.
-  mutating func addDependencies(_ orders: ListVersionOrders) {
+  mutating func addDependencies(_ orders: InferredAppendOrders) {
     for key in orders.orders.indices {
       let sources = orders.orders[key].map { element in
         orders.source(of: element, in: key)
@@ -23,10 +23,10 @@ extension DependencyGraph {
     addUnseenAppends(orders)
   }
 
-  // An acknowledged append that no read observed follows all observed elements, and every read of
-  // the whole list. One virtual end node per list avoids an edge for each pair of reader and
-  // appender.
-  private mutating func addUnseenAppends(_ orders: ListVersionOrders) {
+  // Adds edges for acknowledged appends that no read observed. Such an append must follow all
+  // observed elements and every read of the whole list. One virtual end node per list avoids an
+  // edge for each pair of reader and appender.
+  private mutating func addUnseenAppends(_ orders: InferredAppendOrders) {
     var unseen: [[Int]] = Array(repeating: [], count: orders.orders.count)
     var readers = unseen
     for (index, transaction) in orders.transactions.enumerated()
@@ -46,8 +46,9 @@ extension DependencyGraph {
         add(source, before: end, .writeWrite, key: key)
       }
       let appenders = Set(unseen[key])
-      // A transaction that both read the end and appended must not precede itself. Two such
-      // transactions are always a lost update, so edges between the first and the others suffice.
+      // A transaction that both read the whole list and appended to it bypasses the end node, which
+      // would create a false cycle to itself. Two such transactions always form a lost update, so
+      // linking the first one with the others is enough to detect it.
       var updater: Int?
       for reader in readers[key] {
         guard appenders.contains(reader) else {

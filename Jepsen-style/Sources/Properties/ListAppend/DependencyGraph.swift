@@ -45,8 +45,8 @@ struct DependencyGraph: Sendable {
     return search.run(edges, reasons)
   }
 
-  /// A shortest path by edges of `reasons` through nodes that `allows` admits; nil when there is
-  /// none.
+  /// Returns a shortest path that uses only edge kinds in `reasons` and nodes accepted by `allows`,
+  /// or nil if there is none.
   func path(
     from start: Int, to goal: Int, _ reasons: EdgeKinds, through allows: (Int) -> Bool
   ) -> [Edge]? {

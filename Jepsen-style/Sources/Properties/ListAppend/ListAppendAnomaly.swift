@@ -31,9 +31,10 @@ public struct ListAppendAnomaly: Sendable {
   public enum Order: Int, Hashable, Sendable, CaseIterable {
     /// Data dependencies alone form the cycle, so the history is not serializable.
     case none
-    /// The order of one process's own transactions.
+    /// The cycle depends on the order in which a single process ran its transactions.
     case process
-    /// The order of transactions that did not overlap: serializable, but not strictly.
+    /// The cycle depends on the real-time order of non-overlapping transactions, so it violates
+    /// strict serializability only.
     case realTime
   }
 
@@ -46,7 +47,7 @@ public struct ListAppendAnomaly: Sendable {
 }
 
 extension ListAppendAnomaly: CustomStringConvertible {
-  /// Elle's name: `G-single-realtime`.
+  /// The anomaly's name as Jepsen's Elle checker reports it, such as `G-single-realtime`.
   public var name: String {
     switch order {
     case .none: kind.rawValue

@@ -23,7 +23,7 @@ public enum ListAppendChecker {
       transactions.append(try ListAppendTransaction(operation, at: index, &keys, &elements))
     }
     try requireUniqueElements(transactions, history)
-    let orders = ListVersionOrders(transactions, keys: keys.values, elements: elements.values)
+    let orders = InferredAppendOrders(transactions, keys: keys.values, elements: elements.values)
     var anomalies = orders.anomalies.map { finding in
       ListAppendAnomaly(
         kind: finding.kind, order: .none,
@@ -41,10 +41,10 @@ public enum ListAppendChecker {
   private static func requireUniqueElements(
     _ transactions: [ListAppendTransaction], _ history: History
   ) throws(PropertyError) {
-    var seen: Set<ListVersionOrders.Element> = []
+    var seen: Set<InferredAppendOrders.Element> = []
     for transaction in transactions {
       for case .append(let key, let element) in transaction.parts
-      where !seen.insert(ListVersionOrders.Element(key: key, element: element)).inserted {
+      where !seen.insert(InferredAppendOrders.Element(key: key, element: element)).inserted {
         throw .unsuitable(
           history.operations[transaction.operation],
           reason: "elements must be unique within a list: reads could not be told apart")

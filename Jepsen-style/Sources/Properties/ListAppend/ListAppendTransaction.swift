@@ -29,7 +29,8 @@ struct ListAppendTransaction: Sendable {
 }
 
 extension ListAppendTransaction {
-  /// - Parameter operation: a `txn` whose value lists `[append key element]` and `[r key list]`.
+  /// Parses a `txn` operation whose value is a list of `[append key element]` and `[r key list]`
+  /// steps.
   init(
     _ operation: HistoryOperation, at position: Int, _ keys: inout ValueInterner,
     _ elements: inout ValueInterner

@@ -4,7 +4,7 @@ struct StronglyConnectedComponentSearch {
   private var low: [Int]
   private var isOnStack: [Bool]
   private var stack: [Int] = []
-  // Nodes being visited, each with its next edge.
+  // The depth-first search stack: each node being visited and the index of its next edge to follow.
   private var visits: [(node: Int, edge: Int)] = []
   private var count = 0
   private var components: [[Int]] = []

@@ -5,8 +5,8 @@ internal import RaftTypes
 internal import Replica
 internal import VirtualIP
 
-// Simulates how each node's guard and kernel apply VIP actions, and checks that the VIP never has
-// two holders.
+// Simulates how each node's vipguard helper and kernel add and remove the virtual IP (VIP), and
+// checks that two nodes never hold it at once.
 extension SimulatedCluster {
   func perform(_ action: AddressAction, by node: SimulatedNode) throws(SimulationViolation) {
     note("\(node.id)", "address \(action)")
@@ -29,7 +29,8 @@ extension SimulatedCluster {
       if isFree { segment.open(node.nodeIndex, in: term, until: .distantFuture) }
       return enqueue(.address(isFree ? .claimed(term) : .refused(term, .busy)), to: node)
     }
-    // Occasionally the guard is suspended between checking the deadline and adding the address.
+    // Occasionally use a long delay, to simulate the vipguard helper being suspended between
+    // checking the lease deadline and adding the address.
     let maxDelay: TimeSpan =
       network.random.chance(1, in: 16) ? .milliseconds(500) : .milliseconds(3)
     schedule(
@@ -37,7 +38,8 @@ extension SimulatedCluster {
       in: network.random.span(from: .microseconds(100), to: maxDelay))
   }
 
-  /// Applies a guard's claim in the kernel. The lease may have expired or been released by now.
+  /// Completes a delayed request to add the VIP to the node, unless the request was superseded or
+  /// its lease has expired meanwhile.
   func completeClaim(_ node: SimulatedNode, _ term: Term, until: Instant)
     throws(SimulationViolation)
   {
@@ -52,17 +54,19 @@ extension SimulatedCluster {
     enqueue(.address(.claimed(term)), to: node)
   }
 
-  // When the kernel stops serving the VIP. A fence closes at lease expiry by the local clock. An
-  // address lifetime ends whole seconds after its last refresh, plus a delay.
+  // Returns the simulation time at which the node's kernel stops accepting VIP traffic. With a
+  // firewall fence, that is the lease expiry by the node's clock. With a kernel address lifetime,
+  // it is 2 to 3.2 s from now.
   func kernelExpiry(of until: Instant, on node: SimulatedNode) -> Instant {
     if fencesStayOpen { return .distantFuture }
-    return node.terms?.tier == .lifetime
+    return node.addressLeasePolicy?.tier == .lifetime
       ? now + network.random.span(from: .seconds(2), to: .milliseconds(3200))
       : node.clock.simulationTime(until)
   }
 
-  /// Releases the VIP after a crash. A loopback socket closes with the process. A guard releases
-  /// the VIP and notifies the peers; if the guard died too, the kernel expires the VIP later.
+  /// Releases a crashed node's VIP. On loopback, the socket closes with the process. Otherwise the
+  /// vipguard helper removes the VIP and notifies the peers; if the helper died too, the kernel
+  /// expires the VIP later.
   func releaseOrphanedAddress(at node: SimulatedNode, by crashKind: CrashKind) {
     node.claimed = nil
     guard !fencesStayOpen, let held = segment.term(of: node.nodeIndex, at: now) else { return }

@@ -4,7 +4,8 @@ internal import Determinism
 internal import RaftTypes
 internal import Replica
 
-/// Checks every response that a service gets from its node against the reference store.
+/// Wraps the port through which API services call their replica, and checks every response against
+/// the reference model of the store.
 final class ResponseCheckingPort: ClientCallPort {
   private let port: ReplicaPort
   private weak var world: SimulatedCluster?
@@ -46,8 +47,8 @@ private final class CheckingReplyReceiver: ReplyReceiver {
     switch (call.request, reply.body) {
     case (.write(let bytes), .written(let result)):
       try world.oracle.responseChecker.check(bytes, by: call.caller, result, reply.stamp)
-      // A retry returns the first attempt's response, so it does not extend the lease's guaranteed
-      // lifetime.
+      // Record lease renewals only for commands without an idempotency key. A retry with a key
+      // returns the cached first response and does not extend the lease.
       if let command = try? Command(decoding: bytes), command.key == nil {
         try world.recordLeaseRenewal(command, result, since: sent)
       }

@@ -6,7 +6,7 @@ internal import Determinism
 /// time and often disconnects before the response.
 struct SimulatedApplication {
   enum Request {
-    /// - Parameter key: the idempotency key, the same for a retry.
+    /// Acquires the named lock. `key` is the idempotency key, which a retry reuses.
     case lock(Bytes, timeToLive: UInt64, wait: TimeSpan, key: Bytes?)
     case unlock(LockGuard)
     case observe(Bytes, waitsForLeader: Bool)
@@ -23,7 +23,7 @@ struct SimulatedApplication {
     var value: Bytes
     /// Values of writes that were never acknowledged, and so may be applied at any time.
     var uncertain: [Bytes] = []
-    /// The start time of the last successful use.
+    /// When the last successful request for this session started.
     var lastUse: Instant
     var mayBeEnded = false
     var isEnded = false

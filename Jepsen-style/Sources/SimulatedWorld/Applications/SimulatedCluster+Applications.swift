@@ -30,7 +30,8 @@ extension SimulatedCluster {
     // A timeout of a few round trips makes the client disconnect between the steps of a request.
     var maxTimeout: TimeSpan = [.milliseconds(20), .milliseconds(300), .seconds(4)].pick(
       &clientRandom)
-    // An observer has to stay for several changes of leader.
+    // Usually give election observers a long timeout, so that they stay connected across several
+    // leader changes.
     if case .observe = request, clientRandom.chance(3, in: 4) { maxTimeout = .seconds(4) }
     let timeout = clientRandom.span(from: .milliseconds(3), to: maxTimeout)
     schedule(
@@ -101,7 +102,8 @@ extension SimulatedCluster {
       guard case .failure(let error) = result else {
         return run(request, of: index, attempt, since: startTime, in: context, finish)
       }
-      // Users are created together with authentication, and never removed.
+      // Authentication must never fail: the simulated users are created by the command that enables
+      // it, and are never removed.
       if error.code == .unauthenticated { fail("a\(index) is rejected: \(error.message)") }
       finish(error)
     }
@@ -134,13 +136,15 @@ extension SimulatedCluster {
     case .observe(let name, let waitsForLeader):
       let observer = ElectionObserver(
         LockQueue(name, scope: .direct), .init(waitsForLeader: waitsForLeader), in: context)
-      // Only a client that reads slowly is sent several changes at once.
+      // Sometimes pause between reads, to exercise the batching of several changes into one
+      // response for slow clients.
       let pause = [.zero, .milliseconds(500), .seconds(1)].pick(&clientRandom) as TimeSpan
       observe(name, with: observer, after: nil, maySkip: waitsForLeader, finish) {
         context.schedule(after: pause, $0)
       }
     case .createSession(let value, let timeToLive):
-      // Eight bytes, so that the name is not taken for the value of a write.
+      // Use a user name of eight bytes, so that `SafetyOracle` cannot decode it as the small number
+      // that identifies another client's write.
       sessions.create(
         user: Array("visitor\(index)".utf8)[...], value: value, timeToLive: timeToLive,
         completion { world, result in
@@ -170,7 +174,7 @@ extension SimulatedCluster {
     }
   }
 
-  // MARK: Properties
+  // MARK: Invariant checks
 
   private func fail(_ message: String) {
     runCheck { () throws(SimulationViolation) in throw SimulationViolation("services: \(message)") }
@@ -205,7 +209,8 @@ extension SimulatedCluster {
     case .failure(let error) where error.code == .notFound:
       applications[index].session = nil
       let idle = now.since(session.lastUse).milliseconds
-      // One clock may be fast, and another slow.
+      // A session must not expire before its TTL. Allow for over twice the maximum drift, because
+      // one node's clock may be fast and another's slow.
       guard !session.mayBeEnded,
         idle + 1 + idle * parameters.driftMost / 400_000 < session.timeToLive
       else { return }
@@ -259,7 +264,8 @@ extension SimulatedCluster {
     for node in checkedNodes where membership?.members[node.id] != nil {
       guard let process = node.process else { continue }
       let watching = watchers.count { $0.nodeIndex == node.nodeIndex }
-      // Each watch uses two contexts: its request's and its own.
+      // Halve the number of open request contexts, because each watch uses two: one for the request
+      // and one for the subscription.
       let open = max((process.services.openContexts + 1) / 2, process.replica.watchCount)
       if open > watching { return "\(node.id) has \(open) open requests, and \(watching) watchers" }
     }

@@ -4,18 +4,19 @@ internal import RaftCore
 internal import RaftTypes
 internal import Replica
 
-/// Checks that a node truncates its log without replacement only from a corrupt entry, and only
-/// after a majority, not counting itself, has reported that entry absent (decision 25).
+/// Checks that a node discards the tail of its log only when that is safe. Unless a leader
+/// overwrites the tail, its first entry must be corrupt, and a majority, not counting the node,
+/// must have reported not having that entry (decision 25).
 struct LogTruncationChecker {
   private var absentOnPeers = SortedMap<LogPosition, [NodeID]>()
   /// The first discarded index. The entries remain on disk until they are overwritten.
   private(set) var discardedFrom: LogIndex?
-  /// The latest term in which the node had a leader, which may have sent entries that the node had
-  /// reported absent.
+  /// The latest term in which the node knew a leader. That leader may have sent entries that the
+  /// node had earlier reported as missing.
   private(set) var lastTermWithLeader = Term.zero
 
-  /// Records the repair replies among an iteration's inputs. A reply counts only if its term is
-  /// greater than the requester's term in `old`.
+  /// Records which entries the peers report as missing in their log repair replies. A reply counts
+  /// only if its term is greater than this node's term in `old`.
   mutating func record(_ inputs: [ReplicaInput], _ old: ObservedNodeState) {
     for input in inputs {
       guard case .frame(.raft(let envelope), let peer) = input, envelope.term > old.term,

@@ -34,8 +34,8 @@ struct ObservedNodeState {
   private let backlog: Int
 
   init(_ replica: inout Replica, nextDeadline: Instant) {
-    // Prefer stored properties: calling a computed property of another module copies the whole
-    // node.
+    // Read stored properties where possible, for speed: calling a computed property across modules
+    // copies the whole `RaftNode` value.
     term = replica.state.core.ballot.term
     vote = replica.state.core.ballot.vote
     commit = replica.state.core.commit

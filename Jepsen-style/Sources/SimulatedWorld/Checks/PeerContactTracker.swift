@@ -6,7 +6,8 @@ internal import RaftTypes
 struct PeerContactTracker {
   /// The term of the leader being followed, and the time of its last message.
   private(set) var followed: (term: Term, at: Instant)?
-  /// Like `followed`, but kept after that leader is known to be gone.
+  /// The term and time of the last message from a leader. Unlike `followed`, this is not cleared
+  /// when the leader is lost.
   private(set) var lastLeaderContact: (term: Term, at: Instant)?
   /// The time of each peer's last response while this node led `ledTerm`.
   private(set) var responseTimes: [Instant?] = []
@@ -70,8 +71,8 @@ struct PeerContactTracker {
     return needed == 0 || others.count < needed ? nil : others[needed - 1]
   }
 
-  /// Returns when this set of voters was first observed. A new voter's silence counts only from
-  /// then.
+  /// Records the voter set and returns when it was first observed. A newly added voter counts as
+  /// unresponsive only from that time on.
   mutating func recordVoters(_ voters: [NodeID], at now: Instant) -> Instant {
     if let knownVoters, knownVoters.voters == voters { return knownVoters.since }
     knownVoters = (voters, now)

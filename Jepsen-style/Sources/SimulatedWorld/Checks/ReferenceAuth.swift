@@ -18,7 +18,8 @@ struct ReferenceAuth {
     return .rightsChanged
   }
 
-  /// Supports only the changes that simulated clients make.
+  /// Applies one change to users or roles and returns its error, if any. Supports only the changes
+  /// that simulated clients make.
   private mutating func apply(_ change: AuthChange) -> AuthChangeError? {
     switch change {
     case .enable: isEnabled = true
@@ -118,7 +119,8 @@ private enum RequiredPermission {
     case .lease(.renew(let leases)): return lock + leases.flatMap(lease)
     case .lease(.revoke(let id)): return lock + lease(id)
     case .lease(.grant), .session, .settle, .compact(Revision(0)): return lock
-    // Only the lock's queue keys are affected, because each simulated lock lease has a single key.
+    // Releasing a lock revokes its lease. In the simulator that lease has only the lock's queue
+    // key, so write permission on the queue is enough.
     case .release(let guarded): return lock + [.write(guarded.places)]
     case .lease(.pass), .compact, .raiseRevision, .service, .rights: return lock + [.everything]
     }

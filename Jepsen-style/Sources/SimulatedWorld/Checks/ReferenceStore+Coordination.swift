@@ -23,8 +23,8 @@ extension ReferenceStore {
     return execute(command.operation, index)
   }
 
-  /// Returns the final outcome of an idempotent write. If it has not been applied, it never will
-  /// be.
+  /// Returns the final outcome of the write with this idempotency key. A write that has not been
+  /// applied yet is blocked from being applied later.
   mutating func settle(_ name: Bytes, _ sentAgo: UInt64) -> IdempotentWriteStatus {
     guard let known = operations[Array(name)] else {
       guard sentAgo < 600_000 else { return .forgotten }
@@ -78,7 +78,8 @@ extension ReferenceStore {
 
   // MARK: Leases
 
-  /// The put's lease ID if no such lease exists. Feature level 1 accepts any ID.
+  /// Returns the put's lease ID if no such lease exists, otherwise nil. Always nil at feature level
+  /// 1, which does not validate lease IDs.
   func unknownLease(_ put: Put) -> LeaseID? {
     put.lease.flatMap { level > .first && leases[$0.number] == nil ? $0 : nil }
   }
@@ -112,7 +113,8 @@ extension ReferenceStore {
     return number
   }
 
-  // Adds a margin, because the leader's clock may be ahead of the lease clock in the log.
+  // Renews a lease and returns its TTL, or 0 if it does not exist. Adds a 300 ms margin, because
+  // the leader's clock may be ahead of the replicated `leaseClock`.
   private mutating func renew(_ id: UInt64) -> UInt64 {
     guard let lease = leases[id] else { return 0 }
     leases[id]?.end = leaseClock + 300 + lease.timeToLive

@@ -36,14 +36,14 @@ struct ReferenceStore {
   /// The record of a write with an idempotency key.
   struct IdempotentWrite {
     let fingerprint: UInt64
-    /// Nil if the write was resolved as not applied.
+    /// The write's cached result, or nil if an outcome query has declared the write not applied.
     let response: CommandResult?
   }
 
   private(set) var level = FeatureLevel.first
   var revision: UInt64 = 1
   private(set) var compacted: UInt64 = 0
-  // Keys in the simulator are ASCII: text and bytes sort alike.
+  // All versions of each key. Simulated keys are ASCII, so as strings they sort in byte order.
   var keys: [String: [KeyVersion]] = [:]
   /// Which keys each revision changed.
   private(set) var changes: [UInt64: [String]] = [:]
@@ -159,7 +159,8 @@ struct ReferenceStore {
     }
   }
 
-  // No transaction of the simulator's clients nests, reads an older revision or writes a key twice.
+  // Executes a transaction. Nesting, historical reads and writing a key twice are unsupported,
+  // because simulated clients never use them.
   private mutating func execute(
     _ transaction: Transaction, _ next: UInt64
   ) -> CommandResult {

@@ -44,8 +44,8 @@ struct SafetyOracle {
     configurations.last { $0.index <= index }?.membership
   }
 
-  /// Whether an uncommitted configuration can still be committed. At or below `lastCommitted`,
-  /// another entry has taken its index.
+  /// Whether an uncommitted configuration can still be committed. It cannot once another entry has
+  /// been committed at its index.
   func mayCommit(_ configuration: IndexedMembership) -> Bool { configuration.index > lastCommitted }
 
   /// Whether this is the committed entry at its index. True for index zero.
@@ -190,8 +190,8 @@ struct SafetyOracle {
     }
     leaders[node.term] = node.id
     elections += 1
-    // Only entries committed in earlier terms are required: a paused candidate may win its term
-    // late.
+    // The new leader must have the recent entries that were committed in earlier terms. Entries
+    // committed in later terms are exempt, because a paused candidate may win an old term late.
     for offset in committedPositions.indices.suffix(64) where commitTerms[offset] < node.term {
       let position = committedPositions[offset]
       guard position.index <= node.log.base.index || node.log.holds(position) else {

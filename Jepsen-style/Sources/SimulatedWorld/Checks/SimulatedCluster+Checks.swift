@@ -35,8 +35,8 @@ extension SimulatedCluster {
     statistics.frames += effects.frames.count
   }
 
-  // Iterates in reverse, because a write's preceding entry is unknown if a later write in the same
-  // iteration replaced it.
+  // Checks Raft's log matching property for the entries appended in this iteration. Visits the
+  // writes in reverse, to skip those whose preceding entry was replaced by a later write.
   private func checkLog(
     _ replica: inout Replica, _ jobs: [StorageJob]
   ) throws(SimulationViolation) {

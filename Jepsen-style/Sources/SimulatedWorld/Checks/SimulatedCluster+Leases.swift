@@ -4,8 +4,8 @@ internal import RaftCore
 internal import RaftTypes
 internal import Replica
 
-// Checks the leader lease rules that keep the VIP exclusive. Breaking one rarely produces two
-// holders, so each is checked directly.
+// Checks the leader lease rules that keep the virtual IP on a single node. Each rule is checked
+// directly, because violating one only rarely results in two nodes holding the address.
 extension SimulatedCluster {
   func checkLeases(_ node: SimulatedNode, _ old: ObservedNodeState, _ view: ObservedNodeState)
     throws(SimulationViolation)
@@ -20,7 +20,8 @@ extension SimulatedCluster {
   private func checkLease(
     _ node: SimulatedNode, _ view: ObservedNodeState, _ from: Instant
   ) throws(SimulationViolation) {
-    // As for reads, only committed configurations are checked.
+    // Check the lease only under a committed configuration. While the membership is changing, the
+    // previous voters may have confirmed the lease.
     guard let core = node.process?.replica.state.core, let membership = core.membership,
       let configured = core.configurations.effectiveIndex, configured <= view.commit
     else { return }
@@ -34,8 +35,8 @@ extension SimulatedCluster {
     }
   }
 
-  /// Checks that a new leader's estimate of its voters' last contact with an older leader is not
-  /// too early. The older leader's lease may run from that time (pitfall 20).
+  /// Checks that a new leader does not underestimate how recently its voters heard from a previous
+  /// leader, because that leader's lease may count from then (pitfall 20).
   private func checkPreviousLeaderContact(_ node: SimulatedNode, _ view: ObservedNodeState)
     throws(SimulationViolation)
   {
@@ -48,7 +49,8 @@ extension SimulatedCluster {
         guard voterSet.contains(voter.id), voter.hasVoted(for: node.id, in: view.term) else {
           return false
         }
-        // A candidate that was frozen may win long after, when others follow a later leader.
+        // Ignore the voter's contact with leaders of this or a later term: a paused candidate may
+        // win its election after its voters have moved on.
         guard let contact = voter.contacts.lastLeaderContact, contact.term < view.term else {
           return true
         }

@@ -47,7 +47,8 @@ extension SimulatedCluster {
     }
     let failed = membership.voters.filter { voter in
       guard let since = node(voter).unresponsiveSince else { return false }
-      // The leader's clock may be slow.
+      // Add 10 % to the election timeout, because the leader measures it with a clock that may be
+      // slow.
       return since + settings.electionMost * 11 / 10 < now || since < requestedAt ?? since
     }
     if nodes.contains(where: { $0.unresponsiveSince != nil }) {

@@ -13,12 +13,14 @@ extension SimulatedCluster {
     if view.isLeader { node.contacts.recordLeadership(view.term, of: nodes.count, at: local) }
     for input in inputs {
       if case .linkLost(_, let loss) = input, loss.direction == .incoming, loss.reset {
-        // A reset suggests that the leader crashed, so the node may vote at once (deviation from
-        // §4.2.3).
+        // A connection reset suggests that the leader crashed, so the node may vote without waiting
+        // for a timeout (a deviation from Raft dissertation §4.2.3).
         node.contacts.clearLeader()
       }
       guard case .frame(.raft(let envelope), let peer) = input else { continue }
-      // This applies even if a later message in the same iteration has a still newer term.
+      // A message from a newer term, other than an ordinary vote or pre-vote request, shows that
+      // the followed leader is deposed. Test this before the term filter below, because the node
+      // may have reached a still newer term in this iteration.
       switch envelope.message {
       case .voteRequest(let request) where !request.isTransfer: break
       case .preVoteRequest: break
@@ -46,7 +48,8 @@ extension SimulatedCluster {
   func checkQuorumContact(_ node: SimulatedNode, _ view: ObservedNodeState)
     throws(SimulationViolation)
   {
-    // Loss of contact persists, so checking every eighth iteration is enough.
+    // To save time, check only every eighth iteration. A leader that has lost its quorum stays in
+    // that state long enough to be detected.
     guard view.isLeader, statistics.turns % 8 == 0,
       let membership = node.process?.replica.state.core.membership
     else { return }

@@ -9,8 +9,9 @@ extension SimulatedNode {
     switch envelope.message {
     case .appendReply(.accepted(let durable)):
       let snapshot = process.storage.snapshot?.index ?? .zero
-      // An acknowledgment from an older term may have waited for a hard state write while a newer
-      // leader replaced the entry. It no longer counts, but the entry must have been durable once.
+      // An acknowledgment from an older term may have been queued behind a hard state write while a
+      // newer leader replaced the entry. In that case, require only that the entry was durable at
+      // some point.
       let isLate = envelope.term < process.view.term
       let log = process.storage.durable
       guard
@@ -23,8 +24,8 @@ extension SimulatedNode {
     case .voteReply(let reply) where reply.granted: try checkVote(envelope.term, for: envelope.to)
     case .voteRequest: try checkVote(envelope.term, for: id)
     case .repairReply(let reply):
-      // The reply describes the log when the node entered this term. A leader may have sent the
-      // entry while the reply waited for the hard state write.
+      // Skip the check if the node has had a leader in the reply's term or later. That leader may
+      // have sent a missing entry while the reply was queued behind a hard state write.
       guard process.truncationChecker.lastTermWithLeader < envelope.term else { return }
       // Entries still on disk may be reported absent if they are being replaced, or were discarded
       // because a majority lacked them (decision 25).
@@ -42,7 +43,8 @@ extension SimulatedNode {
     }
   }
 
-  // A later term on disk is also safe, because the node can never vote in this term again.
+  // Checks that a vote is on disk before it is sent, and that the node votes only once per term. A
+  // later term on disk also suffices, because the node can then never vote in this term again.
   private func checkVote(_ term: Term, for candidate: NodeID) throws(SimulationViolation) {
     guard hardState == HardState(term: term, vote: candidate) || hardState.term > term else {
       throw SimulationViolation(

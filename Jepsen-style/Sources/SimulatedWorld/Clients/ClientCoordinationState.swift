@@ -39,8 +39,8 @@ struct LeaseExpiryChecker {
     try check(lease)
   }
 
-  /// A retried grant can create a lease again whose first grant was applied and has expired. That
-  /// expiry says nothing about the new lease.
+  /// Forgets a lease's recorded expiry. A retried grant can recreate an expired lease under the
+  /// same ID, and the old expiry must not count against the new lease.
   mutating func clearExpiry(_ lease: UInt64) { expiryTimes[lease] = nil }
 
   mutating func recordExpiry(_ lease: UInt64, at now: Instant) throws(SimulationViolation) {

@@ -29,11 +29,12 @@ struct SimulatedClient {
     var task: OperationKind
     var call: ClientCall
     var attempts = 0
-    /// Some attempt may have taken effect, or may still.
+    /// Whether any attempt has an unknown outcome, so that the operation may have been applied or
+    /// may be applied later.
     var isUncertain = false
     let startTime: Instant
-    /// The highest index acknowledged to any client when this operation began. A read must not be
-    /// older.
+    /// The highest log index acknowledged to any client when this operation began. A linearizable
+    /// read must reflect at least this index.
     let acknowledged: LogIndex
   }
 
@@ -47,7 +48,8 @@ struct SimulatedClient {
   let usesCoordination: Bool
   var coordination = ClientCoordinationState()
   let usesLeaseReads: Bool
-  /// The session TTL in milliseconds. The shortest expire during clock jumps or outages.
+  /// The session TTL in milliseconds. Some clients use TTLs short enough to expire during clock
+  /// jumps or outages.
   let timeToLive: UInt64
   var session: UInt64?
   var sequence: UInt64 = 0
@@ -78,7 +80,7 @@ struct SimulatedClient {
     timeToLive = [3_600_000, 3_600_000, 10_000, 1000].pick(&random)
   }
 
-  /// Whether the same bytes may be sent again although the first may have taken effect.
+  /// Whether the pending request is safe to resend even if an earlier attempt was applied.
   var mayRetry: Bool {
     guard let operation else { return false }
     switch operation.task {

@@ -68,7 +68,7 @@ extension SimulatedCluster {
     if clients[index].usesAddress, !clients[index].isProbe {
       // The connection fails if no node holds the VIP.
       let holders = segment.holders(at: now)
-      // There is normally one holder. With several, the request reaches a random one.
+      // Normally one node holds the VIP. If several do, the request reaches one of them at random.
       let found = holders.count < 2 ? holders.first : holders.pick(&clientRandom)
       guard let holder = found else {
         schedule(.reply(client: index, attempt: number, from: 0, nil), in: clientDelay())

@@ -90,7 +90,8 @@ extension SimulatedCluster {
       return .coordinate(Command(.release(lock)), value: nil)
     case 1, 2: return .coordinate(Command(.lease(.renew([grant.lease]))), value: nil)
     case 3:
-      // Use the token of the last client in the queue, which may not hold the lock yet.
+      // Test fencing by writing with the token of the last client in the lock queue, which may not
+      // hold the lock yet.
       let store = oracle.responseChecker.store
       let waiters = store.read(RangeQuery(range: lock.places), newest: Revision(store.revision))
       let token = waiters.items.map(\.createRevision).max() ?? grant.token
@@ -211,8 +212,8 @@ extension SimulatedCluster {
     }
     while let next = oracle.responseChecker.store.leases.values.map(deadline).min() {
       try run(until: next)
-      // The leader has proposed the expiry by now, but on slow disks earlier entries may still
-      // delay it.
+      // The leader must have proposed the lease's expiry by now. Wait until it has applied its
+      // current log, which can take a while on slow disks.
       let (due, lastIndex) = (now, leader.process?.replica.state.core.log.last.index ?? .zero)
       try run(until: now + .seconds(10)) {
         leader.process?.replica.state.store.appliedIndex ?? lastIndex >= lastIndex

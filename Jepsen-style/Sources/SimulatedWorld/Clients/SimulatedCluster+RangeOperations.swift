@@ -29,7 +29,8 @@ extension SimulatedCluster {
     }
   }
 
-  // Many keys in one request: put a hundred at a time, then read, compared or deleted all at once.
+  // Returns a random operation on many keys: a put of 100 keys, or a read, comparison or deletion
+  // of the whole range.
   private func nextLargeOperation(_ index: Int) -> SimulatedClient.OperationKind {
     let all = KeyRange.prefix(Array("m".utf8)[...])
     let (batchSize, value) = (100 as UInt64, newValue())
@@ -90,8 +91,8 @@ extension SimulatedCluster {
       wantsPrevious: randomBool())
   }
 
-  // If the comparisons succeed, deletes one key, puts another and reads the range. Otherwise only
-  // puts.
+  // Builds a random transaction. Its success branch deletes one key, puts another and reads the
+  // range; its failure branch only puts.
   private func transaction(_ index: Int, _ value: UInt64) -> Transaction {
     let (first, second) = (clientRandom.below(Self.keyCount), clientRandom.below(Self.keyCount - 1))
     let other = second < first ? second : second + 1

@@ -160,8 +160,8 @@ extension SimulatedCluster {
     }
   }
 
-  // Sends the second half of a list transaction, conditional on the lists being unchanged since the
-  // read.
+  // Sends the write of a list-append transaction, on the condition that the lists have not changed
+  // since the client read them.
   private func appendAfterRead(
     _ index: Int, _ range: RangeResult, _ readKey: UInt64, _ key: UInt64, _ value: UInt64
   ) {

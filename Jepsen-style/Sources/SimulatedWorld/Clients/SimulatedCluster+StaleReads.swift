@@ -9,7 +9,8 @@ internal import Replica
 // Checks that stale reads are monotonic: a node never serves older state than it could have served
 // before a restart, or before its state or disk was replaced.
 extension SimulatedCluster {
-  /// Clients reconnect as soon as a node is back, some before it has a leader and some after.
+  /// Schedules stale reads shortly after a node starts, timed so that some arrive before it has
+  /// found a leader and some after.
   func scheduleStaleReads(afterStartOf node: SimulatedNode) {
     for latest in [.milliseconds(1), settings.heartbeat, settings.electionMost * 2] {
       schedule(.staleRead(node.nodeIndex), in: clientRandom.span(from: .zero, to: latest))
@@ -32,8 +33,9 @@ extension SimulatedCluster {
     }
   }
 
-  /// Checks that neither the iteration's responses nor the node's caught-up state go back in time.
-  /// Readiness and etcd's Status depend on the latter.
+  /// Checks that a node never serves state older than it served before. Also checks the applied
+  /// index once log replay has finished, because the readiness check and etcd's Status RPC rely on
+  /// it.
   func checkNoRewind(_ node: SimulatedNode, _ process: NodeProcess, _ effects: ReplicaEffects)
     throws(SimulationViolation)
   {
@@ -41,7 +43,8 @@ extension SimulatedCluster {
       guard index < floor else { return }
       throw SimulationViolation("back in time: \(node.id) serves \(index) after \(floor)")
     }
-    // A long read may finish after a later short one, so compare only against earlier process runs.
+    // Compare responses only with what was served before the last restart. Within one process, a
+    // slow read may legitimately finish after a newer one.
     for response in effects.responses {
       switch response.reply.body {
       case .range, .found: try check(response.reply.stamp.index, against: process.servedBeforeStart)

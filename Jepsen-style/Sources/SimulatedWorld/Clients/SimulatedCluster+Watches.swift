@@ -64,7 +64,8 @@ extension SimulatedCluster {
       scheduleReconnect(index, in: error?.code == .noQuorum ? .milliseconds(50) : clientDelay())
     case .reply(let reply):
       try checkWatchResponse(index, reply)
-      // After the safety phase, slow watchers read at full speed so that they catch up in time.
+      // Once fault injection has ended, slow watchers read at full speed so that they catch up
+      // before the final check.
       let pause = isSafetyPhase ? watchers[index].pause : .zero
       schedule(.watcherPulls(nodeIndex, tag: tag), in: clientDelay() + pause)
     }

@@ -28,7 +28,8 @@ public enum DoubleCrashSearch {
   /// The number of random power loss outcomes to try for each crash point.
   private static let seedsPerStep: UInt64 = 16
 
-  /// Returns false if the workload finishes before `step`.
+  /// Runs one scenario, with the first crash at disk operation `step`. Returns false if the
+  /// workload finishes before that step.
   /// - Parameter compacts: Whether to remove old files after the restart, which also syncs some
   ///   directories.
   private static func runScenario(
@@ -85,7 +86,8 @@ public enum DoubleCrashSearch {
 
   private static func append(_ bytes: Int, to log: WriteAheadLog<SimulatedDisk>) throws(LogError) {
     let position = LogPosition(term: Term(1), index: log.last.index.next)
-    // Bytes that the log cannot compress, or no segment would ever be full.
+    // Use random bytes as the payload. The log compresses entries, so repetitive data would never
+    // fill a segment.
     var random = SeededRandom(seed: position.index.number)
     let command = (0..<bytes).map { _ in UInt8(truncatingIfNeeded: random.next()) }
     try log.append([Entry(position: position, logTime: .zero, payload: .command(command[...]))])

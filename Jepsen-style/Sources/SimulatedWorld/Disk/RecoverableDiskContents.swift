@@ -4,12 +4,14 @@ internal import WriteAheadLog
 /// The entries and snapshots that can be recovered from a disk, found by a read-only log
 /// inspection.
 struct RecoverableDiskContents {
-  /// A log record and the sectors that hold its body and both copies of its identity.
-  struct Record {
+  /// A log record and the disk sectors that it occupies. The record's identifying header is stored
+  /// twice, in the first and last sector.
+  struct LogRecordLocation {
     let path: String
     let sectors: ClosedRange<Int>
     let positions: [LogPosition]
-    /// Whether both identity copies are readable, so that one may be corrupted.
+    /// Whether both copies of the record's header are readable, so that the simulator may corrupt
+    /// one.
     let hasBothIdentities: Bool
     let isIntact: Bool
     /// Whether the record contains a configuration entry.
@@ -19,7 +21,7 @@ struct RecoverableDiskContents {
     var copy: Int { sectors.upperBound }
   }
 
-  private(set) var records: [Record] = []
+  private(set) var records: [LogRecordLocation] = []
   /// Intact snapshots, oldest first.
   private(set) var snapshots: [LogPosition] = []
   private var terms: [LogIndex: Term] = [:]
@@ -97,7 +99,7 @@ struct RecoverableDiskContents {
   ) {
     let sectors = record.offset / SimulatedInode.sector...(record.end - 1) / SimulatedInode.sector
     records.append(
-      Record(
+      LogRecordLocation(
         path: record.path, sectors: sectors, positions: positions,
         hasBothIdentities: record.lostIdentity == nil, isIntact: isIntact,
         containsMembership: containsMembership))

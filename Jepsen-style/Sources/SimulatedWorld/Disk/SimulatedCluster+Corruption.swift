@@ -32,7 +32,8 @@ extension SimulatedCluster {
     let contents = RecoverableDiskContents(node.disk)
     let others = reliableDisks(besides: node)
     var locations = corruptibleLogSectors(node, contents, others)
-    // Only at startup: on a running node, a torn write could destroy the other copy too.
+    // Corrupt mirrored metadata files and snapshots only at startup. On a running node, a later
+    // torn write could destroy the remaining copy too.
     if isStarting {
       locations +=
         corruptibleMirroredSectors(node) + corruptibleSnapshotSectors(node, contents, others)
@@ -61,7 +62,8 @@ extension SimulatedCluster {
     _ others: [(node: SimulatedNode, survey: RecoverableDiskContents)]
   ) -> [SectorLocation] {
     var locations: [SectorLocation] = []
-    // Two records can share a sector, in which case both need another copy.
+    // Two records can share a sector. Such a sector may be corrupted only if both records are
+    // durable on another disk.
     var forbidden: Set<SectorLocation> = []
     let othersFormQuorum = isQuorum(others)
     for record in contents.records {
@@ -89,7 +91,8 @@ extension SimulatedCluster {
         || (position.index <= node.synced.index && !node.isReplacing(position.index)))
   }
 
-  // The sectors of mirrored files whose two copies are intact. A power loss may have torn one.
+  // Returns the sectors of the identity and hard state files, each of which stores two copies.
+  // Skips a file whose copies differ, as after a torn write.
   private func corruptibleMirroredSectors(_ node: SimulatedNode) -> [SectorLocation] {
     ["identity", "ballot"].flatMap { path -> [SectorLocation] in
       guard let content = node.disk.inode(path)?.content,
@@ -100,8 +103,8 @@ extension SimulatedCluster {
     }
   }
 
-  // The newest snapshot's sectors, if an older snapshot plus the log can replace it and a peer has
-  // the state.
+  // Returns the newest snapshot's sectors if they are safe to corrupt: an older snapshot plus the
+  // log can rebuild the state, and a peer has it too.
   private func corruptibleSnapshotSectors(
     _ node: SimulatedNode, _ contents: RecoverableDiskContents,
     _ others: [(node: SimulatedNode, survey: RecoverableDiskContents)]
@@ -125,7 +128,8 @@ extension SimulatedCluster {
     func isLost(_ sector: Int) -> Bool {
       lost.contains(SectorLocation(path: location.path, sector: sector))
     }
-    // The first two sectors hold the two copies of a header, hard state or identity.
+    // A file's first two sectors mirror each other (segment header, hard state or disk identity),
+    // so never corrupt both.
     if location.sector < 2 {
       let mirror = 1 - location.sector
       if inode.corruptSectors.contains(mirror) || isLost(mirror) { return false }

@@ -27,7 +27,8 @@ final class SimulatedDisk: FileSystem {
     let directory: String
     let removed: String?
     let added: String?
-    /// The entries that the two paths referred to before the change.
+    /// The directory entries at the `removed` and `added` paths before the change, kept so that a
+    /// power loss can undo it.
     let oldRemoved: DirectoryEntry?
     let oldAdded: DirectoryEntry?
     let item: DirectoryEntry?
@@ -40,8 +41,8 @@ final class SimulatedDisk: FileSystem {
   private(set) var isDown = false
   /// Whether syncs report success without persisting anything.
   var ignoresSyncs = false
-  /// Like `ignoresSyncs`, but hidden from the simulator, to test that its checks detect the data
-  /// loss.
+  /// Makes syncs persist nothing without recording that they were ignored. Used to test that the
+  /// simulator's checks detect the resulting data loss.
   var ignoresSyncsUntracked = false
   /// Makes the next sync fail once.
   var failsNextSync = false
@@ -62,7 +63,8 @@ final class SimulatedDisk: FileSystem {
 
   // MARK: Crashes
 
-  /// Schedules a crash during the mutating call that follows `steps` others.
+  /// Schedules a crash: the next `steps` mutating calls succeed, and the disk crashes during the
+  /// one after.
   func crash(after steps: Int) { stepsLeft = steps }
 
   func crash() { isDown = true }
@@ -213,8 +215,8 @@ final class SimulatedDisk: FileSystem {
     let crashes = try step()
     inode.resize(to: inode.content.count / 2)
     try finish(crashes)
-    // Bypass `SimulatedFile.sync`: an injected sync failure would be consumed here without stopping
-    // the node.
+    // Sync the inode directly. `SimulatedFile.sync` could use up an injected sync failure, which is
+    // meant to stop the node but would not do so here.
     try finish(try step())
     if !ignoresSyncs, !ignoresSyncsUntracked { inode.sync() }
   }
@@ -225,7 +227,8 @@ final class SimulatedDisk: FileSystem {
   }
 
   var used: Int {
-    // A sum does not depend on the order.
+    // Iterating over the unordered dictionary is deterministic here, because a sum does not depend
+    // on the order.
     names.values.reduce(0) { sum, item in
       if case .file(let inode) = item { sum + inode.content.count } else { sum }
     }

@@ -5,39 +5,44 @@ internal import RaftTypes
 internal import Replica
 internal import WriteAheadLog
 
-/// Runs the production `ClusterFounder` and log on simulated disks, under crashes, power loss,
-/// wiped volumes, partitions, failed probes, and messages that are delayed for arbitrarily long.
+/// Simulates cluster bootstrap. Runs the production `ClusterBootstrapper` and log on simulated
+/// disks, under crashes, power loss, wiped volumes, partitions, failed probes and arbitrary message
+/// delays.
 ///
-/// Raft is reduced to what founding relies on: a member admits a disk that its membership names,
-/// only members with a log vote, and a quorum gives every founder its log.
+/// Only the Raft rules that bootstrap relies on are modeled: a member admits a node whose disk is
+/// listed in the membership, only members with a log vote, and a quorum replicates the log to all
+/// founding nodes.
 struct BootstrapSimulation {
-  /// A property that a run has violated.
-  struct Failure: Error {
+  /// An invariant violation, with the seed that reproduces it.
+  struct InvariantError: Error {
     let seed: UInt64
     let reason: String
   }
 
   private enum ProcessState {
     case down
-    case waiting(ClusterFounder, responses: SortedMap<NodeID, ClusterFounder.Response>)
+    case waiting(
+      ClusterBootstrapper, responses: SortedMap<NodeID, ClusterBootstrapper.PollResponse>)
     case member(ClusterID)
   }
 
-  private struct Machine {
+  private struct SimulatedHost {
     let disk = SimulatedDisk()
     var process = ProcessState.down
-    /// Incremented by every restart and commitment, both of which close all connections.
+    /// Incremented when the node restarts or commits to a bootstrap proposal. Both close its
+    /// connections, so admissions sent earlier are dropped.
     var run = 0
     var poll = 0
     var partitionSide = false
     var hasLog = false
-    /// Simulates a wrong cluster secret or a skewed clock.
+    /// Whether the node rejects bootstrap probes, as it would with a wrong cluster secret or a
+    /// skewed clock.
     var rejectsProbes = false
   }
 
   private enum Message {
     case request(from: Int, to: Int, poll: Int)
-    case response(ClusterFounder.Response, from: Int, to: Int, poll: Int)
+    case response(ClusterBootstrapper.PollResponse, from: Int, to: Int, poll: Int)
     case admission(ClusterID, from: Int, to: Int, run: Int)
   }
 
@@ -46,9 +51,10 @@ struct BootstrapSimulation {
   private let seed: UInt64
   private var random: SeededRandom
   private let endpoints: [MemberEndpoints]
-  private var machines: [Machine]
+  private var machines: [SimulatedHost]
   private var network: [Message] = []
-  /// The disks that each cluster trusts, by founder.
+  /// For each proposed cluster, the disk incarnation that its membership lists for each founding
+  /// node.
   private var trusted: [ClusterID: [DiskIncarnation]] = [:]
   private var commitments: [ClusterID: Set<DiskIncarnation>] = [:]
   private(set) var wipes = 0
@@ -62,11 +68,11 @@ struct BootstrapSimulation {
     endpoints = (1...count).map {
       MemberEndpoints(id: NodeID(UInt64($0)), peerAddress: "p\($0):1", clientAddress: "c\($0):1")
     }
-    machines = endpoints.map { _ in Machine() }
+    machines = endpoints.map { _ in SimulatedHost() }
   }
 
   /// Runs with faults, then without, and checks that all founders end up in one cluster.
-  mutating func run() throws(Failure) {
+  mutating func run() throws(InvariantError) {
     let rarity = 10 + random.below(150)
     for _ in 0..<random.below(1500) {
       if random.chance(1, in: rarity) { injectFault() } else { try step(isFaultFree: false) }
@@ -79,7 +85,7 @@ struct BootstrapSimulation {
       if isSettled { return }
       for _ in 0..<100 { try step(isFaultFree: true) }
     }
-    throw Failure(seed: seed, reason: "no cluster was founded")
+    throw InvariantError(seed: seed, reason: "no cluster was founded")
   }
 
   /// Whether all founders can vote, or a majority of disks is lost and only manual recovery can
@@ -116,7 +122,7 @@ struct BootstrapSimulation {
     if random.chance(1, in: 2) { disk.restart(afterPowerLoss: &random) } else { disk.restart() }
   }
 
-  private mutating func step(isFaultFree: Bool) throws(Failure) {
+  private mutating func step(isFaultFree: Bool) throws(InvariantError) {
     guard network.isEmpty || !isFaultFree && random.chance(1, in: 4) else {
       return try deliver(network.remove(at: Int(random.below(UInt64(network.count)))))
     }
@@ -139,7 +145,7 @@ struct BootstrapSimulation {
         machines[index].process = .member(recovery.identity.cluster)
         return
       }
-      let founder = try ClusterFounder(
+      let founder = try ClusterBootstrapper(
         endpoints[index].id, among: endpoints, restores: false, on: disk,
         newDisk: DiskIncarnation(random.next()))
       if let proposal = founder.state.commitment {
@@ -151,7 +157,7 @@ struct BootstrapSimulation {
     }
   }
 
-  private mutating func beginPoll(_ index: Int, _ founder: ClusterFounder) {
+  private mutating func beginPoll(_ index: Int, _ founder: ClusterBootstrapper) {
     machines[index].process = .waiting(founder, responses: SortedMap())
     machines[index].poll += 1
     for other in machines.indices where other != index {
@@ -160,15 +166,17 @@ struct BootstrapSimulation {
   }
 
   private mutating func act(
-    _ index: Int, _ founder: ClusterFounder, _ responses: SortedMap<NodeID, ClusterFounder.Response>
-  ) throws(Failure) {
+    _ index: Int, _ founder: ClusterBootstrapper,
+    _ responses: SortedMap<NodeID, ClusterBootstrapper.PollResponse>
+  ) throws(InvariantError) {
     var founder = founder
     switch founder.action(after: responses) {
     case .wait, .join: beginPoll(index, founder)
-    case .mismatch: throw Failure(seed: seed, reason: "equal configurations do not match")
-    case .needsRestore: throw Failure(seed: seed, reason: "a restore is needed without backups")
+    case .mismatch: throw InvariantError(seed: seed, reason: "equal configurations do not match")
+    case .needsRestore:
+      throw InvariantError(seed: seed, reason: "a restore is needed without backups")
     case .propose(let membership):
-      let proposal = FoundingProposal(
+      let proposal = BootstrapProposal(
         cluster: ClusterID(random.next(), epoch: 1), membership: membership, time: .zero,
         level: .newest, command: [1])
       trusted[proposal.cluster] = membership.members.values.map(\.incarnation)
@@ -179,11 +187,11 @@ struct BootstrapSimulation {
   }
 
   private mutating func found(
-    _ proposal: FoundingProposal, _ index: Int, _ founder: ClusterFounder
-  ) throws(Failure) {
+    _ proposal: BootstrapProposal, _ index: Int, _ founder: ClusterBootstrapper
+  ) throws(InvariantError) {
     let disks = Set(proposal.membership.members.values.map(\.incarnation))
     guard disks == commitments[proposal.cluster] else {
-      throw Failure(seed: seed, reason: "\(proposal.cluster) lacks a founder's commitment")
+      throw InvariantError(seed: seed, reason: "\(proposal.cluster) lacks a founder's commitment")
     }
     machines[index].hasLog = true
     try store(index) { try founder.found(proposal, on: $0, Self.options) }
@@ -192,7 +200,7 @@ struct BootstrapSimulation {
   /// Writes to the disk and restarts the node, as kvnode does.
   private mutating func store(
     _ index: Int, _ write: (SimulatedDisk) throws -> Void
-  ) throws(Failure) {
+  ) throws(InvariantError) {
     do {
       try write(machines[index].disk)
       start(index)
@@ -200,7 +208,9 @@ struct BootstrapSimulation {
       crash(index)
     }
     let clusters = Set(machines.indices.compactMap(cluster))
-    guard clusters.count <= 1 else { throw Failure(seed: seed, reason: "two clusters exist") }
+    guard clusters.count <= 1 else {
+      throw InvariantError(seed: seed, reason: "two clusters exist")
+    }
   }
 
   private mutating func admitOthers(to cluster: ClusterID, from index: Int) {
@@ -220,7 +230,7 @@ struct BootstrapSimulation {
     }
   }
 
-  private mutating func deliver(_ message: Message) throws(Failure) {
+  private mutating func deliver(_ message: Message) throws(InvariantError) {
     switch message {
     case .request(let from, let to, let poll)
     where machines[from].partitionSide == machines[to].partitionSide:
@@ -259,6 +269,8 @@ struct BootstrapSimulation {
   private func diskIncarnation(_ index: Int) -> DiskIncarnation? {
     let disk = machines[index].disk
     return identity(index)?.incarnation
-      ?? disk.whileUp { try? FoundingFile.read(disk).map(FoundingState.init(decoding:))?.disk }
+      ?? disk.whileUp {
+        try? FoundingFile.read(disk).map(ClusterBootstrapState.init(decoding:))?.disk
+      }
   }
 }

@@ -28,7 +28,8 @@ extension SimulatedCluster {
   }
 
   func deliver(_ packet: Packet) {
-    // Raft messages may arrive after their connection has closed. Calls may not.
+    // Drop a forwarded client call if its connection has closed. Raft messages are still delivered,
+    // because Raft must tolerate late messages.
     if packet.frame.frameClass == .call,
       network.generation(packet.from, packet.to) != packet.generation
     {
@@ -46,13 +47,13 @@ extension SimulatedCluster {
       schedule(
         .linkLost(
           to: from, runID: sender.runID, peer: receiver.id,
-          LinkLoss(direction: .outgoing, reset: reset, unsent: unsent)), in: network.delay())
+          PeerDisconnect(direction: .outgoing, reset: reset, unsent: unsent)), in: network.delay())
     }
     if receiver.isUp {
       schedule(
         .linkLost(
           to: to, runID: receiver.runID, peer: sender.id,
-          LinkLoss(direction: .incoming, reset: reset, unsent: [])), in: network.delay())
+          PeerDisconnect(direction: .incoming, reset: reset, unsent: [])), in: network.delay())
     }
     redial(from, to)
   }
@@ -92,7 +93,7 @@ extension SimulatedCluster {
   // which is harsher than production.
   private func rejects(_ nodeIndex: Int, _ other: Int) -> Bool {
     guard let own = nodes[nodeIndex].process?.peers else { return false }
-    // The peer's binary does not support the cluster's feature level.
+    // Reject a peer whose binary does not support the cluster's feature level.
     if nodes[other].supportedLevel < own.level { return true }
     guard let trusted = own.members[nodes[other].id]?.incarnation else { return false }
     let theirs = nodes[other].process?.peers?.configuration ?? .zero
@@ -107,7 +108,7 @@ extension SimulatedCluster {
     for frame in waiting { resend(frame, from, to) }
   }
 
-  /// Sends a frame that a stall held back.
+  /// Sends a frame that was queued while its connection was stalled.
   func resend(_ frame: PeerFrame, _ from: Int, _ to: Int) {
     send(OutboundFrame(to: nodes[to].id, frame: frame), from: nodes[from])
   }

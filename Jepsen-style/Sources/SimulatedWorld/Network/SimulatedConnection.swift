@@ -9,7 +9,8 @@ struct SimulatedConnection {
   var isPartitioned = false
   /// The time until which outgoing traffic is held.
   var stalledUntil: Instant?
-  /// Calls held by a stall. They are reported as unsent if the connection breaks.
+  /// Forwarded calls queued while the connection is stalled. They are reported as unsent if it
+  /// breaks.
   var waiting: [PeerFrame] = []
   /// The arrival time of the last in-order frame.
   var lastArrival = Instant(nanoseconds: 0)

@@ -74,8 +74,9 @@ struct SimulatedNetwork {
     return .arrives(arrival, duplicateAt: now + delay() + delay())
   }
 
-  // Calls use a stream: they arrive once and in order, or the stream breaks. TCP retransmits lost
-  // packets, so calls are lost 100 times less often than Raft messages.
+  // Sends a forwarded client call with TCP semantics: it arrives once and in order, or the
+  // connection breaks. To model retransmission, calls are lost 100 times less often than Raft
+  // messages.
   private mutating func sendCall(_ index: Int, _ now: Instant) -> SendOutcome {
     if connections[index].isPartitioned || random.chance(parameters.lossPerMille, in: 100_000) {
       guard !connections[index].isBreaking else { return .lost }

@@ -27,7 +27,8 @@ struct NodeClock {
     guard instant < .distantFuture else { return .distantFuture }
     let wanted = Int64(clamping: instant.nanoseconds - origin)
     let estimate = UInt64(wanted * Self.million / (Self.million + drift))
-    // Both divisions round, by a nanosecond each.
+    // Start 2 ns below the estimate and search upward, because the integer divisions here and in
+    // `local` can each be off by 1 ns.
     var guess = Instant(nanoseconds: max(estimate, 2) - 2)
     while local(guess) < instant { guess = guess + .nanoseconds(1) }
     return guess

@@ -35,7 +35,8 @@ extension SimulatedCluster {
       return false
     }
     crash(node, .process)
-    // Acknowledging a snapshot acknowledges every entry that it covers.
+    // Count the newest snapshot as part of the log, because acknowledging a snapshot acknowledges
+    // every entry that it covers.
     let logEnd = max(node.synced, RecoverableDiskContents(node.disk).snapshots.last ?? .origin)
     note("\(node.id)", "goes back from \(logEnd) to \(backup.synced), \(backup.hardState)")
     node.disk.replaceFiles(by: backup.files)
@@ -55,8 +56,8 @@ extension SimulatedCluster {
     return nodes.allSatisfy { other in
       if other === node { return true }
       guard membership.isVoter(other.id) else {
-        // A node that is unaware of its removal could form a majority with a backup from before the
-        // removal.
+        // Do not roll back while a removed node still considers itself a voter. It could form a
+        // majority with a node restored to a state from before the removal.
         guard !other.considersItselfVoter else { return false }
         return other.hardState.term >= core.term || !other.hasKnownMembers
       }
@@ -67,7 +68,8 @@ extension SimulatedCluster {
 }
 
 extension SimulatedNode {
-  /// Assumed true for a node that is down, if it ever had a configuration.
+  /// Whether the node's own configuration lists it as a voter. Assumed true for a node that is
+  /// down, if it ever had a configuration.
   fileprivate var considersItselfVoter: Bool {
     guard let core = process?.replica.state.core else { return hasKnownMembers }
     return [core.membership, core.configurations.at(core.commit)].contains {

@@ -83,7 +83,8 @@ extension SimulatedCluster {
     try format(node, genesis: nil)
   }
 
-  /// Handles a detected disk rollback in the same way as the production node (decision 20).
+  /// Restarts a node that has detected that its data directory was rolled back. As in production,
+  /// the node gets a new disk incarnation (decision 20).
   func resetRolledBackDisk(_ node: SimulatedNode, _ copy: RolledBackDisk)
     throws(SimulationViolation)
   {

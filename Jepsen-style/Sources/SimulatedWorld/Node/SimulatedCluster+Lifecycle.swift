@@ -31,7 +31,7 @@ extension SimulatedCluster {
         seed: diskRandom.next(), at: node.clock.local(now)),
       SimulatedStorageWorker(log, hardState: node.hardState, durable: DurableLogTracker(recovery)),
       SimulatedSnapshotWorker(node.disk, chunkBytes: parameters.chunkBytes),
-      NodeServices(of: node, in: self))
+      SimulatedServiceEnvironment(of: node, in: self))
     process.damagedSnapshots = recovery.damaged.map(\.index)
     process.servedBeforeStart = node.served
     node.process = process
@@ -96,7 +96,8 @@ extension SimulatedCluster {
     node.recordRecovery(log.last, hardState)
   }
 
-  // An operator may change this setting at any restart.
+  // Whether a starting node enables lease reads. The result can differ between starts, as if an
+  // operator had changed the setting.
   private func offersLeaseReads() -> Bool {
     switch parameters.leaseReads {
     case .none: false
@@ -112,15 +113,17 @@ extension SimulatedCluster {
       clientAddress: "\(node.id):2", peerAddress: "\(node.id):1",
       virtualAddress: isWitness(node) ? nil : "10.0.0.1:1")
     settings.isWitness = isWitness(node)
-    if let terms = node.terms, !settings.isWitness { settings.addressTerms = terms }
+    if let terms = node.addressLeasePolicy, !settings.isWitness {
+      settings.addressLeasePolicy = terms
+    }
     settings.servesAddresses = parameters.services > 0 && !settings.isWitness
     settings.limits.minSnapshotBytes = 1 << 20
     settings.limits.minIdleBytes = 1 << 10
     settings.limits.minShutdownSnapshotBytes = 1 << 10
     settings.limits.minSnapshotEntries = parameters.markEntries
     settings.limits.chunkBytes = parameters.chunkBytes
-    // A small work budget defers entries to later steps and moves most transactions to another
-    // thread.
+    // In some runs, use a tiny per-step work budget, to exercise deferred application of entries
+    // and the evaluation of transactions off the event loop.
     if parameters.tailBytes == 0 { settings.limits.workPerStep = 3 }
     return settings
   }
@@ -136,7 +139,8 @@ extension SimulatedCluster {
     note("\(node.id)", "dies: \(crashKind)")
     // In-flight jobs run until the disk crashes. Their results are discarded.
     if let job = process.spareSegmentJob, diskRandom.chance(1, in: 2) {
-      // Preparing a spare segment takes about six disk operations.
+      // Crash the disk within eight operations, so that the crash usually interrupts this job:
+      // preparing a spare log segment takes about six.
       node.disk.crash(after: Int(diskRandom.below(8)))
       try? job.carryOut(on: node.disk)
     }
@@ -149,7 +153,8 @@ extension SimulatedCluster {
     removeProcess(node, crashKind)
   }
 
-  // In-flight writes may become durable before the exit, without the replica being notified.
+  // Runs the exiting process's in-flight storage batch. Its writes may become durable although the
+  // replica is never notified.
   private func finishStorage(_ node: SimulatedNode, _ process: NodeProcess) {
     if process.storage.isBusy {
       _ = process.storage.complete()
@@ -188,7 +193,8 @@ extension SimulatedCluster {
     note("\(node.id)", "has stopped")
     if let process = node.process {
       finishStorage(node, process)
-      // Without the record, the next start is like one after a crash.
+      // Ignore write errors: without the clean-shutdown record, the next start simply recovers as
+      // after a crash.
       try? process.replica.cleanShutdown?.write(to: node.disk)
       if let (snapshot, view) = process.replica.shutdownSnapshot {
         writeFinalSnapshot(snapshot, view, on: node)
@@ -196,14 +202,15 @@ extension SimulatedCluster {
     }
     node.disk.crash()
     removeProcess(node)
-    // The scheduled restart may have fired while the node was suspended, and nothing else restarts
-    // nodes after the safety phase.
+    // Once fault injection has ended, schedule the restart here. The originally scheduled one may
+    // have been ignored because the node was still up but suspended.
     if !isSafetyPhase, !node.isPermanentlyDown {
       schedule(.start(node.nodeIndex), in: settings.electionLeast)
     }
   }
 
-  // Best effort: if the snapshot fails or is lost, recovery replays the log.
+  // Writes a snapshot at shutdown. Errors are only traced, because recovery can replay the log
+  // instead.
   private func writeFinalSnapshot(
     _ snapshot: SnapshotDescriptor, _ view: StoreView, on node: SimulatedNode
   ) {

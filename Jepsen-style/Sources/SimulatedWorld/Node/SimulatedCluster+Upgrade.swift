@@ -26,8 +26,9 @@ extension SimulatedCluster {
     guard
       let old = nodes.first(where: { $0.supportedLevel < .newest && $0.nextSupportedLevel == nil })
     else {
-      // The request is rejected while any node is down or runs the old binary, so it is retried.
-      // The first release does not support it at all.
+      // Request the new feature level on every step, because the leader rejects it while any node
+      // is down or runs the old binary. A leader on the old binary does not support the request at
+      // all.
       if let leader, leader.supportedLevel == .newest {
         _ = sendOperatorRequest(leader, .raiseLevel(to: nil))
       }

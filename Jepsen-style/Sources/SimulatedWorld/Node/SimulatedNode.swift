@@ -31,8 +31,9 @@ final class SimulatedNode {
   /// The node's vote in each term, across restarts. It must never vote twice in a term (pitfall 2).
   var votes = SortedMap<Term, NodeID>()
   /// The host's VIP fencing parameters, or nil if the VIP is a loopback socket.
-  var terms: AddressLeasePolicy?
-  /// The term of the VIP claim that the guard is processing.
+  var addressLeasePolicy: AddressLeasePolicy?
+  /// The Raft term of the pending request to add the virtual IP to this host, or nil if none is
+  /// pending.
   var claimed: Term?
   /// The highest index acknowledged to each term's leader, across restarts.
   var acknowledged = SortedMap<Term, LogIndex>()
@@ -50,8 +51,8 @@ final class SimulatedNode {
   var pendingCorruption: [SectorCorruption] = []
   /// Whether the disk lost synced data, and so must be replaced with an empty one.
   var mustReplaceDisk = false
-  /// The end of the log before an older data directory was restored. Nil if none was, or the disk
-  /// has a new incarnation since.
+  /// The last log position before an older data directory was restored. Nil if there was no such
+  /// rollback, or the disk has since been given a new incarnation.
   private(set) var logEndBeforeRollback: LogPosition?
   /// The configuration in effect when the process last exited.
   var lastConfiguration: IndexedMembership?
@@ -105,7 +106,7 @@ final class SimulatedNode {
     acknowledged = SortedMap()
   }
 
-  /// The process died while the log was being replaced from `index` on.
+  /// Records that the process died while overwriting its log from `index` on. Does nothing for nil.
   func recordInterruptedOverwrite(_ index: LogIndex?) {
     guard let index else { return }
     replacedFrom = min(index, replacedFrom ?? index)
@@ -132,7 +133,7 @@ final class NodeProcess {
   var replica: Replica
   let storage: SimulatedStorageWorker
   let snapshots: SimulatedSnapshotWorker
-  let services: NodeServices
+  let services: SimulatedServiceEnvironment
   /// The spare segment job running in the background, if any.
   var spareSegmentJob: SpareSegmentJob?
   var inputs: [ReplicaInput] = []
@@ -144,18 +145,19 @@ final class NodeProcess {
   var view: ObservedNodeState
   /// The configuration in effect after the last iteration.
   var configuration: IndexedMembership?
-  /// The indexes of snapshots found damaged at startup. They still supply the membership.
+  /// The log indexes of snapshots found damaged at startup. The node may still use the membership
+  /// recorded in them.
   var damagedSnapshots: [LogIndex] = []
   /// The allowed peers, as last reported by the replica.
   var peers: PeerSet?
-  /// `SimulatedNode.served` at the start of this process.
+  /// The highest applied index that the node had exposed to clients before this process started.
   var servedBeforeStart = LogIndex.zero
   var outOfMemorySince: Instant?
   var truncationChecker = LogTruncationChecker()
 
   init(
     _ replica: Replica, _ storage: SimulatedStorageWorker, _ snapshots: SimulatedSnapshotWorker,
-    _ services: NodeServices
+    _ services: SimulatedServiceEnvironment
   ) {
     var replica = replica
     view = ObservedNodeState(&replica, nextDeadline: Instant(nanoseconds: 0))

@@ -11,17 +11,17 @@ final class SimulatedSnapshotWorker {
   typealias Outcome = SnapshotTransferWorker<SimulatedDisk>.Outcome
 
   private let disk: SimulatedDisk
-  private var mover: SnapshotTransferWorker<SimulatedDisk>
+  private var transferWorker: SnapshotTransferWorker<SimulatedDisk>
   private var writing: [SnapshotJob] = []
   private var transferring: [SnapshotJob] = []
   private var busy: [JobQueue] = []
 
   init(_ disk: SimulatedDisk, chunkBytes: Int) {
     self.disk = disk
-    mover = SnapshotTransferWorker(disk, chunkBytes: chunkBytes)
+    transferWorker = SnapshotTransferWorker(disk, chunkBytes: chunkBytes)
   }
 
-  /// - Returns: The queue that starts the job now, or nil if that queue is busy.
+  /// Queues a job. Returns its queue if the job starts immediately, or nil if that queue is busy.
   func submit(_ job: SnapshotJob) -> JobQueue? {
     switch job {
     case .write:
@@ -59,7 +59,7 @@ final class SimulatedSnapshotWorker {
   }
 
   private func perform(_ job: SnapshotJob) -> Outcome {
-    guard case .write(let descriptor, let view) = job else { return mover.perform(job) }
+    guard case .write(let descriptor, let view) = job else { return transferWorker.perform(job) }
     var outcome = Outcome()
     do throws(LogError) {
       var writer = try SnapshotWriter(disk, descriptor)

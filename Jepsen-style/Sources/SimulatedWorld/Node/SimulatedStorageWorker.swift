@@ -36,7 +36,7 @@ final class SimulatedStorageWorker {
   /// The lowest index written since the last sync. From there, recovery may find old or new
   /// entries.
   var replacing: LogIndex? {
-    // A failed write may have been partially applied.
+    // After an error, count the failed write too, because part of it may have reached the disk.
     let startedCount =
       writes.prefix { $0.sequence <= writer.appended }.count + (error == nil ? 0 : 1)
     return writes.prefix(startedCount).map(\.change.first).min()

@@ -6,8 +6,8 @@ internal import RaftTypes
 struct OperatorMembershipRequest {
   /// The request timeout, in milliseconds.
   static let timeout: UInt32 = 5000
-  // A forwarded call cannot be canceled, and may be delayed for as long as the longest network
-  // stall.
+  // How long after its timeout a request may still take effect. A call forwarded to the leader
+  // cannot be canceled, and a network stall can delay it this long.
   private static let stallAllowance: TimeSpan = .seconds(5)
   // The top bit distinguishes operator tags from client tags.
   private static let firstTag: UInt64 = 1 << 63
@@ -21,7 +21,8 @@ struct OperatorMembershipRequest {
   let requestedAt: Instant
   private(set) var until: Instant
 
-  /// - Parameter number: A number that is unique within the run.
+  /// Creates a record of a requested change.
+  /// - Parameter number: Forms the request's tag, so it must be unique within the run.
   init(_ change: MembershipChange, number: Int, at now: Instant) {
     tag = Self.firstTag + UInt64(number)
     requestedAt = now

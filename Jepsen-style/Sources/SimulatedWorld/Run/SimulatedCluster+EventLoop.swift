@@ -47,7 +47,8 @@ extension SimulatedCluster {
     _ replica: inout Replica, _ node: SimulatedNode, _ inputs: [ReplicaInput],
     _ process: NodeProcess
   ) throws(SimulationViolation) -> ReplicaEffects {
-    // Keeping the old state copies the log, so transitions are only checked every 64 iterations.
+    // Check the Raft state transition only every 64th iteration, because keeping the previous state
+    // forces a copy of the log.
     let before = statistics.turns % 64 == 0 ? replica.state.core : nil
     let effects = replica.step(
       inputs, at: node.clock.local(now), wallClock: node.clock.wall(now))
@@ -125,8 +126,8 @@ extension SimulatedCluster {
     if effects.stopped { handleCleanStop(node) }
   }
 
-  /// Fires a node's timer. Repeated deadlines in the past are a violation, because production would
-  /// spin.
+  /// Fires a node's timer. Throws if it fires 1,000 times at the same instant, which would be a
+  /// busy loop in production.
   func timer(_ node: SimulatedNode, _ runID: Int) throws(SimulationViolation) {
     guard node.runID == runID, let process = node.process, process.timerAt == now else { return }
     process.timerAt = .distantFuture
@@ -142,7 +143,8 @@ extension SimulatedCluster {
     }
   }
 
-  // As in production, an armed timer is only ever moved earlier.
+  // Schedules the node's timer for its next deadline. As in production, an armed timer is only ever
+  // moved earlier.
   func armTimer(_ node: SimulatedNode) {
     guard let process = node.process else { return }
     let next = process.view.nextDeadline

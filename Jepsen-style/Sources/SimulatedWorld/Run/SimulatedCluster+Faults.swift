@@ -17,7 +17,8 @@ extension SimulatedCluster {
         statistics.faultsInjected += 1
         isInjected = true
       }
-      // Deferred faults are counted when they take effect.
+      // Count only faults with an immediate effect here. Others, such as a failing write, are
+      // counted when they occur.
       if isInjected, kind.takesEffectImmediately { statistics.faults.add(kind) }
     }
     if let pause = faults.pause() { schedule(.fault, in: pause) }
@@ -57,8 +58,8 @@ extension SimulatedCluster {
     case .decay(let id, let corruption): self.corrupt(node(id), corruption)
     case .failWrite(let id): node(id).disk.failsNextWrite = true
     case .lie(let id, let span):
-      // Only one disk may ignore syncs at a time, or a second could become a voter before the first
-      // is detected. Nodes about to be promoted are excluded for the same reason.
+      // Let a disk ignore syncs only if all others are reliable and its node is not about to be
+      // promoted. Otherwise two voters could lose synced data before the first loss is detected.
       guard !nodes.contains(where: hasUnreliableDisk), canLoseDisk(node(id)),
         !possibleMemberships().contains(where: { $0.isBecomingVoter(id) })
       else { return false }
@@ -91,9 +92,9 @@ extension SimulatedCluster {
     return true
   }
 
-  /// Checks that a leader at its memory limit appends no puts. Internal entries and deletes are
-  /// allowed. The grace period covers writes accepted earlier that are waiting for the term's first
-  /// entry.
+  /// Checks that a leader that has been at its memory limit for over a second appends no puts.
+  /// Internal entries and deletes are allowed. The one-second grace period is for writes that were
+  /// accepted earlier but not yet appended.
   func checkMemory(_ node: SimulatedNode, _ jobs: [StorageJob]) throws(SimulationViolation) {
     guard let process = node.process, let since = process.outOfMemorySince,
       since + .seconds(1) < now,

@@ -17,8 +17,8 @@ extension SimulatedCluster {
     safetyEnded = now
   }
 
-  /// Requires a leader, a successful write and convergence, allowing ten election timeouts without
-  /// progress. Then checks the client histories.
+  /// Checks that a healed quorum elects a leader, commits a write and converges, each without
+  /// stalling for ten election timeouts. Then checks the client histories.
   func runLivenessPhase() throws(SimulationViolation) {
     var quorum = try healQuorum()
     if !canElect(quorum) {
@@ -58,7 +58,7 @@ extension SimulatedCluster {
     }
     try requireEventually("a request leaves something behind", of: &quorum) {
       (subset, end) throws(SimulationViolation) in
-      // The last client requests may still be pending.
+      // Wait before reporting a leak, because the last client requests may still be in progress.
       try self.run(until: end + Self.gracePeriod) { self.leakedRequests(at: subset) == nil }
       if let leaked = self.leakedRequests(at: subset) { self.note("!!", leaked) }
       return self.leakedRequests(at: subset) == nil
@@ -137,8 +137,9 @@ extension SimulatedCluster {
     return !possibleMemberships().allSatisfy { isQuorum(quorum, of: $0) }
   }
 
-  // A node that was stopping when the quorum was chosen only detects corruption at restart. It
-  // cannot vote without its configuration entry (see `canElect`).
+  // Whether no leader can be elected because a node has lost its configuration entry to corruption,
+  // and so cannot vote. A node that was shutting down when the quorum was chosen detects this only
+  // at restart.
   private func hasLostMembership(_ quorum: [SimulatedNode]) -> Bool {
     !canElect(quorum)
       && quorum.compactMap(\.process).contains {
@@ -146,7 +147,8 @@ extension SimulatedCluster {
       }
   }
 
-  // Non-members do not have to converge.
+  // Describes how the states of these nodes differ, or returns nil if they have converged. Ignores
+  // nodes that are not cluster members.
   func difference(among quorum: [SimulatedNode]) -> String? {
     guard let membership else { return "nobody knows who belongs to the cluster" }
     return convergenceProblem(of: quorum.filter { membership.members[$0.id] != nil })
@@ -154,7 +156,8 @@ extension SimulatedCluster {
 
   var timeout: TimeSpan { settings.electionMost * 10 }
   static var attempts: Int { 40 }
-  // Allows time for a previous holder's kernel address lifetime to expire.
+  // Extra waiting time in liveness checks, long enough for the kernel to expire a floating IP on
+  // its previous holder.
   private static var gracePeriod: TimeSpan { .seconds(5) }
 
   var areClientsIdle: Bool { clients.allSatisfy { $0.operation == nil } }
@@ -162,7 +165,8 @@ extension SimulatedCluster {
   /// Heals a random set of nodes that is a quorum in every possible configuration, and stops the
   /// rest. Nodes whose disks must be replaced are excluded.
   private func healQuorum() throws(SimulationViolation) -> [SimulatedNode] {
-    // An ignored sync is harmless unless the machine also lost power.
+    // Exclude nodes that have lost synced data. A disk that ignored a sync loses data only if the
+    // machine also lost power.
     let candidates = nodes.filter {
       !$0.mustReplaceDisk && !($0.lostPower && $0.disk.hasIgnoredSync)
     }
@@ -214,8 +218,8 @@ extension SimulatedCluster {
       resume(node)
     }
     if !node.isUp { try start(node) }
-    // The node was not a member when the feature level was raised, and peers reject it until it is
-    // upgraded.
+    // Upgrade a node that still runs the old binary, or its peers would reject it. This happens if
+    // it was not a member when the feature level was raised.
     if isLevelRaised, node.supportedLevel < .newest { upgrade(node) }
   }
 
@@ -229,8 +233,8 @@ extension SimulatedCluster {
     return nodes.filter(\.isUp)
   }
 
-  // Flushes stalled frames, and resets a stream that has lost a call without waiting for its
-  // timeout.
+  // Restores a connection: sends the frames queued by a stall, and resets the connection at once if
+  // it was about to break.
   private func restore(_ from: Int, _ to: Int) {
     if network[from, to].isBreaking { disconnect(from, to, reset: true) }
     let waiting = network[from, to].waiting

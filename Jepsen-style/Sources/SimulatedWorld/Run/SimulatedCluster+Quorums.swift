@@ -96,11 +96,12 @@ extension SimulatedCluster {
 
   /// Whether one of these nodes is the leader or could win an election.
   ///
-  /// A torn record with an intact identity counts as corrupt: its node keeps the log position,
+  /// A torn log record with an intact header counts as corrupt: its node keeps the log position,
   /// cannot lead, and rejects candidates with shorter logs. Only other nodes can determine whether
-  /// the record was acknowledged, so if they are down, the cluster is safe but not live. A node
+  /// the record was acknowledged, so if they are down, the cluster is safe but unavailable. A node
   /// that has lost its only configuration entry cannot vote, and one that has lost its state cannot
-  /// campaign, until a peer supplies a copy. A leader that is shutting down must be elected again.
+  /// campaign, until a peer supplies a copy. A leader that is shutting down counts only if it could
+  /// be elected again.
   func canElect(_ quorum: [SimulatedNode]) -> Bool {
     quorum.contains { candidate in
       guard let process = candidate.process else { return false }

@@ -19,7 +19,8 @@ extension SimulatedCluster {
       statistics.faults.add(.oldCopy)
     }
     for _ in 0...diskRandom.below(5) { try writeUnderStableLeader(probe) }
-    // The reported fault tolerance must also hold while some nodes are still catching up.
+    // In half of the runs, test the fault tolerance reported by the cluster status right away,
+    // because it must be correct even while nodes are catching up.
     guard diskRandom.chance(1, in: 2) else { return try checkReportedFaultTolerance(probe) }
     guard try waitForConvergence() else { return }
     statistics.offices += 1
@@ -28,7 +29,8 @@ extension SimulatedCluster {
 
   private func writeUnderStableLeader(_ probe: Int) throws(SimulationViolation) {
     guard let leader, let term = leader.process?.view.term else { return }
-    // A connection may have to be made first, which takes longer than some elections.
+    // Keep retrying while the cluster makes progress. The nodes may first have to reconnect, which
+    // can take longer than a short election timeout.
     let isWritten = try succeeds(among: nodes.filter(\.isUp)) {
       (liveNodes, end) throws(SimulationViolation) in
       try self.write(probe, end, liveNodes)
@@ -39,8 +41,9 @@ extension SimulatedCluster {
       "in office: \(leader.id) leads \(term), and nothing is written" + nodeDescriptions)
   }
 
-  /// Returns whether all running nodes converge. A stall under one leader is a violation. A missing
-  /// leader is left to the liveness phase.
+  /// Waits for all running nodes to converge, and returns whether they did. Throws if replication
+  /// stalls under an unchanged leader. Returns false if the leader is lost, which the liveness
+  /// phase checks later.
   private func waitForConvergence() throws(SimulationViolation) -> Bool {
     var progress = -1
     for _ in 0..<Self.attempts {
@@ -111,8 +114,8 @@ extension SimulatedCluster {
     try heal(nodes)
   }
 
-  /// Demotes a live voter when the cluster cannot lose any more. Writes must still succeed, whether
-  /// or not the change is accepted.
+  /// Requests the demotion of a live voter while the cluster can tolerate no further failure.
+  /// Checks that writes still succeed, whether or not the request is accepted.
   private func demoteLiveVoter(_ probe: Int) throws(SimulationViolation) {
     guard let leader, let voters = membership?.voters.filter({ node($0).isUp }), !voters.isEmpty
     else { return }

@@ -22,10 +22,10 @@ final class SimulatedCluster {
   var network: SimulatedNetwork
   var segment: VIPNetworkSegment
   var serviceSegment: ServiceAddressHolders
-  /// Where the managed unit of each service address runs.
+  /// Tracks which hosts run the systemd unit tied to each service address.
   var units: ServiceAddressHolders
-  /// Each host's service address guard, by node index.
-  var guards: [SimulatedGuard]
+  /// Each host's simulated vipguard helper for service addresses, by node index.
+  var guards: [SimulatedAddressGuard]
   var fencesStayOpen = false
   var allowsMultipleHolders = false
   let nodes: [SimulatedNode]
@@ -81,7 +81,7 @@ final class SimulatedCluster {
     segment = VIPNetworkSegment(nodeCount: parameters.nodes + parameters.spares)
     serviceSegment = ServiceAddressHolders(nodeCount: parameters.nodes + parameters.spares)
     units = serviceSegment
-    guards = Array(repeating: SimulatedGuard(), count: parameters.nodes + parameters.spares)
+    guards = Array(repeating: SimulatedAddressGuard(), count: parameters.nodes + parameters.spares)
     let all = (1...UInt64(parameters.nodes + parameters.spares)).map { NodeID($0) }
     let ids = Array(all.prefix(parameters.nodes))
     faults = FaultGenerator(parameters, nodes: all, random.split())
@@ -100,7 +100,8 @@ final class SimulatedCluster {
     } catch {
       throw SimulationViolation("the swarm's times do not fit together: \(error)")
     }
-    // A low spare limit exercises segment deletion as well as recycling.
+    // Keep at most two spare log segments, so that runs exercise segment deletion as well as
+    // recycling.
     logOptions = LogOptions(
       segmentSize: parameters.segmentBytes, reserveSize: parameters.reserveBytes, spareLimit: 2,
       readTail: parameters.segmentBytes / 2)
@@ -130,7 +131,8 @@ final class SimulatedCluster {
     if parameters.hasGuards {
       for node in nodes {
         let tier: FencingTier = random.chance(1, in: 8) ? .lifetime : .gate
-        node.terms = AddressLeasePolicy(tier, minElectionTimeout: parameters.electionLeast)
+        node.addressLeasePolicy = AddressLeasePolicy(
+          tier, minElectionTimeout: parameters.electionLeast)
       }
     }
     for node in nodes where node.clock.drift != 0 { statistics.faults.add(.drift) }
@@ -188,7 +190,8 @@ final class SimulatedCluster {
     now = max(now, end)
   }
 
-  /// Runs a check where no error can be thrown; a violation ends the run after the current event.
+  /// Runs a check from a non-throwing context. A violation is stored, and ends the run after the
+  /// current event.
   func runCheck(_ check: () throws(SimulationViolation) -> Void) {
     do throws(SimulationViolation) { try check() } catch { violation = violation ?? error }
   }

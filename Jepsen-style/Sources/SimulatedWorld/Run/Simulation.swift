@@ -22,10 +22,10 @@ public struct Simulation: Hashable, Sendable {
   public let profile: FaultProfile
   /// The parts of the run to omit when minimizing a failure.
   public var reduction = SimulationReduction()
-  /// A negative control: all disks ignore syncs, which the checks must detect.
+  /// Makes all disks ignore syncs, to test that the simulator's checks detect the data loss.
   var disksIgnoreSyncs = false
-  /// A negative control: kernels never expire the VIP. The checks must detect this, unless
-  /// `allowsMultipleHolders` is set to test its effect on the data.
+  /// Makes hosts keep the virtual IP forever, to test that the checks detect two holders. With
+  /// `allowsMultipleHolders`, the run continues instead and checks that the data stays consistent.
   var fencesStayOpen = false
   var allowsMultipleHolders = false
 
@@ -48,7 +48,8 @@ public struct Simulation: Hashable, Sendable {
   public func run(tell: ((String) -> Void)? = nil) -> Report {
     var random = SeededRandom(seed: seed ^ 0x5157_4f49_4e00)
     var parameters = SwarmConfiguration(profile, nodes: nodes, &random)
-    // This negative control covers only the cluster VIP, not service addresses.
+    // Disable service addresses, because `fencesStayOpen` is meant to test only the cluster's own
+    // virtual IP.
     if fencesStayOpen { parameters.services = 0 }
     parameters.nodes = nodes
     reduction.apply(to: &parameters)

@@ -11,11 +11,11 @@ internal import WriteAheadLog
 /// A scheduled event in a cluster simulation.
 enum SimulationEvent {
   case arrival(Packet)
-  /// A node learns that a connection ended.
-  case linkLost(to: Int, runID: Int, peer: NodeID, LinkLoss)
-  /// A stream that lost a call breaks.
+  /// A node is notified that its connection to a peer has closed.
+  case linkLost(to: Int, runID: Int, peer: NodeID, PeerDisconnect)
+  /// A peer connection breaks because a forwarded call was lost on it.
   case linkBreaks(from: Int, to: Int, generation: UInt64)
-  /// A node dials again.
+  /// A node tries to reconnect to a peer.
   case dial(from: Int, to: Int, generation: UInt64)
   case stallEnds(from: Int, to: Int)
   case timer(Int, runID: Int)
@@ -35,24 +35,25 @@ enum SimulationEvent {
   case fault
   /// An operator does the next step of an upgrade.
   case upgrade
-  /// A guard applies a VIP claim.
+  /// A host's vipguard helper finishes adding the virtual IP.
   case claimCompletes(Int, runID: Int, Term, until: Instant)
-  /// A guard notifies a peer that its crashed node no longer holds the VIP.
+  /// A crashed node's vipguard helper notifies a peer that the virtual IP has been released.
   case releaseNotice(from: Int, to: Int, runID: Int, Term)
-  /// A guard performs a service address action, unless it has restarted since the request.
+  /// A host's vipguard helper claims, renews or releases a service address, unless it has restarted
+  /// since the request.
   case serviceAction(Int, guard: Int, ServiceAddressAction)
   /// A host reports a service address event to its node.
   case serviceAddressEvent(Int, runID: Int, IPAddress, ServiceAddressEvent)
-  /// A guard notifies a peer that its crashed node no longer holds a service address.
+  /// A crashed node's vipguard helper notifies a peer that a service address has been released.
   case assignmentReleased(from: Int, to: Int, runID: Int, UInt64)
-  /// The claim hook for an address assignment has finished.
+  /// The hook program that runs after a host claims a service address has finished.
   case hookFinished(Int, runID: Int, UInt64)
   case hookTimerFired(Int, runID: Int)
   /// An operator changes the service address table, or a health check changes state.
   case `operator`
 
   case clientWakes(Int)
-  /// A call arrives at a node.
+  /// A client's request arrives at a node.
   case request(client: Int, attempt: UInt64, to: Int, ClientCall)
   /// A response reaches a client. Nil means that the connection was refused and the request had no
   /// effect.
@@ -69,7 +70,8 @@ enum SimulationEvent {
   /// A node notices that a client has closed its connection.
   case hangUp(Int, connection: UInt64)
   case serviceTimer(Int, runID: Int, UInt64)
-  /// An application finishes or abandons the given attempt.
+  /// A simulated application starts its next request, after the given attempt has finished or timed
+  /// out.
   case applicationWakes(Int, attempt: UInt64)
   case applicationRequest(Int, attempt: UInt64, to: Int, SimulatedApplication.Request)
 

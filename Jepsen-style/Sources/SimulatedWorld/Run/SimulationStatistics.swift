@@ -30,16 +30,16 @@ public struct SimulationStatistics: Hashable, Sendable, Codable {
   public var failedHooks = 0
   /// Elections that a witness won.
   public var witnessTerms = 0
-  /// Checks that found several VIP holders, in runs that allow it.
+  /// The number of checks that found the virtual IP on several nodes, in runs that tolerate this.
   public var rivalHolders = 0
   /// Times that stopped nodes had to be restarted to restore progress, for example because a torn
   /// record looked corrupt.
   public var reinforced = 0
-  /// Runs in which no leader could be elected even with all nodes up, because of such records.
+  /// Runs in which corrupt or torn log records prevented any election, even with all nodes up.
   public var blocked = 0
   /// Runs in which one leader brought all nodes up to date with elections disabled.
   public var offices = 0
-  /// Times that the reported fault tolerance was tested by crashing that many voters.
+  /// Times that as many voters were crashed as the cluster status reported it could tolerate.
   public var promisesTried = 0
   /// Clusters whose feature level was raised under load.
   public var raised = 0
@@ -52,12 +52,12 @@ public struct SimulationStatistics: Hashable, Sendable, Codable {
   public var serviceLocks = 0
   public var sessionUses = 0
   public var leadersObserved = 0
-  /// Times that an observer was sent several changes of leader at once.
+  /// Times that an election observer received several leader changes in one response.
   public var leaderBatches = 0
   /// Stale reads served by restarted nodes.
   public var staleReads = 0
   public var staleReadsWithoutLeader = 0
-  /// Voter sets that were appended while a node was dead or frozen.
+  /// Changes to the voter set that a leader appended while some node was down or suspended.
   public var changesWithFailedNodes = 0
   /// Demotions that were rejected because they would have lost the quorum.
   public var demotionsRejected = 0

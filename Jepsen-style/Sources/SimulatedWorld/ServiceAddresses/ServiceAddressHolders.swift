@@ -9,7 +9,7 @@ struct ServiceAddressHolders {
   private struct Claim {
     let assignment: UInt64
     var until: Instant
-    /// Whether the guard has died, so that the claim will expire without renewal.
+    /// Whether the host's vipguard helper has died, so that this claim will expire without renewal.
     var isOrphan = false
   }
 
@@ -57,15 +57,17 @@ struct ServiceAddressHolders {
   mutating func closeAll(_ nodeIndex: Int) { claims[nodeIndex] = SortedMap() }
 }
 
-/// A host's service address guard, which performs actions sequentially.
-struct SimulatedGuard {
-  /// Incremented at each guard restart, so that actions sent to an earlier guard are dropped.
+/// The state of a host's simulated vipguard helper, which adds and removes service addresses one at
+/// a time.
+struct SimulatedAddressGuard {
+  /// Incremented whenever the vipguard helper restarts, so that actions sent to its previous
+  /// process are dropped.
   var runID = 0
   var busyUntil = Instant(nanoseconds: 0)
   /// Addresses whose health check fails on this host.
   var unhealthy: [IPAddress] = []
   var assignments = SortedMap<IPAddress, AddressClaimState>()
-  /// Addresses whose most recent hook on this host was a claim hook.
+  /// Addresses for which this host has run the claim hook but not yet the release hook.
   var hooked: [IPAddress] = []
   /// This host's copy of the service address table.
   var definitions = SortedMap<IPAddress, ServiceAddress>()

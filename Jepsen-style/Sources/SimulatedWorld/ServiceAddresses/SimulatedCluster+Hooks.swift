@@ -15,7 +15,8 @@ struct SimulatedHook {
   mutating func restart() { (schedule, succeeded) = (Self.fresh, nil) }
 
   private static var fresh: HookSchedule {
-    // Short, so that the longest back-off ends within a run.
+    // Use a short initial retry delay, so that even the longest back-off ends within a simulation
+    // run.
     var schedule = HookSchedule(firstRetry: .milliseconds(20))
     var options = ServiceAddressOptions()
     options.hookFailureCounts = true
@@ -74,7 +75,8 @@ extension SimulatedCluster {
 
   // MARK: Liveness
 
-  /// Repairs every hook, except that of a holder that can be replaced.
+  /// Makes the hook succeed on all hosts. If another host can take over the address, the current
+  /// holder's hook is not repaired, so that a failure there must move the address.
   func repairHooks() {
     guard let address = hookedService?.address else { return }
     let holder = serviceSegment.holders(of: address, at: now).first

@@ -3,8 +3,9 @@ internal import Determinism
 internal import Faults
 internal import NetworkTypes
 
-// Simulates managed systemd units. A unit outlives its lease by at most its stop timeout, even if
-// the node or guard crashes, and must never run on two hosts at once.
+// Simulates systemd units that are tied to a service address. A unit outlives the address lease by
+// at most its stop timeout, even if the node or the vipguard helper crashes, and must never run on
+// two hosts at once.
 extension SimulatedCluster {
   private func stopTimeout(of address: IPAddress) -> TimeSpan? {
     managedService.flatMap { $0.address == address ? $0.options.unit?.stopTimeout : nil }
@@ -31,10 +32,11 @@ extension SimulatedCluster {
     try checkUnit(of: address)
   }
 
-  /// - Returns: how long it takes until the stop is confirmed.
+  /// Stops the address's systemd unit, if any, and returns the delay until the stop is confirmed.
   func stopUnit(of address: IPAddress, on node: SimulatedNode) -> TimeSpan {
     guard let timeout = stopTimeout(of: address) else { return .zero }
-    // Most stops are quick; some take until the unit is killed.
+    // Most units stop quickly. One in four may take up to the stop timeout, at which systemd kills
+    // it.
     let maxDelay = network.random.chance(1, in: 4) ? timeout : .milliseconds(20)
     let delay = network.random.span(from: .milliseconds(1), to: maxDelay)
     units.endAll(node.nodeIndex, by: now + delay)

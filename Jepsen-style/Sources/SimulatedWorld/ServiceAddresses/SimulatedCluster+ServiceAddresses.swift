@@ -38,8 +38,8 @@ extension SimulatedCluster {
       in: delay + .microseconds(100))
   }
 
-  /// As in production, a lost guard is reported only for the assignment held at the time, never for
-  /// a unit started since.
+  /// Delivers a host's address event to its node. As in production, a crash of the vipguard helper
+  /// is not reported for an address whose systemd unit has been started again since.
   func report(_ event: ServiceAddressEvent, of address: IPAddress, to node: SimulatedNode) {
     if event == .guardGone, address == managedService?.address,
       !guards[node.nodeIndex].isUnitStopping
@@ -49,8 +49,8 @@ extension SimulatedCluster {
     enqueue(.service(address, event), to: node)
   }
 
-  /// Queues an action on the guard, which is occasionally suspended between checking the deadline
-  /// and acting.
+  /// Queues an action for the host's vipguard helper. Some claims are delayed, as if the helper
+  /// were suspended between checking the deadline and adding the address.
   func perform(_ action: ServiceAddressAction, by node: SimulatedNode) {
     note("\(node.id)", "\(action.address): \(action.action)")
     var isFrozen = false
@@ -126,16 +126,16 @@ extension SimulatedCluster {
 
   // MARK: Crashes
 
-  /// After a crash, the guard releases the node's addresses and notifies the peers. If the guard
-  /// died too, the kernel expires them later.
+  /// After a node crashes, its vipguard helper releases the service addresses and notifies the
+  /// peers. If the helper died too, the kernel expires them later.
   func releaseOrphanedServiceAddresses(at node: SimulatedNode, by crashKind: CrashKind) {
     guards[node.nodeIndex].runID += 1
     guards[node.nodeIndex].hook.restart()
     stopOrphanedUnit(at: node, by: crashKind)
     let isGuardLost = crashKind == .process && network.random.chance(1, in: 4)
     guard !isGuardLost else { return }
-    // The guard cannot confirm that a managed unit has stopped, so it sends no release notice for
-    // that assignment.
+    // Send no release notice for an address with a systemd unit, because the vipguard helper cannot
+    // confirm that the unit has stopped.
     let withUnit = managedService.flatMap { guards[node.nodeIndex].assignments[$0.address]?.number }
     var assignments: [UInt64] = []
     for assignment in serviceSegment.assignments(of: node.nodeIndex, at: now)
@@ -154,14 +154,16 @@ extension SimulatedCluster {
     }
   }
 
-  /// At startup, a guard removes the addresses left by its predecessor.
+  /// Starts the host's vipguard helper, which removes any addresses left by its previous process.
   func startServiceAddressGuard(_ node: SimulatedNode) {
     serviceSegment.closeAll(node.nodeIndex)
-    if node.terms?.tier == .lifetime { enqueue(.serviceSlack(.milliseconds(3300)), to: node) }
+    if node.addressLeasePolicy?.tier == .lifetime {
+      enqueue(.serviceExpiryMargin(.milliseconds(3300)), to: node)
+    }
   }
 
-  /// Crashes the guard while its node keeps running. A new guard starts at once and lets the kernel
-  /// expire the old addresses.
+  /// Crashes the vipguard helper while its node keeps running. A new helper starts at once and lets
+  /// the kernel expire the old addresses.
   private func crashGuard(of node: SimulatedNode) {
     guard node.isUp else { return }
     note("!!", "\(node.id) loses the guard of its services")
@@ -194,7 +196,7 @@ extension SimulatedCluster {
   private static func addOptions(to service: inout ServiceAddress, _ number: Int) {
     if number == 0 {
       service.options.group = [111, 112].compactMap { IPAddress(bytes: [10, 77, 0, $0]) }
-      service.options.unit = ManagedUnit("web.service", stopSeconds: 1)
+      service.options.unit = ManagedSystemdUnit("web.service", stopSeconds: 1)
     } else if number == 1 {
       service.hook = "hook"
       service.options.hookFailureCounts = true
@@ -228,7 +230,8 @@ extension SimulatedCluster {
     }
   }
 
-  /// Tries to define a group member as a separate service address, which the table must reject.
+  /// Tries to define one IP of an existing address group as a separate service address, which the
+  /// cluster must reject.
   private func splitGroup() {
     guard var service = managedService, let member = service.options.group.popLast() else { return }
     if clientRandom.chance(1, in: 2) { change(.define(service)) }
@@ -265,10 +268,13 @@ extension SimulatedCluster {
     try run(until: now + settings.electionMost * 2)
   }
 
-  /// Crashes a holder's guard and fails its health check, so that the leader revokes an address
-  /// whose release cannot be confirmed. Then restores health and transfers leadership: the new
-  /// leader must still finish the revocation. Random faults almost never do all this within the few
-  /// hundred milliseconds of a sublease.
+  /// Changes the leader in the middle of a service address move, which random faults almost never
+  /// do.
+  ///
+  /// Crashes the holder's vipguard helper and fails its health check, so that the leader revokes an
+  /// address whose release cannot be confirmed. Then, within the few hundred milliseconds of the
+  /// address lease, restores health and transfers leadership. The new leader must finish the
+  /// revocation.
   /// - Returns: Whether the scenario ran.
   func interruptMove() throws(SimulationViolation) -> Bool {
     guard parameters.services > 0, clientRandom.chance(1, in: 2), let leader else { return false }
@@ -282,7 +288,8 @@ extension SimulatedCluster {
     if assignment()?.isRecalled == true, sendOperatorRequest(leader, .transferLeadership(to: nil)) {
       statistics.movesInterrupted += 1
     }
-    // A host reports the loss of its guard only when its unit has stopped.
+    // Also wait for the systemd unit's stop timeout, because a host reports the crash of its
+    // vipguard helper only after the unit has stopped.
     let stopTimeout = managedService?.options.unit?.stopTimeout ?? .zero
     try run(until: now + settings.electionMost * 2 + stopTimeout)
     return true
@@ -295,7 +302,8 @@ extension SimulatedCluster {
     guard let table = leader?.process?.replica.state.store.services, table.drained.isEmpty else {
       return false
     }
-    // The leader may have decided a move that is not applied yet.
+    // Require the leader to have applied its whole log, because an unapplied entry may move an
+    // address.
     guard leader?.process?.replica.state.core.log.last.index == leader?.process?.view.applied else {
       return false
     }
@@ -303,7 +311,8 @@ extension SimulatedCluster {
     guard areHooksSettled else { return false }
     return serviceAddresses.allSatisfy { service in
       guard let entry = table.entries[service.address] else { return false }
-      // No node is available to take over the address or end its assignment.
+      // If no node can hold addresses, the assignment cannot change, so treat the address as
+      // settled.
       guard servers > 0 else { return true }
       guard let assignment = entry.hold else { return service.policy == .pool && servers < 2 }
       let holders = serviceSegment.holders(of: service.address, at: now).map { nodes[$0].id }
@@ -316,7 +325,8 @@ extension SimulatedCluster {
       guard !isMovePending, !serviceSegment.isOrphan(service.address, at: now) else { return false }
       let satisfiesPolicy =
         service.policy != .leader || assignment.node == leader?.id || leader.map(isWitness) == true
-      // A removed node keeps its addresses until their subleases expire.
+      // The holder must also still be a member, because a removed node keeps its addresses until
+      // their leases expire.
       let held = node(assignment.node).process?.replica.heldServiceAddresses ?? []
       return satisfiesPolicy && !assignment.isRecalled && canServe(assignment.node)
         && holders == [assignment.node]

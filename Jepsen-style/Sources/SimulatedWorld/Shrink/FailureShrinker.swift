@@ -61,7 +61,7 @@ public struct FailureShrinker {
     } while simulation.reduction != before.reduction && attempts < limit
   }
 
-  // A run that trapped produces no statistics.
+  // Whether the failing run produced no statistics, which happens when its process crashes.
   private var lacksStatistics: Bool { outcome.tally.events == 0 }
 
   /// Keeps `candidate` when it fails in the same way.
@@ -69,7 +69,8 @@ public struct FailureShrinker {
     guard attempts < limit, candidate != simulation else { return false }
     attempts += 1
     let found = run(candidate)
-    // A reduction changes the timing, so the run may fail later than the original did.
+    // Reject a candidate with more events or faults than the original. Reducing a run changes its
+    // timing, so it may fail later instead of sooner.
     let isLarger =
       found.tally.events > original.events || found.tally.faultsInjected > original.faultsInjected
     guard found.promise == outcome.promise, original.events == 0 || !isLarger else { return false }

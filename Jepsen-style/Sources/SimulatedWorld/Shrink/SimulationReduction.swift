@@ -35,7 +35,7 @@ public struct SimulationReduction: Hashable, Sendable {
 
   func omits(_ number: Int) -> Bool { without.contains { $0.contains(number) } }
 
-  /// The options of `faultlab replay`; empty when nothing is left out.
+  /// The `faultlab replay` arguments that reproduce this reduction. Empty if nothing is omitted.
   public var arguments: [String] {
     var result: [String] = []
     if !without.isEmpty { result += ["--without", Self.text(without)] }

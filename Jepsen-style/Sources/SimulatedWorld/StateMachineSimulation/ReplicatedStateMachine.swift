@@ -25,6 +25,6 @@ public protocol ReplicatedStateMachine {
   /// Serializes the complete state.
   func snapshot() -> Bytes
 
-  /// Equal for equal states, on every node and in every build.
+  /// A hash of the state. Equal states must have equal hashes on every node and in every build.
   var stateHash: UInt64 { get }
 }

@@ -6,7 +6,8 @@ internal import RaftTypes
 
 // Each client sends one request at a time, usually to the leader, and never retries.
 extension StateMachineCluster {
-  /// The request ID of snapshot marks. Client requests use higher IDs.
+  /// The request ID reserved for proposing the log entry that triggers a snapshot. Client requests
+  /// use higher IDs.
   static var markRequestID: RequestID { 1 }
   static func requestID(_ operation: Int) -> RequestID { UInt64(operation) + 2 }
   static func operation(_ requestID: RequestID) -> Int { Int(requestID - 2) }

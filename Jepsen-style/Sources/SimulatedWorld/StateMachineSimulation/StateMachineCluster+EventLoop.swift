@@ -38,7 +38,8 @@ extension StateMachineCluster {
       throw SimulationViolation("\(error)")
     }
     try applyEffects(effects, node, process)
-    // The Raft core has either installed or ignored the received snapshot.
+    // Discard any snapshot received from the leader: by now the Raft core has either installed or
+    // ignored it.
     process.loaded = nil
     if process.core.isLeader, process.core.term != term { try recordLeader(process.core) }
     armTimer(node, process)

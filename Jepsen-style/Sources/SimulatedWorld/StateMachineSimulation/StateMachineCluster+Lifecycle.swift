@@ -117,8 +117,8 @@ extension StateMachineCluster {
     if let pause = faults.pause() { schedule(.fault, in: pause) }
   }
 
-  /// Repair and membership do not depend on the state machine under test, and `faultlab run` covers
-  /// them.
+  /// Whether this simulation skips the fault. Faults such as disk corruption and membership changes
+  /// do not exercise the state machine under test, and `faultlab run` covers them.
   private func isUnsupported(_ fault: Fault) -> Bool {
     switch fault {
     case .decay, .lie, .churn, .freezeInTransfer, .putBack, .shortMemory: true

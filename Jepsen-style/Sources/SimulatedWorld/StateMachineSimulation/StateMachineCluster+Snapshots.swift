@@ -80,7 +80,8 @@ extension StateMachineCluster {
       to: node)
   }
 
-  /// Snapshots the state at a snapshot mark. Every node does so at the same index.
+  /// Takes a snapshot after applying a `snapshotMark` log entry, so that every node snapshots at
+  /// the same index.
   func takeSnapshot(at entry: Entry, _ process: StateMachineProcess<Machine>) {
     process.entriesSinceMark = 0
     process.isMarkProposed = false
@@ -88,6 +89,7 @@ extension StateMachineCluster {
     writeSnapshot(at: entry, process)
   }
 
+  /// Queues a snapshot of the current state, unless one is already being written.
   /// - Parameter entry: The last applied entry.
   func writeSnapshot(at entry: Entry, _ process: StateMachineProcess<Machine>) {
     guard !process.isWriting, let membership = process.core.configurations.at(entry.index)
@@ -113,8 +115,8 @@ extension StateMachineCluster {
     beginSnapshot(node, process)
   }
 
-  // A snapshot is abandoned if the disk is full or fails. The next snapshot mark, or the leader,
-  // retries it.
+  // Performs a snapshot or log read job. On a disk error the job is abandoned: the node takes
+  // another snapshot later, or the leader resends its own.
   func execute(
     _ work: StateMachineProcess<Machine>.SnapshotWork, _ node: StateMachineNode<Machine>,
     _ process: StateMachineProcess<Machine>

@@ -56,12 +56,14 @@ final class StateMachineCluster<Workload: StateMachineWorkload> {
     limits.tailBytes = parameters.tailBytes
     limits.bodyBytes = parameters.tailBytes
     limits.recallBytes = parameters.appendBytes
-    // The generated timeouts are always valid, which `SimulatedCluster` verifies.
+    // Ignoring the error is safe: the generated timeouts are always valid, which `SimulatedCluster`
+    // verifies.
     let times = try? Settings(
       heartbeat: parameters.heartbeat, electionLeast: parameters.electionLeast,
       electionMost: parameters.electionMost, limits: limits)
     settings = times ?? Settings.lan.with(limits)
-    // A low spare limit exercises segment deletion as well as recycling.
+    // Keep at most two spare log segments, so that runs exercise segment deletion as well as
+    // recycling.
     logOptions = LogOptions(
       segmentSize: parameters.segmentBytes, reserveSize: parameters.reserveBytes, spareLimit: 2,
       readTail: parameters.segmentBytes / 2)

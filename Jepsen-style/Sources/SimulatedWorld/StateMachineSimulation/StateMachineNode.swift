@@ -45,10 +45,10 @@ final class StateMachineProcess<Machine: ReplicatedStateMachine> {
   var hardStatesInFlight = 0
   /// Pending client commands, by log index.
   var pending: SortedMap<LogIndex, (operation: Int, term: Term)> = SortedMap()
-  /// Queries whose index is not applied yet.
+  /// Linearizable reads waiting for their read index to be applied.
   var waiting: [ReadReady] = []
 
-  // Snapshots.
+  // Queued snapshot and log read jobs, oldest first.
   var work: [SnapshotWork] = []
   var isWorking = false
   var isWriting = false

@@ -9,12 +9,14 @@ public struct ConnectivityTrial: Sendable {
   public enum InitialState: Hashable, Sendable {
     /// The cluster is bootstrapped on the partial topology.
     case born
-    /// This node led on a full network, and clients were idle when the links failed.
+    /// The given node was the leader of a fully connected cluster, and clients were idle when the
+    /// links failed.
     case idle(leader: Int)
-    /// Like `idle`, but clients kept writing to the old leader until it stepped down.
+    /// The given node was the leader when the links failed, and clients kept writing to it until it
+    /// stepped down.
     case busy(leader: Int)
-    /// This node led, was isolated with an unreplicated entry and stepped down. No election has
-    /// happened since.
+    /// The given node was the leader, was isolated with an unreplicated entry and stepped down. No
+    /// election has happened since.
     case tail(leader: Int)
 
     /// Every initial state for a cluster of `count` nodes.
@@ -36,10 +38,11 @@ public struct ConnectivityTrial: Sendable {
     case failed(ModelCheckViolation)
   }
 
-  /// The time allowed from the partition to the last change of leader or term, in maximum election
-  /// timeouts.
+  /// The time allowed from the partition to the last change of leader or term, as a multiple of the
+  /// maximum election timeout.
   public static let patience: UInt64 = 6
-  /// The further time for which leadership must stay stable, in maximum election timeouts.
+  /// How long leadership must stay stable once it has settled, as a multiple of the maximum
+  /// election timeout.
   public static let watch: UInt64 = 6
 
   public let links: ConnectivityGraph
@@ -66,7 +69,8 @@ public struct ConnectivityTrial: Sendable {
     var cluster = try makeInitialCluster()
     let partitionTime = cluster.now
     cluster.links = links
-    // A leader that lost its quorum has stepped down by then, so its log does not grow.
+    // In the idle scenario, delay writes for three election timeouts, so that a leader without a
+    // quorum steps down before its log can grow.
     if case .idle = opening { try cluster.run(until: partitionTime + settings.electionMost * 3) }
     cluster.isWriting = true
     try cluster.run(until: partitionTime + settings.electionMost * Self.patience)
@@ -89,7 +93,7 @@ public struct ConnectivityTrial: Sendable {
     guard cluster.nodes.filter(\.core.isLeader).count == 1 else {
       throw ModelCheckViolation("two nodes go on leading on \(links)")
     }
-    // The last two proposals may still be in flight.
+    // All proposals must have committed, except the last two, which may still be in flight.
     let proposalCount = cluster.proposed - proposed
     guard proposalCount > 0, cluster.committed - committed >= proposalCount - 2 else {
       throw ModelCheckViolation(

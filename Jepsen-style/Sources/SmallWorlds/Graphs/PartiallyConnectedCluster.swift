@@ -26,7 +26,8 @@ struct PartiallyConnectedCluster {
   let settings: Settings
   var links: ConnectivityGraph
   private(set) var nodes: [ModelNode]
-  // Cached per node, because these values are read after every event.
+  // Each node's next deadline and the term it leads, if any. Cached because they are read after
+  // every event.
   private var deadlines: [Instant]
   private var leading: [Term?]
   private(set) var now = Instant(nanoseconds: 1_000_000_000)
@@ -84,7 +85,7 @@ struct PartiallyConnectedCluster {
     return true
   }
 
-  /// Gives one node an input now.
+  /// Passes an input to the node at `index` at the current time, and applies its output.
   mutating func step(_ index: Int, _ input: Input) throws(ModelCheckViolation) {
     nodes[index].setClock(now)
     applyOutput(try nodes[index].step(input), of: index)

@@ -16,7 +16,8 @@ struct ClusterInvariantChecker {
 
   private var histories = InternTable<[CommittedEntry]>()
   private var leaderships = InternTable<[LeaderTerm]>()
-  // Memoized results, keyed by interned IDs.
+  // Cached results of the invariant checks, keyed by the interned IDs of the states that were
+  // checked.
   private var matching = PairMemoTable<Bool>()
   private var grown = PairMemoTable<UInt32>()
   private var complete = PairMemoTable<Bool>()

@@ -1,5 +1,5 @@
-/// The state in which model checking starts. A later state leaves more of the depth limit for
-/// exploring failures.
+/// The cluster state from which model checking starts. Starting after an election leaves more of
+/// the search depth for exploring failures.
 public enum InitialClusterState: String, CaseIterable, Sendable {
   /// Three empty logs, no leader.
   case born
@@ -8,6 +8,7 @@ public enum InitialClusterState: String, CaseIterable, Sendable {
   /// Node 1 is a former leader with an unreplicated entry. Node 2 leads, with its first entry only
   /// on its own disk (Raft paper, figure 8b).
   case contested
-  /// Like `contested`, but node 1's entry is not yet durable.
+  /// Node 2 leads, while node 1, the former leader, is still writing an unreplicated entry to its
+  /// disk.
   case unfinished
 }

@@ -17,7 +17,8 @@ extension ModelChecker {
     }
     for index in cluster.nodes.indices { _ = try apply(.expireVotePromise, at: index, &cluster) }
     if initialState == .led {
-      // Deliver the leader's heartbeat, then let the followers' vote promises expire again.
+      // Deliver the leader's heartbeat, then advance the followers' clocks until they may vote for
+      // another candidate again.
       try settle(among: [0, 1, 2], &cluster)
       for index in [1, 2] { _ = try apply(.expireVotePromise, at: index, &cluster) }
     }

@@ -13,7 +13,7 @@ public struct ModelChecker {
     /// The number of distinct cluster states. `machines` counts distinct node states.
     public fileprivate(set) var states = 0
     public fileprivate(set) var machines = 0
-    /// Actions tried.
+    /// The number of actions that the search tried, including those that reached no new state.
     public fileprivate(set) var actions = 0
     /// The depth to which all executions were explored.
     public fileprivate(set) var depth = 0

@@ -92,8 +92,9 @@ struct TransitionCache {
     }
   }
 
-  /// Skips the election timeout for which a restarted node does not vote (§4.2.3). Any message it
-  /// could receive in that time can also be delivered later.
+  /// Advances a restarted node's clock past the period in which it refuses to vote (Raft
+  /// dissertation §4.2.3). No executions are missed, because any message from that period can also
+  /// be delivered later.
   func skipStartupDelay(_ node: inout ModelNode) throws(ModelCheckViolation) -> ModelNode.Output {
     node.setClock(node.clock + votePromiseDuration)
     return try node.step(.timePassed)

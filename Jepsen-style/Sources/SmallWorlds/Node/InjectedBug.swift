@@ -9,6 +9,6 @@ public enum InjectedBug: String, CaseIterable, Sendable {
   case lostBallot
   /// A node restarts with an empty disk but keeps its identity (pitfall 3).
   case emptyDisk
-  /// Votes are granted whatever the candidate's log holds (pitfall 9).
+  /// Votes are granted even if the candidate's log is out of date (pitfall 9).
   case blindVote
 }

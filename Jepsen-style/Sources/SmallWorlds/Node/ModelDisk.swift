@@ -48,7 +48,8 @@ struct ModelDisk: Hashable, Sendable {
     pendingWrites = []
   }
 
-  /// Erases the disk but keeps its incarnation (pitfall 3).
+  /// Erases the disk but keeps its incarnation ID, so that peers cannot detect the data loss
+  /// (pitfall 3).
   mutating func wipe() {
     crash()
     entries.removeSubrange(1...)

@@ -24,7 +24,8 @@ extension ServiceAddress: BinaryCoded {
     128 + name.utf8.count + 8 * nodes.count + (needsLevel4 ? options.encodedSize : 0)
   }
 
-  /// Set in the policy code if the encoding ends with `ServiceAddressOptions`.
+  /// A flag bit in the encoded policy byte. It is set if `ServiceAddressOptions` follow the other
+  /// fields.
   private static let hasOptions: UInt8 = 0x80
 
   package var needsLevel4: Bool { options != ServiceAddressOptions() }
@@ -61,14 +62,15 @@ extension ServiceAddress: BinaryCoded {
     apart = try reader.readOptionalText()
     guard code & Self.hasOptions != 0 else { return }
     options = try ServiceAddressOptions(from: &reader)
-    // Below feature level 4 this bit decodes as an unknown policy, so it must still be rejected
-    // when no option is set.
+    // Reject the `hasOptions` bit if all options have their defaults. Such a command would be
+    // allowed below feature level 4, where older nodes reject the bit as an unknown policy, and all
+    // replicas must agree.
     guard needsLevel4 else { throw .unknown(Policy.codeName, value: UInt64(code)) }
   }
 }
 
 extension HealthCheck {
-  private enum Code {
+  private enum ProbeWireTag {
     static let tcp: UInt8 = 1
     static let http: UInt8 = 2
     static let program: UInt8 = 3
@@ -78,16 +80,20 @@ extension HealthCheck {
   func write(to writer: inout ByteWriter) {
     switch probe {
     case .tcp(let address, let port):
-      writer.write(Code.tcp)
+      writer.write(ProbeWireTag.tcp)
       address.write(to: &writer)
       writer.write(port)
     case .http(let address, let port, let path), .https(let address, let port, let path):
-      if case .https = probe { writer.write(Code.https) } else { writer.write(Code.http) }
+      if case .https = probe {
+        writer.write(ProbeWireTag.https)
+      } else {
+        writer.write(ProbeWireTag.http)
+      }
       address.write(to: &writer)
       writer.write(port)
       writer.write(text: path)
     case .program(let name):
-      writer.write(Code.program)
+      writer.write(ProbeWireTag.program)
       writer.write(text: name)
     }
     writer.write(interval.nanoseconds)
@@ -99,16 +105,16 @@ extension HealthCheck {
   init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let code = try reader.readUInt8()
     switch code {
-    case Code.tcp:
+    case ProbeWireTag.tcp:
       let address = try IPAddress(from: &reader)
       self.init(.tcp(address, port: try reader.readUInt16()))
-    case Code.http, Code.https:
+    case ProbeWireTag.http, ProbeWireTag.https:
       let address = try IPAddress(from: &reader)
       let port = try reader.readUInt16()
       let path = try reader.readText(limit: Limits.name)
-      let probe = code == Code.http ? Probe.http : Probe.https
+      let probe = code == ProbeWireTag.http ? Probe.http : Probe.https
       self.init(probe(address, port, path))
-    case Code.program: self.init(.program(try reader.readText(limit: Limits.name)))
+    case ProbeWireTag.program: self.init(.program(try reader.readText(limit: Limits.name)))
     default: throw .unknown("check", value: UInt64(code))
     }
     interval = TimeSpan(nanoseconds: try reader.readUInt64())

@@ -6,11 +6,13 @@ public import RaftTypes
 public struct ServiceAddress: Hashable, Sendable {
   /// The rule for choosing the node that holds a service address.
   public enum Policy: String, CaseIterable, Hashable, Sendable {
-    /// The node that leads the cluster.
+    /// The Raft leader holds the address.
     case leader
-    /// Any node. Addresses with the same name are spread evenly.
+    /// Any node may hold the address. Addresses with the same service name are spread evenly over
+    /// the nodes.
     case spread
-    /// A node that holds no other address with the same name. Surplus addresses stay unassigned.
+    /// Each node holds at most one of the addresses with the same service name. Surplus addresses
+    /// stay unassigned.
     case pool
     /// The node whose health check passes. The address is unassigned while no check passes.
     case follow
@@ -29,23 +31,27 @@ public struct ServiceAddress: Hashable, Sendable {
   /// The service's name, shared by all of its addresses.
   public var name: String
   public var policy: Policy
-  /// If nil, each host uses the interface whose subnet contains the address.
+  /// The network interface for the address. If nil, each host uses the interface whose subnet
+  /// contains the address.
   public var interface: String?
   /// The eligible nodes in order of preference. If empty, every node that serves addresses is
   /// eligible.
   public var nodes: [NodeID]
-  /// If nil, every running node counts as healthy.
+  /// The health check that a node must pass to hold the address. If nil, every running node counts
+  /// as healthy.
   public var check: HealthCheck?
-  /// A program in each host's `addresses.programs`, run after the address is acquired or released.
+  /// The name of a program to run after the address is acquired or released. Each host resolves the
+  /// name through its `addresses.programs` setting.
   public var hook: String?
   /// How long a preferred node must be healthy again before the address moves back to it. Nil
   /// disables failback.
   public var failback: TimeSpan?
-  /// Anti-affinity: addresses with this name must not share a node with this address.
+  /// Anti-affinity: the name of another service whose addresses must not be on the same node as
+  /// this address.
   public var apart: String?
   package var options = ServiceAddressOptions()
 
-  /// The address and the rest of its group.
+  /// The primary address, followed by the grouped addresses that fail over with it.
   package var addresses: [IPAddress] { [address] + options.group }
 
   public init(_ address: IPAddress, name: String, policy: Policy) {
@@ -117,13 +123,13 @@ public struct AddressAssignment: Hashable, Sendable {
 public enum AssignmentReason: String, CaseIterable, Hashable, Sendable {
   /// The address was unassigned.
   case free
-  /// The previous holder's process exited or stopped reporting.
+  /// The previous holder's process exited or stopped reporting to the leader.
   case lost
   /// The holder's service failed its check, or its host could not hold the address.
   case unhealthy
   /// An operator moved the address or drained the previous holder.
   case asked
-  /// The policy prefers this node.
+  /// The address's placement policy prefers the new holder.
   case policy
 
   var code: UInt8 {

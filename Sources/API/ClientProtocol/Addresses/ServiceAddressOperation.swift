@@ -18,8 +18,8 @@ public enum ServiceAddressOperation: Hashable, Sendable {
   /// Revokes the assignment with this number, so that its node releases the address. Only the
   /// leader proposes this.
   case recall(IPAddress, UInt64)
-  /// Replaces the assignment numbered `over`, which is known to have ended, with `next`. Has no
-  /// effect if a different assignment is current. Only the leader proposes this.
+  /// Reassigns the address: replaces the ended assignment whose number is `over` with `next`. Has
+  /// no effect if a different assignment is current. Only the leader proposes this operation.
   case pass(IPAddress, over: UInt64?, next: Assignment?)
 
   /// The new holder of an address. The fields match those of `AddressAssignment`.
@@ -40,7 +40,7 @@ public enum ServiceAddressOperation: Hashable, Sendable {
 }
 
 extension ServiceAddressOperation {
-  private enum Code {
+  private enum WireTag {
     static let define: UInt8 = 1
     static let remove: UInt8 = 2
     static let move: UInt8 = 3
@@ -56,25 +56,25 @@ extension ServiceAddressOperation {
   func write(to writer: inout ByteWriter) {
     switch self {
     case .define(let service):
-      writer.write(Code.define)
+      writer.write(WireTag.define)
       service.write(to: &writer)
     case .remove(let address):
-      writer.write(Code.remove)
+      writer.write(WireTag.remove)
       address.write(to: &writer)
     case .move(let address, let node):
-      writer.write(Code.move)
+      writer.write(WireTag.move)
       address.write(to: &writer)
       writer.write(node.number)
     case .drain(let node, let isDrained):
-      writer.write(Code.drain)
+      writer.write(WireTag.drain)
       writer.write(node.number)
       writer.write(isDrained)
     case .recall(let address, let number):
-      writer.write(Code.revoke)
+      writer.write(WireTag.revoke)
       address.write(to: &writer)
       writer.write(number)
     case .pass(let address, let endedAssignment, let next):
-      writer.write(Code.reassign)
+      writer.write(WireTag.reassign)
       address.write(to: &writer)
       writer.write(optional: endedAssignment) { $0.write($1) }
       writer.write(optional: next) {
@@ -89,18 +89,18 @@ extension ServiceAddressOperation {
   init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let code = try reader.readUInt8()
     switch code {
-    case Code.define: self = .define(try ServiceAddress(from: &reader))
-    case Code.remove: self = .remove(try IPAddress(from: &reader))
-    case Code.move:
+    case WireTag.define: self = .define(try ServiceAddress(from: &reader))
+    case WireTag.remove: self = .remove(try IPAddress(from: &reader))
+    case WireTag.move:
       let address = try IPAddress(from: &reader)
       self = .move(address, to: NodeID(try reader.readUInt64()))
-    case Code.drain:
+    case WireTag.drain:
       let node = NodeID(try reader.readUInt64())
       self = .drain(node, try reader.readBool())
-    case Code.revoke:
+    case WireTag.revoke:
       let address = try IPAddress(from: &reader)
       self = .recall(address, try reader.readUInt64())
-    case Code.reassign:
+    case WireTag.reassign:
       let address = try IPAddress(from: &reader)
       let endedAssignment = try reader.readBool() ? try reader.readUInt64() : nil
       self = .pass(

@@ -4,16 +4,18 @@ package import NetworkTypes
 
 /// The settings of a service address that require feature level 4.
 package struct ServiceAddressOptions: Hashable, Sendable {
-  /// A failed claim or verify hook makes the node unhealthy for this address.
+  /// Whether a failure of the hook program, when run with `claim` or `verify`, marks the node
+  /// unhealthy for this address.
   package var hookFailureCounts = false
-  /// If nil, `defaultHookTimeout` applies.
+  /// The maximum run time of the hook program. If nil, `defaultHookTimeout` applies.
   package var hookTimeout: TimeSpan?
-  /// How often the holder runs the hook with `verify`. Nil disables verification.
+  /// How often the node that holds the address runs the hook program with `verify`. Nil disables
+  /// verification.
   package var verifyInterval: TimeSpan?
-  package var unit: ManagedUnit?
+  package var unit: ManagedSystemdUnit?
   /// Further addresses that are claimed and released together with this one.
   package var group: [IPAddress] = []
-  package var balancer: Balancer?
+  package var balancer: LoadBalancerConfig?
 
   package static let defaultHookTimeout = TimeSpan.seconds(10)
   package static var maxGroupedAddresses: Int { Limits.groupedAddresses }
@@ -22,9 +24,10 @@ package struct ServiceAddressOptions: Hashable, Sendable {
 }
 
 /// A systemd unit that runs only on the node that holds its service address.
-package struct ManagedUnit: Hashable, Sendable {
+package struct ManagedSystemdUnit: Hashable, Sendable {
   package let name: String
-  /// The unit is killed if it has not stopped this many seconds after the assignment ends.
+  /// The systemd unit is killed if it is still running this many seconds after the address
+  /// assignment ends.
   package let stopSeconds: UInt8
 
   package init(_ name: String, stopSeconds: UInt8) {
@@ -42,9 +45,10 @@ package struct ManagedUnit: Hashable, Sendable {
   }
 }
 
-/// Forwards one port of an address to backends, in the holder's kernel.
-package struct Balancer: Hashable, Sendable {
-  /// A server, written `10.0.0.5:8080` or with a weight, `10.0.0.5:8080=3`.
+/// Settings for load balancing one port of a service address across backends. The kernel of the
+/// node that holds the address forwards the traffic.
+package struct LoadBalancerConfig: Hashable, Sendable {
+  /// A backend server. Its text form is `10.0.0.5:8080`, or `10.0.0.5:8080=3` with a weight.
   package struct Backend: Hashable, Sendable, CustomStringConvertible {
     package let address: IPAddress
     package let port: UInt16
@@ -69,9 +73,11 @@ package struct Balancer: Hashable, Sendable {
   /// The seed of the hash that assigns connections to backends. Identical on every node.
   package let seed: UInt32
   package var backends: [Backend] = []
-  /// The values of the keys with this prefix are further backends.
+  /// A key prefix for backend discovery: the value of each key under it is parsed as an additional
+  /// backend.
   package var prefix: String?
-  /// `tcp`, or the path of an HTTP check. If nil, backends are not checked.
+  /// The backend health check: `tcp`, or the path for an HTTP check. If nil, backends are not
+  /// checked.
   package var check: String?
 
   package static var maxBackends: Int { Limits.backends }
@@ -116,16 +122,16 @@ extension ServiceAddressOptions {
     hookTimeout = try reader.readBool() ? TimeSpan(nanoseconds: try reader.readUInt64()) : nil
     verifyInterval = try reader.readBool() ? TimeSpan(nanoseconds: try reader.readUInt64()) : nil
     if let name = try reader.readOptionalText() {
-      unit = ManagedUnit(name, stopSeconds: try reader.readUInt8())
+      unit = ManagedSystemdUnit(name, stopSeconds: try reader.readUInt8())
     }
     for _ in 0..<(try reader.readCount(limit: Limits.groupedAddresses)) {
       group.append(try IPAddress(from: &reader))
     }
     guard try reader.readBool() else { return }
-    var decoded = Balancer(
+    var decoded = LoadBalancerConfig(
       port: try reader.readUInt16(), isUDP: try reader.readBool(), seed: try reader.readUInt32())
     for _ in 0..<(try reader.readCount(limit: Limits.backends)) {
-      guard let backend = Balancer.Backend(try reader.readText(limit: Limits.name)) else {
+      guard let backend = LoadBalancerConfig.Backend(try reader.readText(limit: Limits.name)) else {
         throw .inconsistent("a backend is not a valid address and port")
       }
       decoded.backends.append(backend)

@@ -13,12 +13,12 @@ public enum ServiceAddressRequest: Hashable, Sendable {
 /// The response to a `ServiceAddressRequest`.
 public enum ServiceAddressResponse: Hashable, Sendable {
   case overview(ServiceAddressOverview)
-  /// The numbers of the assignments that the node may keep for one sublease period, counted from
-  /// when it sent the request.
+  /// The address assignments that the leader renewed, by `AddressAssignment.number`. The node may
+  /// keep them for one sublease period, counted from when it sent the request.
   case allowed([UInt64])
 }
 
-/// Whether a node could hold an address.
+/// Whether a node is healthy enough to hold a service address, and if not, why.
 public struct ServiceHealth: Hashable, Sendable {
   /// The health of a node with respect to one service address.
   public enum State: String, CaseIterable, Hashable, Sendable {
@@ -49,14 +49,14 @@ public struct ServiceHealth: Hashable, Sendable {
 
 extension ServiceHealth.State: ByteCodedEnum { static let codeName = "health" }
 
-/// The status that a node able to hold addresses sends to the leader, several times per sublease
-/// period.
+/// The periodic status report that each node eligible for service addresses sends to the leader. It
+/// is sent several times per sublease period, because it also renews the node's assignments.
 public struct CandidateReport: Hashable, Sendable {
-  /// The process incarnation, chosen randomly at each start.
+  /// A random ID chosen at each process start, so that the leader can detect a restart.
   public var life: UInt64
   /// How long the node may keep serving an address after its last renewal request.
   public var linger: TimeSpan
-  /// The numbers of the assignments that the node has released.
+  /// The address assignments that the node has released, by `AddressAssignment.number`.
   public var released: [UInt64] = []
   /// The node's health for each address. The node cannot hold addresses that are not listed.
   public var health = SortedMap<IPAddress, ServiceHealth>()
@@ -69,7 +69,7 @@ public struct CandidateReport: Hashable, Sendable {
 
 /// The service address table and the leader's view of the candidate nodes.
 public struct ServiceAddressOverview: Hashable, Sendable {
-  /// A node that could hold addresses.
+  /// A node that is eligible to hold service addresses.
   public struct Candidate: Hashable, Sendable {
     public let node: NodeID
     public let isDrained: Bool

@@ -52,7 +52,7 @@ public enum AuthChangeError: UInt8, Error, CaseIterable, Hashable, Sendable {
 }
 
 extension AuthChange {
-  private enum Code {
+  private enum WireTag {
     static let enable: UInt8 = 1
     static let disable: UInt8 = 2
     static let addUser: UInt8 = 3
@@ -62,34 +62,34 @@ extension AuthChange {
     static let revoke: UInt8 = 7
     static let addRole: UInt8 = 8
     static let removeRole: UInt8 = 9
-    static let permit: UInt8 = 10
-    static let forbid: UInt8 = 11
+    static let grantPermission: UInt8 = 10
+    static let revokePermission: UInt8 = 11
   }
 
   func write(to writer: inout ByteWriter) {
     switch self {
-    case .enable: writer.write(Code.enable)
-    case .disable: writer.write(Code.disable)
-    case .addUser(let user, let password): write(Code.addUser, user, password, to: &writer)
+    case .enable: writer.write(WireTag.enable)
+    case .disable: writer.write(WireTag.disable)
+    case .addUser(let user, let password): write(WireTag.addUser, user, password, to: &writer)
     case .setPassword(let user, let password):
-      write(Code.setPassword, user, password, to: &writer)
+      write(WireTag.setPassword, user, password, to: &writer)
     case .removeUser(let user):
-      writer.write(Code.removeUser)
+      writer.write(WireTag.removeUser)
       writer.write(text: user)
-    case .grant(let role, let user): write(Code.grant, role, user, to: &writer)
-    case .revoke(let role, let user): write(Code.revoke, role, user, to: &writer)
+    case .grant(let role, let user): write(WireTag.grant, role, user, to: &writer)
+    case .revoke(let role, let user): write(WireTag.revoke, role, user, to: &writer)
     case .addRole(let role):
-      writer.write(Code.addRole)
+      writer.write(WireTag.addRole)
       writer.write(text: role)
     case .removeRole(let role):
-      writer.write(Code.removeRole)
+      writer.write(WireTag.removeRole)
       writer.write(text: role)
     case .permit(let role, let permission):
-      writer.write(Code.permit)
+      writer.write(WireTag.grantPermission)
       writer.write(text: role)
       permission.write(to: &writer)
     case .forbid(let role, let range):
-      writer.write(Code.forbid)
+      writer.write(WireTag.revokePermission)
       writer.write(text: role)
       range.write(to: &writer)
     }
@@ -115,25 +115,25 @@ extension AuthChange {
     }
     let code = try reader.readUInt8()
     switch code {
-    case Code.enable: self = .enable
-    case Code.disable: self = .disable
-    case Code.addUser:
+    case WireTag.enable: self = .enable
+    case WireTag.disable: self = .disable
+    case WireTag.addUser:
       let user = try text()
       self = .addUser(
         user, password: try reader.readBool() ? try PasswordRecord(from: &reader) : nil)
-    case Code.setPassword:
+    case WireTag.setPassword:
       let user = try text()
       self = .setPassword(
         user, try reader.readBool() ? try PasswordRecord(from: &reader) : nil)
-    case Code.removeUser: self = .removeUser(try text())
-    case Code.grant: self = .grant(role: try text(), to: try text())
-    case Code.revoke: self = .revoke(role: try text(), from: try text())
-    case Code.addRole: self = .addRole(try text())
-    case Code.removeRole: self = .removeRole(try text())
-    case Code.permit:
+    case WireTag.removeUser: self = .removeUser(try text())
+    case WireTag.grant: self = .grant(role: try text(), to: try text())
+    case WireTag.revoke: self = .revoke(role: try text(), from: try text())
+    case WireTag.addRole: self = .addRole(try text())
+    case WireTag.removeRole: self = .removeRole(try text())
+    case WireTag.grantPermission:
       let role = try text()
       self = .permit(role: role, try Permission(from: &reader))
-    case Code.forbid:
+    case WireTag.revokePermission:
       let role = try text()
       self = .forbid(role: role, try KeyRange(from: &reader))
     default: throw .unknown("auth change", value: UInt64(code))

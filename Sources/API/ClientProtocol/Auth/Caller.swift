@@ -11,14 +11,15 @@ public indirect enum Caller: Hashable, Sendable {
   ///   changing the password revokes earlier logins. 0 for certificate authentication.
   case user(String, password: UInt64)
 
-  /// The user name, which owns sessions and idempotency keys. Nil for the cluster.
+  /// The user name, or nil for an internal request. Sessions and idempotency keys record it as
+  /// their owner.
   public var name: String? {
     if case .user(let name, _) = self { name } else { nil }
   }
 }
 
 extension Caller {
-  private enum Code {
+  private enum WireTag {
     static let cluster: UInt8 = 1
     static let user: UInt8 = 2
   }
@@ -29,9 +30,9 @@ extension Caller {
 
   func write(to writer: inout ByteWriter) {
     switch self {
-    case .cluster: writer.write(Code.cluster)
+    case .cluster: writer.write(WireTag.cluster)
     case .user(let name, let password):
-      writer.write(Code.user)
+      writer.write(WireTag.user)
       writer.write(text: name)
       writer.write(password)
     }
@@ -40,8 +41,8 @@ extension Caller {
   init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let code = try reader.readUInt8()
     switch code {
-    case Code.cluster: self = .cluster
-    case Code.user:
+    case WireTag.cluster: self = .cluster
+    case WireTag.user:
       let name = try reader.readText(limit: Limits.userName)
       self = .user(name, password: try reader.readUInt64())
     default: throw .unknown("caller", value: UInt64(code))
@@ -56,7 +57,7 @@ extension Command {
     guard command.count > 2 else { return command }
     var writer = ByteWriter(capacity: command.count + caller.encodedSize)
     writer.write(command[command.startIndex])
-    writer.write(command[command.startIndex + 1] | Flag.hasCaller)
+    writer.write(command[command.startIndex + 1] | WireFlag.hasCaller)
     caller.write(to: &writer)
     writer.write(raw: command.dropFirst(2))
     return writer.bytes[...]
@@ -64,6 +65,6 @@ extension Command {
 
   /// Returns whether an encoded command already includes a caller.
   public static func isSigned(_ command: Bytes) -> Bool {
-    command.count > 1 && command[command.startIndex + 1] & Flag.hasCaller != 0
+    command.count > 1 && command[command.startIndex + 1] & WireFlag.hasCaller != 0
   }
 }

@@ -4,7 +4,7 @@ public enum Privilege: UInt8, CaseIterable, Hashable, Sendable {
   case write = 2
   /// The privileges of the root role.
   case everything = 3
-  /// Ownership of a session or idempotency key, which belongs to another user.
+  /// Ownership of the session or idempotency key that the request uses.
   case ownership = 4
 
   /// The error message for a caller that lacks this privilege.

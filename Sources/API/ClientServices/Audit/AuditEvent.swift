@@ -6,14 +6,16 @@ package protocol AuditSink: AnyObject {
   func record(_ event: AuditEvent)
 }
 
-/// A change or a denied attempt. It holds no value, password, token or web session ID.
+/// An audit log entry for a state change or a denied request. It never contains a stored value,
+/// password, token or web session ID.
 package struct AuditEvent: Hashable, Sendable {
   /// Nil if the caller is unauthenticated or is not a known user.
   package let user: String?
   package let action: String
   /// The target of the action, other than keys: a lease, a member or an address.
   package private(set) var detail: String?
-  /// A range appears as its start and its end.
+  /// The keys that the action affects. A key range is listed as two elements: its start and its
+  /// end.
   package private(set) var keys: [Bytes] = []
   /// `done`, `unknown` for a change that may have been applied, or an error code.
   package let outcome: String
@@ -24,7 +26,9 @@ package struct AuditEvent: Hashable, Sendable {
     self.outcome = outcome
   }
 
-  /// Nil for a read that was not denied, and for a change that an outage kept out of the log.
+  /// Creates the audit event for a completed call. Returns nil if the call is not audited: a read
+  /// that was not denied, or a change that failed with a retryable error before reaching the Raft
+  /// log.
   init?(_ call: ClientCall, _ response: ClientReply.Body) {
     var error: ClientError?
     var result: CommandResult.Outcome?
@@ -33,7 +37,7 @@ package struct AuditEvent: Hashable, Sendable {
     if case .refused(let rejection)? = result { error = ClientError(rejection) }
     let isDenied = error?.isDenial == true
     if let error, result == nil, error.outcome == .notApplied, error.retryable { return nil }
-    let subject = AuditSubject(call.request, result, isDenied: isDenied)
+    let subject = AuditedAction(call.request, result, isDenied: isDenied)
     guard isDenied || subject.isChange else { return nil }
     let outcome =
       switch error?.outcome {

@@ -14,7 +14,7 @@ package indirect enum Credential: Hashable, Sendable {
 /// The result of a login.
 package struct AccessToken: Hashable, Sendable {
   package let text: String
-  /// In milliseconds since 1970.
+  /// The token's expiry time, in milliseconds since the Unix epoch.
   package let expiry: UInt64
 
   package init(text: String, expiry: UInt64) {
@@ -23,13 +23,13 @@ package struct AccessToken: Hashable, Sendable {
   }
 }
 
-/// Checks credentials against this node's copy of the users. `Services` handles the case where that
-/// copy is stale.
+/// Checks credentials against this node's copy of the users. `ClientRequestDispatcher` handles the
+/// case where that copy is stale.
 ///
 /// Each completion is called once, possibly before the method returns. Hashing a password is slow,
 /// so it may be skipped once `isStillNeeded` returns false.
 package protocol Authenticator: AnyObject {
-  /// Changes whenever users or roles do.
+  /// A counter that changes whenever a user or role is modified.
   var generation: UInt64 { get }
 
   func identify(
@@ -58,6 +58,6 @@ package protocol Authenticator: AnyObject {
 }
 
 extension Authenticator {
-  /// For an authenticator whose users have no passwords.
+  /// The default implementation, for authenticators that store no passwords.
   package func password(of user: String) -> (record: PasswordRecord, number: UInt64)? { nil }
 }

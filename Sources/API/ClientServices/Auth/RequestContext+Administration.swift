@@ -11,34 +11,37 @@ extension RequestContext {
     _ name: String, password: Bytes?, roles: [String], _ options: WriteOptions,
     _ completion: @escaping Completion<CommandResult>
   ) {
-    change(withPassword: password, options, completion) { record in
+    writeAuthChanges(withPassword: password, options, completion) { record in
       [.addUser(name, password: record)] + roles.map { .grant(role: $0, to: name) }
     }
   }
 
-  /// Invalidates the user's tokens.
+  /// Changes a user's password, which invalidates the user's login tokens.
   package func setPassword(
     of user: String, to password: Bytes, _ options: WriteOptions,
     _ completion: @escaping Completion<CommandResult>
   ) {
-    change(withPassword: password, options, completion) { [.setPassword(user, $0)] }
+    writeAuthChanges(withPassword: password, options, completion) { [.setPassword(user, $0)] }
   }
 
-  /// - Parameter rootPassword: creates the user root in the same write, if there is none.
+  /// Enables authentication.
+  /// - Parameter rootPassword: If set and the root user does not exist, the same write creates that
+  ///   user with this password.
   package func enableAuthentication(
     rootPassword: Bytes?, _ options: WriteOptions,
     _ completion: @escaping Completion<CommandResult>
   ) {
     let root = AuthChange.root
     var options = options
-    // Use a fixed fingerprint: a retry finds that root exists and sends a different command.
+    // Fingerprint only the enable step for the idempotency key. A retry finds that the root user
+    // already exists and builds a different command, which must still match the first attempt.
     options.fingerprint = .rights([.enable])
     submitStep(.examine(.rights, .linearizable), completion) { reply throws(ClientError) in
       guard case .found(.rights(let view)) = reply else { throw .unexpectedReply }
       guard rootPassword != nil, !view.users.contains(where: { $0.name == root }) else {
         return self.write(.rights([.enable]), options, completion)
       }
-      self.change(withPassword: rootPassword, options, completion) {
+      self.writeAuthChanges(withPassword: rootPassword, options, completion) {
         [.addUser(root, password: $0), .grant(role: root, to: root), .enable]
       }
     }
@@ -59,9 +62,10 @@ extension RequestContext {
     }
   }
 
-  /// Defines a service address, unless the cluster itself uses it.
+  /// Defines a service address (floating IP). Fails if the IP is a node's address or the cluster's
+  /// virtual IP.
   /// - Parameter specifiesHookFailure: Whether the request sets `hookFailureCounts` explicitly. If
-  ///   not, hook failures count whenever the feature level allows it.
+  ///   not, that option is enabled for an address with a hook, from feature level 4 on.
   package func defineAddress(
     _ service: ServiceAddress, specifiesHookFailure: Bool, _ options: WriteOptions,
     _ completion: @escaping Completion<CommandResult>
@@ -86,7 +90,7 @@ extension RequestContext {
     }
   }
 
-  private func change(
+  private func writeAuthChanges(
     withPassword password: Bytes?, _ options: WriteOptions,
     _ completion: @escaping Completion<CommandResult>,
     _ changes: @escaping (PasswordRecord?) -> [AuthChange]

@@ -5,21 +5,24 @@ extension RequestContext {
   /// Invalidates every login token, and ends every call that was authenticated by a token or a
   /// password. Passwords stay valid.
   ///
-  /// Each stored password is set again, which gives it a new version. That needs no spare role and
-  /// no new command, and every release compares the version wherever it checks a permission.
+  /// Tokens are bound to a password version, so this rewrites each stored password hash to give it
+  /// a new version. No extra role or new command type is needed, and every release already compares
+  /// the version in its permission checks.
   package func revokeTokens(_ completion: @escaping (Result<Void, ClientError>) -> Void) {
     submitStep(.examine(.rights, .linearizable), completion) { reply throws(ClientError) in
       guard case .found(.rights(let view)) = reply else { throw .unexpectedReply }
       guard view.isWhole else { throw ClientError(.forbidden(.everything)) }
       let names = view.users.filter { $0.password > 0 }.map(\.name)
-      // The caller comes last, because it cannot write afterwards.
+      // Revoke the caller's own tokens last, because the caller's later writes would be denied.
       let callerName = self.caller?.name
       let ordered = names.filter { $0 != callerName } + names.filter { $0 == callerName }
       self.revokeTokens(of: ordered[...], after: view.changes, completion)
     }
   }
 
-  /// - Parameter changes: `AuthView.changes`, as just read linearizably.
+  /// Revokes the tokens of `users` in batches.
+  /// - Parameter changes: The current count of user and role changes (`AuthView.changes`), from a
+  ///   linearizable read. Used to detect concurrent changes.
   private func revokeTokens(
     of users: ArraySlice<String>, after changes: UInt64, _ completion: @escaping Completion<Void>
   ) {
@@ -32,7 +35,8 @@ extension RequestContext {
     }
     write(.rights(batch)) { result in
       if case .failure(let error) = result { return completion(.failure(error)) }
-      // The command cannot be made conditional, so a concurrent change is detected afterwards.
+      // Auth changes have no compare-and-swap, so this write may have overwritten a concurrent
+      // password change. Reread the change counter to detect that.
       self.submit(.examine(.rights, .linearizable), as: .cluster) { reply in
         guard case .found(.rights(let view)) = reply.body else {
           return completion(.failure(.revocationUnconfirmed(reply.body.failure)))

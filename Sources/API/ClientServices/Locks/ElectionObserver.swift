@@ -12,11 +12,11 @@ package final class ElectionObserver {
     package let revision: Revision
   }
 
-  /// The result of `next`.
+  /// An update from an observed election: leader changes, or the end of the observation.
   package enum Event {
     /// One or more leader changes.
     case changes([Change])
-    /// - Parameter error: Nil if the watch duration elapsed.
+    /// The observation has ended. `error` is nil if the requested watch duration elapsed.
     case ended(_ error: ClientError?)
   }
 
@@ -47,7 +47,8 @@ package final class ElectionObserver {
         guard case .changes(let revisions) = reply.body else { return next(consumer) }
         let changes = revisions.compactMap { revision in
           queue.apply(revision.events)
-          // The leader is known only after the whole revision.
+          // A large revision arrives in several parts. Determine the leader only after the last
+          // part, when the candidate queue is consistent.
           return revision.isPart ? nil : change(at: revision.revision)
         }
         if changes.isEmpty { next(consumer) } else { consumer(.changes(changes)) }

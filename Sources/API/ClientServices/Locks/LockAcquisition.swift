@@ -1,15 +1,16 @@
 package import BinaryCodec
 package import ClientProtocol
 
-/// The lock and election algorithm: the next call to make, given the response to the last.
+/// The state machine that acquires a lock or wins an election. Given the response to the previous
+/// call, it returns the next call to make.
 ///
-/// A client puts its key into the `LockQueue`, and holds the lock once it is among the oldest.
-/// Until then it waits for a key before it to change. Every call may be repeated without harm.
+/// A client puts its key into the `LockQueue`, and holds the lock once that key is among the
+/// `slots` oldest. Until then it waits for a preceding key to change. Every call is safe to retry.
 package struct LockAcquisition: Sendable {
   /// The lease that the client's key is attached to.
   package enum Lease: Hashable, Sendable {
-    /// Granted for this request. A retry with the same idempotency key gets the first one's lease,
-    /// and so its position in the queue.
+    /// A lease granted for this request. A retry with the same idempotency key reuses the original
+    /// lease, and so keeps its position in the lock queue.
     case new(LeaseID, timeToLive: UInt64, idempotencyKey: Bytes?)
     /// An existing lease, which the client renews itself.
     case existing(LeaseID)
@@ -31,7 +32,7 @@ package struct LockAcquisition: Sendable {
     /// The fencing token: larger than that of every earlier holder.
     package let token: Revision
     package let lease: LeaseID
-    /// In milliseconds; 0 for an existing lease.
+    /// The lease's TTL in milliseconds, or 0 if the client supplied its own lease.
     package let timeToLive: UInt64
   }
 
@@ -47,9 +48,11 @@ package struct LockAcquisition: Sendable {
   /// The revision at which this request wrote its key.
   private var writeRevision: Revision?
   private var ownEntry: KeyValue?
-  /// Whether the client's key cannot be written, so that no retry will need the lease.
+  /// Whether writing the client's queue key failed permanently (denied or too large). The lease can
+  /// then be revoked, because a retry would fail too.
   private var isRejected = false
-  /// An older key without a lease, which will never go away by itself.
+  /// A key ahead of the client in the lock queue that has no lease, and so blocks the lock until it
+  /// is deleted manually.
   private var blockingKey: Bytes?
 
   /// - Parameter value: The value of the holder's key; ignored for a semaphore. If nil, an existing
@@ -92,9 +95,9 @@ package struct LockAcquisition: Sendable {
     return Self.write(.lease(.renew([lease])))
   }
 
-  /// The request that leaves the queue, or nil if there is nothing to undo. A key that was
-  /// rewritten is kept, because the client may have retried at another node and hold the lock by
-  /// now.
+  /// The request that removes the client from the lock queue, or nil if there is nothing to undo.
+  /// It does not delete a key that has been rewritten since, because the client may have retried on
+  /// another node and hold the lock by now.
   package var withdrawal: ClientRequest? {
     guard let lease else { return nil }
     let unchanged: Comparison.Target
@@ -102,7 +105,8 @@ package struct LockAcquisition: Sendable {
     case (.new, _) where isRejected, (.new(_, _, nil), _): return Self.write(.lease(.revoke(lease)))
     case (.new, _): unchanged = .version(1)
     case (.existing, let revision?): unchanged = .modRevision(revision)
-    // The key may be that of an earlier request, or of a retry, which holds the lock.
+    // This request is not known to have written the queue key, so do not delete it: an earlier
+    // request or a retry with the same lease may hold the lock through it.
     case (.existing, nil): return nil
     }
     let range = KeyRange.key(key(of: lease))
@@ -113,7 +117,7 @@ package struct LockAcquisition: Sendable {
           success: [.delete(Delete(range: range))], failure: [])))
   }
 
-  /// Whether the client has a position in the queue to lose.
+  /// Whether the client's key has been observed in the lock queue.
   var isQueued: Bool { ownEntry != nil }
 
   /// Whether the client's key was in the queue before this request.
@@ -133,7 +137,8 @@ package struct LockAcquisition: Sendable {
   private mutating func advance(_ response: ClientReply.Body) throws(ClientError) -> Step {
     switch stage {
     case .granting:
-      // The lease ID is random, so it can exist only if an earlier attempt was applied.
+      // Treat "lease exists" as success: the ID is random, so only an earlier attempt of this grant
+      // can have created the lease.
       if case .written(let result) = response, case .refused(.leaseExists(let id)) = result.outcome
       {
         return enqueue(with: id)
@@ -207,13 +212,14 @@ package struct LockAcquisition: Sendable {
         retryable: false)
     }
     guard position >= slots else {
-      // The holder's time to live starts now, not when it began to wait.
+      // The lock is acquired. Renew the lease first, so that the new holder gets a full TTL
+      // regardless of how long it waited.
       guard let renewal else { return try grant(timeToLive: 0) }
       stage = .renewing
       return .submit(renewal)
     }
-    // The waiter cannot acquire the lock until one of these keys is deleted, and any of them may be
-    // first.
+    // Watch the `slots` keys directly ahead of this client. The client cannot acquire the lock
+    // until one of them is deleted, and they may be deleted in any order.
     let keys = entries[position - slots..<position].map { Array($0.key)[...] }
       .sorted { $0.lexicographicallyPrecedes($1) }
     let range: KeyRange =

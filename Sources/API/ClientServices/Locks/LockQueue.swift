@@ -6,12 +6,13 @@ package import ClientProtocol
 /// Each has a key `NAME/LEASE` that is attached to its lease. That is etcd's layout, so clients of
 /// both protocols exclude each other.
 package struct LockQueue: Hashable, Sendable {
-  /// Which keys under `NAME/` take part.
+  /// Selects which keys under the prefix `NAME/` count as entries of the lock's queue.
   package enum Scope: Hashable, Sendable {
     /// Only keys without a further slash, so locks `a` and `a/b` are independent. Supports
     /// semaphores.
     case direct
-    /// All keys under the prefix, as etcd's clients assume: `a/b` also queues for `a`.
+    /// All keys under the prefix, as etcd clients assume. A waiter for lock `a/b` therefore also
+    /// counts as a waiter for lock `a`.
     case prefix
   }
 
@@ -62,7 +63,8 @@ package struct LockQueue: Hashable, Sendable {
 }
 
 extension ClientError {
-  /// One page does not hold the whole queue, so the holder may be missing from it.
+  /// The error for a lock queue that exceeds one page of range results. The holder cannot be
+  /// determined from a partial queue.
   package static let queueTooLong = ClientError(
     .tooLarge,
     "cannot determine the lock holder: too many or too large keys under the prefix NAME/; "

@@ -21,10 +21,10 @@ package final class LockWaiter {
   private var acquisition: LockAcquisition
   private let options: Options
   private let request: RequestContext
-  /// Owns the timers and the subscription, and ends with the request.
+  /// The child context for the waiter's timers and watch, which are canceled when the request ends.
   private let scope: RequestContext
-  /// Owns the calls to the replica. It outlives the request, because their results determine what
-  /// must be undone.
+  /// The context for calls to the replica. It outlives the client's request, because the result of
+  /// an in-flight call determines which key or lease must be cleaned up.
   private let calls: RequestContext
   private var completion: Completion<LockAcquisition.Grant>?
   private var isCallPending = false
@@ -72,7 +72,8 @@ package final class LockWaiter {
       {
         return scope.schedule(after: Limits.retryDelay) { self.submit(call, failingSince: since) }
       }
-      // After an outage all waiters of a node read the queue at once.
+      // Retry an overload error instead of giving up the queue position. Brief overload is expected
+      // after an outage, when all lock waiters reread their queues at once.
       if case .failed(let error) = reply.body, error.code == .overloaded, acquisition.isQueued {
         return scope.scheduleRetry { self.submit(call, failingSince: nil) }
       }
@@ -105,8 +106,8 @@ package final class LockWaiter {
     guard let wait = options.wait else { return }
     scope.schedule(after: wait) { [self] in
       isWaitOver = true
-      // If a call is in flight, the client may just have reached the front of the queue and still
-      // gets the lock.
+      // Time out now only if no call is in flight. An in-flight call may show that the client has
+      // just acquired the lock.
       if isWaiting { finish(.failure(acquisition.lockedError)) }
     }
   }
@@ -142,7 +143,8 @@ package final class LockWaiter {
   ///   disconnected.
   private func withdraw(after step: LockAcquisition.Step?) {
     switch (acquisition.leaseSource, step) {
-    // The client held the lock before this request and still relies on it.
+    // Keep the queue key: the client already held the lock before this request and still relies on
+    // it.
     case (.existing, .granted?) where acquisition.isReentry: calls.end()
     case (.new(_, _, _?), _): withdraw(delay: Limits.reconnectGrace)
     case (.new, _), (.existing, _): withdraw(delay: nil)

@@ -1,6 +1,7 @@
 package import ClientProtocol
 
-/// Receives the result of a service; not called if the request has ended before.
+/// The completion handler of an asynchronous operation. It is not called if the client's request
+/// ends first.
 package typealias Completion<Value> = (Result<Value, ClientError>) -> Void
 
 extension RequestContext {
@@ -18,8 +19,8 @@ extension RequestContext {
     }
   }
 
-  /// Sends a call. `next` continues the request with the response; what it throws, and a failure of
-  /// the call, go to `completion`.
+  /// Submits one call of a multi-step request and passes its response to `next`. If the call fails
+  /// or `next` throws, the error is passed to `completion`.
   func submitStep<Value>(
     _ request: ClientRequest, _ completion: @escaping Completion<Value>,
     next: @escaping (ClientReply.Body) throws(ClientError) -> Void
@@ -61,8 +62,8 @@ extension ClientError {
     .timeout, "the request timed out; retry it, or allow more time", outcome: .notApplied,
     retryable: true)
 
-  /// Whether the cluster is between two leaders, or this node has lost contact with it: the same
-  /// call may succeed here later.
+  /// Whether the error is caused by a leader change or by lost contact with the cluster, so that
+  /// retrying on this node may succeed.
   var isOutage: Bool {
     [.notLeader, .noQuorum, .timeout, .connectionLost, .starting, .stopping, .transferring]
       .contains(code) && self != .notMember && self != .usersNotLoaded && !isSuperseded

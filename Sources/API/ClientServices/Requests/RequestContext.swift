@@ -7,7 +7,7 @@ package import RaftTypes
 /// The protocol that creates a context calls `end` when the request is finished or abandoned. That
 /// cancels its timers, subscriptions and child contexts, and no callback of it runs afterwards.
 package final class RequestContext {
-  package let services: Services
+  package let services: ClientRequestDispatcher
   /// Nil only while authentication is disabled, or for requests that need none.
   package let caller: Caller?
   /// The timeout for each call to the node.
@@ -23,7 +23,7 @@ package final class RequestContext {
   private var cleanups: [(() -> Void)?] = []
   private var freeSlots: [Int] = []
 
-  package init(_ services: Services, caller: Caller?, timeout: TimeSpan) {
+  package init(_ services: ClientRequestDispatcher, caller: Caller?, timeout: TimeSpan) {
     self.services = services
     self.caller = caller
     self.timeout = timeout
@@ -75,7 +75,8 @@ package final class RequestContext {
     return child
   }
 
-  /// A context of the same caller that outlives this one, to undo what an abandoned request began.
+  /// Creates an independent context for the same caller. It outlives this one, so that it can clean
+  /// up after a canceled request.
   func detached() -> RequestContext {
     let context = RequestContext(services, caller: caller, timeout: timeout)
     context.minIndex = minIndex
@@ -96,7 +97,8 @@ package final class RequestContext {
     unregister = onEnd(cancel)
   }
 
-  /// Runs `body` after a random delay, so that the requests that an overload rejected spread out.
+  /// Runs `body` after a jittered delay, so that requests rejected during an overload do not all
+  /// retry at once.
   func scheduleRetry(_ body: @escaping () -> Void) {
     let delay = Limits.retryDelay.nanoseconds
     let jitter = services.environment.randomNumber() % (4 * delay)

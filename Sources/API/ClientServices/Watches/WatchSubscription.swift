@@ -2,8 +2,8 @@ package import ClientProtocol
 package import Determinism
 package import RaftTypes
 
-/// A watch, or a wait for one change. The consumer pulls each event, so a slow one costs no memory:
-/// what it misses is read from history.
+/// A subscription to a watch or to a single change. The consumer pulls each event, so nothing is
+/// buffered for a slow consumer; missed events are read from the store's history.
 package final class WatchSubscription: Subscriber {
   /// Watch behavior that differs between the API protocols.
   package struct Options {
@@ -11,7 +11,8 @@ package final class WatchSubscription: Subscriber {
     package var duration: TimeSpan?
     /// Stay open while the cluster has no leader, instead of sending the client to another node.
     package var waitsForLeader = false
-    /// Fail if the first revision is beyond the next one, instead of waiting for it.
+    /// Whether to fail, instead of waiting, if the start revision is greater than the store's next
+    /// revision.
     package var rejectsFutureRevision = false
 
     package init(
@@ -28,14 +29,17 @@ package final class WatchSubscription: Subscriber {
   private let rejectsFutureRevision: Bool
   private var subscription: (any Subscription)?
   private var consumer: ((WatchUpdate) -> Void)?
-  /// The node may end a watch while the consumer is still busy with the previous event.
+  /// The end-of-watch update, saved for the next call to `next` if it arrived while no consumer was
+  /// waiting.
   private var pendingEnd: WatchUpdate?
   private var isOpened = false
-  /// Whether a denial is final: the node has sent an event, or has caught up once.
+  /// Whether an access denial ends the watch instead of being retried. Set after the first reply,
+  /// or once this node has caught up with the leader's permissions.
   private var isDenialFinal = false
   private var isProgressPending = false
 
-  /// - Parameter request: `.watch` or `.awaitChange`. Nothing happens before `next`.
+  /// Creates a subscription, which starts on the first call to `next`.
+  /// - Parameter request: A `.watch` or `.awaitChange` request.
   package init(
     _ request: ClientRequest, _ options: Options, minIndex: LogIndex? = nil,
     in parent: RequestContext
@@ -77,7 +81,8 @@ package final class WatchSubscription: Subscriber {
     guard rejectsFutureRevision, case .watch(let query) = call.request, let first = query.from,
       first > context.header.revision.next
     else { return subscribe() }
-    // The revision may exist, with this node lagging, so catch up before rejecting it.
+    // The start revision may appear to be in the future only because this node is lagging. Catch up
+    // before rejecting the watch.
     let wasReplayingLog = context.services.isReplayingLog
     synchronize(wasReplayingLog ? .stale : .linearizable) { result in
       switch result {
@@ -114,7 +119,8 @@ package final class WatchSubscription: Subscriber {
       if case .awaitChange = call.request { context.end() }
       consumer?(update)
     case .end(.replayingLog?): resubscribe(after: .stale)
-    // The permission may be one that this node has yet to apply.
+    // This node may not have applied a recent permission grant yet, so catch up and retry once
+    // before reporting the denial.
     case .end(let error?) where error.isDenial && !isDenialFinal: resubscribe(after: .linearizable)
     case .end(let error): finish(error)
     }

@@ -7,7 +7,7 @@ internal import Determinism
 /// Stored as three keys on one lease: the value, the user name, and an entry in the user's session
 /// index.
 package struct WebSession: Sendable {
-  /// 128 bits as hexadecimal digits.
+  /// The length of a session ID in hexadecimal digits (128 bits).
   static let idLength = 32
   private static let prefix = Array("websessions/".utf8)[...]
   private static let indexPrefix = Array("websessions-of/".utf8)[...]
@@ -55,7 +55,8 @@ package struct WebSession: Sendable {
   static func redacted(_ key: Bytes) -> Bytes {
     guard key.starts(with: prefix) || key.starts(with: indexPrefix) else { return key }
     let segments = key.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
-    // The end of a range may be an ID with one more byte, or with its last digit incremented.
+    // Also redact range ends derived from a session ID, which have a byte appended or the last
+    // digit incremented.
     let hidden = segments.map { segment -> Bytes in
       isID(segment.prefix(idLength - 1) + "0".utf8) ? [UInt8(ascii: "*")] : segment
     }
@@ -67,7 +68,7 @@ package struct WebSession: Sendable {
 ///
 /// A session's lease is one eighth longer than its TTL, and is renewed by the first use after that
 /// eighth has elapsed. The session therefore lasts at least its TTL after each use.
-struct SessionRenewals {
+struct SessionRenewalTracker {
   private var due = ChunkedMap<LeaseID, Instant>()
 
   static func leaseTime(for timeToLive: UInt64) -> UInt64 {
@@ -79,7 +80,8 @@ struct SessionRenewals {
   func isDue(_ lease: LeaseID, at now: Instant) -> Bool { due[lease].map { $0 <= now } ?? true }
 
   mutating func recordRenewal(_ lease: LeaseID, leaseTime: UInt64, at now: Instant) {
-    // Clearing the table only costs each session one early renewal.
+    // Bound memory by clearing the table when it is full. That is safe: each session is merely
+    // renewed early once.
     if due.count >= Limits.sessionRenewals { due = ChunkedMap() }
     due[lease] = now + .milliseconds(min(leaseTime / 9, Limits.renewalMilliseconds))
   }

@@ -32,11 +32,13 @@ package struct WebSessionService {
     var options = options
     options.fingerprint = .putFor(Put(key: user, value: value), timeToLive: timeToLive)
     let grant = LeaseOperation.grant(
-      id: nil, timeToLive: SessionRenewals.leaseTime(for: timeToLive))
-    // Detached, so that a lease is not left behind if the request ends between the two writes.
+      id: nil, timeToLive: SessionRenewalTracker.leaseTime(for: timeToLive))
+    // Use a detached context, so that the lease can still be revoked if the client disconnects
+    // between the lease grant and the write of the session's keys.
     let calls = context.detached()
     let finish = { (result: Result<WebSession, ClientError>, unused: LeaseID?) in
-      // With an idempotency key the lease belongs to the client's retry.
+      // Revoke an unused lease, unless the request has an idempotency key: a retry would then reuse
+      // the same lease.
       if let unused, options.idempotencyKey == nil {
         calls.undo(.write(Command(.lease(.revoke(unused))).encoded()[...]))
       } else {
@@ -135,7 +137,8 @@ package struct WebSessionService {
     }
   }
 
-  /// Ends all sessions of a user: in one revision, unless there are very many.
+  /// Deletes all sessions of a user, in transactions of up to `Limits.sessionsEndedAtOnce`
+  /// sessions.
   package func endAll(of user: Bytes, _ completion: @escaping Completion<DeletionResult>) {
     endAll(of: user, after: 0, completion)
   }

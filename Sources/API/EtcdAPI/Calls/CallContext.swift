@@ -8,7 +8,7 @@ internal import RaftTypes
 struct CallContext {
   let server: EtcdServer
   let request: RequestContext
-  let output: any CallOutput
+  let output: any RPCResponseSink
 
   var node: any EtcdNodeDelegate { server.node }
 
@@ -18,7 +18,6 @@ struct CallContext {
     request.submit(call, minIndex: minIndex, completion)
   }
 
-  /// Applies a write.
   func write(
     _ operation: Command.Operation, byteLimit: Int? = nil,
     _ completion: @escaping (Result<(CommandResult, EtcdResponseHeader), GRPCStatus>) -> Void
@@ -55,8 +54,9 @@ struct CallContext {
     }
   }
 
-  /// The node's current state, if that state allows the caller to read `scope`.
-  func view(reading scope: @autoclosure () -> AccessControlledView.Scope) throws(GRPCStatus)
+  /// Returns a read-only view of this node's store. Throws if the caller lacks permission to read
+  /// `scope`.
+  func view(reading scope: @autoclosure () -> AccessControlledView.ReadScope) throws(GRPCStatus)
     -> StoreView
   {
     do throws(StoreRejection) {
@@ -67,10 +67,11 @@ struct CallContext {
     }
   }
 
-  /// Calls `body` with a view once there is memory for a large response. The view is taken after
-  /// the wait, because one that waited would keep compacted history from being freed.
+  /// Waits until `bytes` of response memory are reserved, and then calls `body` with a view of the
+  /// store. The view is opened after the wait, because an open view prevents compacted history from
+  /// being freed.
   func reserve(
-    _ bytes: Int, toRead scope: AccessControlledView.Scope,
+    _ bytes: Int, toRead scope: AccessControlledView.ReadScope,
     _ body: @escaping (Result<StoreView, GRPCStatus>) -> Void
   ) {
     reserve(bytes) { body(Result { () throws(GRPCStatus) in try view(reading: scope) }) }
@@ -88,10 +89,11 @@ struct CallContext {
     output.reserve(bytes + 2 * Limits.chunkBytes, body)
   }
 
-  /// Sends the only response, which may have splices, and ends the call.
+  /// Sends the call's final response and ends the call. A large response first waits for a memory
+  /// reservation.
   func respond(_ message: ProtobufWriter) {
     guard message.size > Limits.smallResponseBytes, !message.splices.isEmpty else {
-      return output.finish(.success(MessageEncoder.bytes(of: message)))
+      return output.finish(.success(ChunkedProtobufEncoder.bytes(of: message)))
     }
     guard message.size <= Limits.responseBytes else {
       return output.end(.responseTooLarge(Limits.responseBytes))
@@ -110,7 +112,8 @@ struct CallContext {
   /// A header with this node's current revision and term.
   var header: EtcdResponseHeader { header(node.header.revision, node.header.term) }
 
-  /// A response with this node's header and what `body` writes.
+  /// Encodes a response that consists of this node's header followed by the fields written by
+  /// `body`.
   func response(at revision: Revision? = nil, _ body: (inout ProtobufWriter) -> Void = { _ in })
     -> [UInt8]
   {

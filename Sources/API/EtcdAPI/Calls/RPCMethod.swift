@@ -10,7 +10,7 @@ struct RPCMethod: Sendable {
     case bidirectional = "bidi_stream"
   }
 
-  /// `/package.Service/Method`.
+  /// The gRPC request path, in the form `/package.Service/Method`.
   let path: String
   /// The method's paths under `/v3`. Empty if the JSON gateway does not expose it.
   let gatewayPaths: [String]
@@ -20,7 +20,7 @@ struct RPCMethod: Sendable {
   let kind: Kind
   /// Whether a call may last as long as the client stays connected.
   let isLongLived: Bool
-  let makeHandler: @Sendable (CallContext, any CallOutput) -> any CallHandler
+  let makeHandler: @Sendable (CallContext, any RPCResponseSink) -> any RPCMessageHandler
 
   /// Whether the method uses the node's state without submitting a read. It must then wait
   /// explicitly for a restarted node to catch up.
@@ -72,7 +72,7 @@ struct RPCMethod: Sendable {
 
   init(
     _ path: String, at gatewayPaths: String..., request: MessageSchema, response: MessageSchema,
-    stream: @escaping @Sendable (CallContext, any CallOutput) -> any CallHandler
+    stream: @escaping @Sendable (CallContext, any RPCResponseSink) -> any RPCMessageHandler
   ) {
     (self.path, self.gatewayPaths, self.request, self.response) = (
       path, gatewayPaths, request, response

@@ -9,7 +9,8 @@ final class ChunkScheduler {
 
   init(_ loop: any EventLoop) { self.loop = loop }
 
-  /// - Parameter step: returns the bytes that it has processed.
+  /// Queues one unit of encoding or decompression work.
+  /// - Parameter step: Does the work and returns the number of bytes processed.
   func add(_ step: @escaping () -> Int) {
     ready.append(step)
     guard !isScheduled else { return }
@@ -22,7 +23,8 @@ final class ChunkScheduler {
     while budget > 0, let step = ready.popFirst() { budget -= step() }
     isScheduled = !ready.isEmpty
     guard isScheduled else { return }
-    // A task without a delay would run before the event loop polls its sockets.
+    // Continue after a short delay. An immediate task would run before the event loop polls its
+    // sockets, and so starve I/O.
     loop.assumeIsolated().scheduleTask(in: .microseconds(50)) { self.run() }
   }
 }

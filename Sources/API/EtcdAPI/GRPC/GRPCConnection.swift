@@ -187,7 +187,8 @@ final class GRPCConnection: ChannelInboundHandler {
   /// - Parameter onSent: Called once the bytes are written. Not called if the stream ends first.
   func write(_ bytes: ByteBuffer, on stream: HTTP2StreamID, onSent: (() -> Void)?) {
     server.sentBytes += UInt64(bytes.readableBytes)
-    // A long message arrives in many frames, and each may prompt a ping.
+    // Allow the client one more ping per 16 KiB frame sent, because grpc-go may send a
+    // bandwidth-estimation ping for each frame it receives.
     allowPing(1 + bytes.readableBytes >> 14)
     let payload = HTTP2Frame.FramePayload.data(.init(data: .byteBuffer(bytes)))
     guard let context, let onSent else { return write(payload, on: stream) }
@@ -225,7 +226,8 @@ final class GRPCConnection: ChannelInboundHandler {
     if idleSeconds == Limits.secondsUntilPing {
       write(.ping(HTTP2PingData(withInteger: 0), ack: false), on: .rootStream)
     }
-    // A dead client's watches would otherwise leak, because TCP detects it much later or never.
+    // Close an unresponsive connection to free its watches. TCP alone detects a dead client much
+    // later, or never.
     if idleSeconds >= Limits.secondsUntilDisconnect { context?.close(promise: nil) }
   }
 

@@ -4,12 +4,12 @@ internal import NIOHPACK
 internal import NIOHTTP2
 
 /// One call over gRPC, which is one stream of its connection.
-final class GRPCStream: CallOutput {
+final class GRPCStream: RPCResponseSink {
   let id: HTTP2StreamID
   private let connection: GRPCConnection
-  private var decoder: MessageDecoder
-  private var call: ActiveCall?
-  /// Nil until there is a large message.
+  private var decoder: GRPCMessageDecoder
+  private var call: ActiveRPC?
+  /// The queue that sends responses in chunks. Created when the first large response is sent.
   private var queue: ResponseQueue?
   private var hasResponded = false
   private var isLongLived = false
@@ -18,7 +18,7 @@ final class GRPCStream: CallOutput {
   private var isFinished = false
   /// Bytes received since the last WINDOW_UPDATE.
   private var received = 0
-  /// Bytes of the messages that the call keeps until it starts.
+  /// The total size of the decoded request messages that are buffered until the call starts.
   private var requestBytes = 0
   /// The buffered bytes of an incomplete request.
   private var partialRequestBytes = 0 {
@@ -40,12 +40,12 @@ final class GRPCStream: CallOutput {
     self.id = id
     self.connection = connection
     needsLeader = head.needsLeader
-    decoder = MessageDecoder()
+    decoder = GRPCMessageDecoder()
     decoder.limit = connection.server.settings.messageBytes
     decoder.isCompressed = head.encoding != nil
   }
 
-  func begin(_ call: ActiveCall) {
+  func begin(_ call: ActiveRPC) {
     isLongLived = call.isLongLived
     if !isFinished { self.call = call }
   }
@@ -104,7 +104,8 @@ final class GRPCStream: CallOutput {
   }
 
   private func didDecode() {
-    // The window bounds a complete request, unless it was compressed.
+    // A complete, uncompressed request is already bounded by HTTP/2 flow control, so it is not
+    // charged to the node's limit on buffered input.
     let isBounded = hasInputEnded && !decoder.isCompressed
     guard !isFinished, accountForInput(isBounded ? 0 : requestBytes + decoder.count) else { return }
     if hasInputEnded, isLongLived {
@@ -171,7 +172,8 @@ final class GRPCStream: CallOutput {
       WeightedSemaphore.Permit(weight: bytes), WeightedSemaphore.Permit(weight: bytes)
     )
     responsePermits = (connectionPermit, nodePermit)
-    // From here on the call waits for clients rather than the node, so free its slot.
+    // Release the running-call permit: from here on the call only waits for clients to read
+    // responses, which must not keep other calls from starting.
     releaseCallPermit()
     connection.responseBudget.acquire(connectionPermit) { [server = connection.server] in
       server.responseBudget.acquire(nodePermit, body)
@@ -187,11 +189,13 @@ final class GRPCStream: CallOutput {
     let trailers = HTTP2Frame.FramePayload.headers(.init(headers: headers, endStream: true))
     if let queue, !queue.isEmpty { return queue.finish(with: trailers) }
     connection.write(trailers, on: id)
-    // Without a queue, `unsentBytes` accounts for all that is left.
+    // If no chunked response was queued, release the reserved memory now. Any remaining output is
+    // already counted in `unsentBytes`.
     if queue == nil { releaseResponsePermits() }
   }
 
-  // After CANCEL, etcd's client would close its watches instead of resuming them.
+  // Resets the stream with INTERNAL_ERROR rather than CANCEL, because etcd's client closes its
+  // watches on CANCEL instead of resuming them.
   func abort() { connection.reset(id, .internalError) }
 
   /// Ends a running call with an error.
@@ -221,7 +225,7 @@ final class GRPCStream: CallOutput {
   private func close() {
     isFinished = true
     call = nil
-    decoder = MessageDecoder()
+    decoder = GRPCMessageDecoder()
     if partialRequestBytes > 0 { partialRequestBytes = 0 }
     if waitingBytes > 0 { waitingBytes = 0 }
     releaseCallPermit()

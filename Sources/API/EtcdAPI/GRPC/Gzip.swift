@@ -8,7 +8,7 @@ enum Gzip {
     var stream = z_stream()
     var (output, code) = ([UInt8](), Z_OK)
     var block = [UInt8](repeating: 0, count: Limits.smallResponseBytes)
-    // zlib keeps the stream's address.
+    // zlib stores a pointer to the `z_stream`, so its address must stay fixed across all the calls.
     withUnsafeMutablePointer(to: &stream) { stream in
       code = inflateInit2_(stream, 16 + MAX_WBITS, ZLIB_VERSION, Int32(MemoryLayout<z_stream>.size))
       guard code == Z_OK else { return }

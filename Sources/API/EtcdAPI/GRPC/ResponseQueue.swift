@@ -1,14 +1,15 @@
 internal import NIOCore
 internal import NIOHTTP2
 
-/// The large messages of one stream, and those that must follow them. They are encoded a chunk at a
-/// time, when flow control has let the previous chunk pass.
+/// Queues a gRPC stream's large responses, and any later responses to preserve their order. Each
+/// chunk is encoded only after the previous one has been written, so flow control bounds memory
+/// use.
 final class ResponseQueue {
   private let stream: HTTP2StreamID
   private weak var connection: GRPCConnection?
   private var messages = CircularBuffer<(message: ProtobufWriter, taken: (() -> Void)?)>()
   /// The encoder of the first message, once its encoding has started.
-  private var encoder: MessageEncoder?
+  private var encoder: ChunkedProtobufEncoder?
   /// Whether a chunk is scheduled or being written.
   private var isBusy = false
   private var trailers: HTTP2Frame.FramePayload?
@@ -44,14 +45,15 @@ final class ResponseQueue {
   /// - Returns: The number of bytes written.
   private func writeChunk() -> Int {
     guard let connection, let first = messages.first else { return 0 }
-    // Leave room for one more key, so that the buffer's power-of-two capacity does not double.
+    // Stop short of the full chunk size. The encoder may overshoot by one key-value pair, which
+    // would otherwise double the buffer's power-of-two capacity.
     let limit = Limits.chunkBytes - Limits.smallResponseBytes
     var chunk = ProtobufWriter(capacity: min(Limits.chunkBytes, first.message.size + 5))
     var callbacks: [() -> Void] = []
     while chunk.size < limit, let (message, onSent) = messages.first {
       if encoder == nil {
-        chunk.append(raw: MessageDecoder.prefix(length: message.size))
-        encoder = MessageEncoder(message)
+        chunk.append(raw: GRPCMessageDecoder.prefix(length: message.size))
+        encoder = ChunkedProtobufEncoder(message)
       }
       guard encoder?.write(to: &chunk, upTo: limit) == true else { break }
       encoder = nil

@@ -10,7 +10,8 @@ final class MessageSchema: Sendable {
       case uint32
       case bool
       case enumeration([StaticString])
-      /// A closure, because message types can be recursive.
+      /// A nested message. Its schema is supplied by a closure, because message types can be
+      /// recursive.
       case message(@Sendable () -> MessageSchema)
     }
 

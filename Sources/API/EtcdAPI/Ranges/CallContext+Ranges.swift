@@ -2,19 +2,20 @@ internal import ClientProtocol
 internal import ClientServices
 internal import KeyValueStore
 
-// The replica establishes the consistency of a read. Its keys then come from a view, against which
-// the permission is checked again.
+// Range reads take two steps. A count-only read through the replica first ensures the requested
+// consistency. The keys are then read from a local store view, which rechecks the caller's
+// permissions.
 extension CallContext {
   /// Reads one range for the client.
   func read(
     _ range: RangeRequest,
-    _ completion: @escaping (Result<(KeySelection, EtcdResponseHeader), GRPCStatus>) -> Void
+    _ completion: @escaping (Result<(RangeReadResult, EtcdResponseHeader), GRPCStatus>) -> Void
   ) throws(GRPCStatus) {
-    let job = RangeJob(request: range)
+    let job = RangeReadJob(request: range)
     let keys = try range.query().range
     authorize(keys, range.isSerializable ? .stale : .linearizable) { result in
       if case .failure(let status) = result { return completion(.failure(status)) }
-      func finish(_ result: Result<KeySelection, GRPCStatus>, at revision: Revision) {
+      func finish(_ result: Result<RangeReadResult, GRPCStatus>, at revision: Revision) {
         var header = header
         header.revision = revision
         completion(result.map { ($0, header) })
@@ -43,13 +44,15 @@ extension CallContext {
 
   /// Reads several ranges linearizably from one view at the latest revision.
   func read(
-    _ ranges: [RangeRequest], _ completion: @escaping (Result<[KeySelection], GRPCStatus>) -> Void
+    _ ranges: [RangeRequest],
+    _ completion: @escaping (Result<[RangeReadResult], GRPCStatus>) -> Void
   ) {
     func check(_ rest: ArraySlice<RangeRequest>) {
       guard let range = rest.first else {
-        return select(ranges.map { RangeJob(request: $0) }, completion)
+        return select(ranges.map { RangeReadJob(request: $0) }, completion)
       }
-      // The first read brings this node up to date for the others.
+      // Only the first check must be linearizable: it brings this node up to date, so the remaining
+      // ranges can be checked locally.
       authorize(range.span.interval.range, rest.startIndex == 0 ? .linearizable : .stale) {
         if case .failure(let status) = $0 { return completion(.failure(status)) }
         check(rest.dropFirst())
@@ -60,11 +63,12 @@ extension CallContext {
 
   /// Reads ranges from one view. Their results share `EtcdServer.transactionResponseBytes`.
   func select(
-    _ jobs: [RangeJob], _ completion: @escaping (Result<[KeySelection], GRPCStatus>) -> Void
+    _ jobs: [RangeReadJob], _ completion: @escaping (Result<[RangeReadResult], GRPCStatus>) -> Void
   ) {
     guard !jobs.isEmpty else { return completion(.success([])) }
-    // A job without a valid query fails without reading anything.
-    let scope = AccessControlledView.Scope.ranges(jobs.compactMap { try? $0.request.query().range })
+    // Invalid ranges need no permission check, because their jobs fail without reading any keys.
+    let scope = AccessControlledView.ReadScope.ranges(
+      jobs.compactMap { try? $0.request.query().range })
     let currentView: StoreView
     do throws(GRPCStatus) { currentView = try view(reading: scope) } catch {
       return completion(.failure(error))
@@ -72,9 +76,10 @@ extension CallContext {
     let limit = server.transactionResponseBytes
     let isShort =
       jobs.count <= Limits.inlineRanges && jobs.allSatisfy { $0.isShort(in: currentView) }
-    var (selections, bytes) = ([KeySelection](), 0)
-    // One job at a time, so that a cancelled call stops and other calls get their turn.
-    func next(after result: Result<KeySelection, GRPCStatus>?, in view: StoreView) {
+    var (selections, bytes) = ([RangeReadResult](), 0)
+    // Read one range at a time, so that a canceled call stops early and other calls are not
+    // starved.
+    func next(after result: Result<RangeReadResult, GRPCStatus>?, in view: StoreView) {
       if case .failure(let status)? = result { return completion(.failure(status)) }
       if case .success(let selection)? = result {
         selections.append(selection)
@@ -111,8 +116,8 @@ extension CallContext {
   }
 }
 
-extension RangeJob {
-  fileprivate func result(in view: StoreView) -> Result<KeySelection, GRPCStatus> {
+extension RangeReadJob {
+  fileprivate func result(in view: StoreView) -> Result<RangeReadResult, GRPCStatus> {
     Result { () throws(GRPCStatus) in try select(in: view) }
   }
 }

@@ -2,7 +2,7 @@ internal import ClientProtocol
 
 /// Builds the result of a range request by filtering, sorting and limiting its keys. With a limit,
 /// memory use is proportional to the limit rather than the range.
-struct RangeCollector<Item: KeyFields> {
+struct RangeCollector<Item: KeyValueRepresentable> {
   private let request: RangeRequest
   private var items: [Item] = []
   /// Whether the limit has dropped a key that passed the filters.

@@ -9,7 +9,7 @@ extension RangeRequest {
   var isInKeyOrder: Bool { target == SortTarget.key.rawValue }
   var isDescending: Bool { order == 2 }
 
-  /// The query for the first page.
+  /// Validates the etcd range request and converts it to a store query.
   func query() throws(GRPCStatus) -> RangeQuery {
     let range = try span.range()
     guard SortTarget(rawValue: target) != nil, 0...2 ~= order else { throw .badSort }

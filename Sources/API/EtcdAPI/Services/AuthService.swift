@@ -8,8 +8,8 @@ enum AuthService {
     _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
     let request = try AuthRequest(message)
-    // After "authentication is not enabled" a client continues without a token, so a lagging node
-    // must catch up first.
+    // Catch up before reporting that authentication is disabled. A lagging node could report that
+    // wrongly, and the client would then continue without a token.
     context.request.services.checkAuthEnabled(expected: true) { isRequired in
       guard isRequired else { return completion(.failure(.authNotEnabled)) }
       context.request.logIn(request.name, password: request.password) { result in

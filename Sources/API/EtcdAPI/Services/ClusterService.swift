@@ -32,7 +32,8 @@ enum ClusterService {
     readMembership(context, completion) { view in
       if let status = rejection(view) { return completion(.failure(status)) }
       change(.remove(id), context, completion, rejection) { view in
-        // A voter stays in the joint configuration for a moment, but its removal is committed.
+        // Omit the removed member from the response. Its removal is committed, but a voter remains
+        // briefly in the Raft joint configuration.
         let members = view.membership.members.values.filter { $0.id != id }
         completion(.success(response(members, of: view, context)))
       }
@@ -85,8 +86,9 @@ enum ClusterService {
     try reject(request.peerURLs, of: NodeID(request.id), context, completion)
   }
 
-  /// Fails with etcd's error if etcd would reject the request too, and as unimplemented otherwise.
-  /// - Parameter member: nil for a new one.
+  /// Rejects a `MemberAdd` or `MemberUpdate` request: with etcd's error if etcd would reject it
+  /// too, and as unimplemented otherwise.
+  /// - Parameter member: The member to update, or nil for `MemberAdd`.
   private static func reject(
     _ peerURLs: [String], of member: NodeID?, _ context: CallContext,
     _ completion: @escaping UnaryCall.ResponseHandler
@@ -147,7 +149,9 @@ enum ClusterService {
     }
   }
 
-  /// - Parameter rejection: explains a rejection that is due to a concurrent change.
+  /// Submits a membership change and passes the resulting membership to `next`.
+  /// - Parameter rejection: Derives etcd's specific error from the current membership, if a
+  ///   concurrent change made this one invalid.
   private static func change(
     _ change: MembershipChange, _ context: CallContext,
     _ completion: @escaping UnaryCall.ResponseHandler,

@@ -46,7 +46,7 @@ enum ElectionService {
   }
 
   static func observe(
-    _ context: CallContext, _ message: Bytes, to output: any CallOutput
+    _ context: CallContext, _ message: Bytes, to output: any RPCResponseSink
   ) throws(GRPCStatus) {
     let observer = ElectionObserver(
       try CampaignRequest(message).queue, .init(waitsForLeader: true), in: context.request)

@@ -1,8 +1,8 @@
 internal import BinaryCodec
 internal import ClientServices
 
-/// `grpc.health.v1.Health`. The node is serving while it knows a leader, once it has caught up
-/// after its start.
+/// Implements `grpc.health.v1.Health`. The node reports SERVING if it has a leader and has finished
+/// replaying its log after startup.
 enum HealthService {
   private enum State: UInt64 {
     case serving = 1, notServing, unknownService

@@ -2,14 +2,14 @@ internal import BinaryCodec
 internal import ClientProtocol
 
 /// Handles a `LeaseKeepAlive` stream, sending one response per request in order.
-final class KeepAliveStream: CallHandler {
+final class KeepAliveStream: RPCMessageHandler {
   private let context: CallContext
-  private let output: any CallOutput
+  private let output: any RPCResponseSink
   private var waiting: [LeaseID] = []
   private var isRenewing = false
   private var hasInput = true
 
-  init(_ context: CallContext, _ output: any CallOutput) {
+  init(_ context: CallContext, _ output: any RPCResponseSink) {
     self.context = context
     self.output = output
   }

@@ -20,7 +20,7 @@ enum KeyValueService {
 
   /// Streams a range in several messages. Only the last has the header, `more` and `count`.
   static func rangeStream(_ context: CallContext, _ message: Bytes) throws(GRPCStatus) {
-    func send(_ range: KeySelection, from start: Int, _ header: EtcdResponseHeader) {
+    func send(_ range: RangeReadResult, from start: Int, _ header: EtcdResponseHeader) {
       var part = range.part(from: start, limit: Limits.rangeStreamBytes)
       let next = part.keys.endIndex
       let isLast = next == range.keys.endIndex

@@ -27,7 +27,8 @@ enum MaintenanceService {
     writer.write(10, status.standing == .learner || status.standing == .joining)
     writer.write(11, Limits.clusterVersion)
     writer.write(12, memory.limit)
-    // No downgrade is ever in progress.
+    // Field 13 is `downgradeInfo`. It is always empty, because etcd's downgrade API is not
+    // supported.
     writer.write(13) { _ in }
     completion(.success(writer.bytes))
   }
@@ -43,7 +44,8 @@ enum MaintenanceService {
     return errors
   }
 
-  /// NOSPACE is listed while the leader rejects writes, and clears itself.
+  /// Handles etcd's `Alarm` RPC. The NOSPACE alarm is reported while the leader is out of space,
+  /// and clears automatically.
   static func alarm(
     _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {

@@ -33,7 +33,8 @@ final class SnapshotTransfer: @unchecked Sendable {
       SnapshotTransfer(content).send(context)
     }
     context.reserve(Limits.chunkBytes) {
-      // A follower catches up first. Without a quorum, what the node has is still worth saving.
+      // Catch up with the leader first, if possible. Without a quorum, snapshot the local state
+      // anyway, because a stale backup is better than none.
       guard context.node.leader != nil else { return start() }
       context.request.services.synchronize { _ in if !context.request.isEnded { start() } }
     }
@@ -43,8 +44,8 @@ final class SnapshotTransfer: @unchecked Sendable {
     context.offload {
       self.nextMessage()
     } completion: { message, isLast in
-      // Send the message as a splice, so that it passes through the stream's queue, which detects
-      // stalled clients.
+      // Add the message by reference (`splice`), which routes it through `ResponseQueue`, where
+      // stalled clients are detected.
       var writer = ProtobufWriter()
       writer.splice(message)
       context.output.send(writer) {

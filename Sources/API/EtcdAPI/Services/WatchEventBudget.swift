@@ -7,7 +7,8 @@ final class WatchEventBudget {
   final class Reservation {
     fileprivate let stream: WeightedSemaphore.Permit
     fileprivate let node: WeightedSemaphore.Permit
-    /// Whether the response has been sent, so that only the client's reading delays the release.
+    /// Whether the response has been passed to the stream. From then on, the reservation is held
+    /// only until the client reads the response.
     var isSent = false
     fileprivate var isAllowance = false
 
@@ -20,12 +21,12 @@ final class WatchEventBudget {
   /// clients.
   private let allowance = WeightedSemaphore(capacity: Limits.streamEventAllowance)
   private let request: RequestContext
-  private let output: any CallOutput
+  private let output: any RPCResponseSink
   private var reservations: [ObjectIdentifier: Reservation] = [:]
   private var isChecking = false
   private var checksWithoutProgress = 0
 
-  init(_ context: CallContext, _ output: any CallOutput) {
+  init(_ context: CallContext, _ output: any RPCResponseSink) {
     (node, request, self.output) = (context.server.eventBudget, context.request, output)
     request.onEnd {
       for reservation in Array(self.reservations.values) { self.release(reservation) }

@@ -5,13 +5,14 @@ internal import NIOCore
 
 /// `etcdserverpb.Watch`: multiplexes any number of watches on one stream. An error in one watch
 /// cancels only that watch.
-final class WatchStream: CallHandler {
+final class WatchStream: RPCMessageHandler {
   let context: CallContext
-  let output: any CallOutput
+  let output: any RPCResponseSink
   let budget: WatchEventBudget
   private var watchers: [Int64: Watcher] = [:]
   private var nextID: Int64 = 0
-  /// Clients match responses to create requests by their order, so one is served at a time.
+  /// Pending watch creation requests. They are processed one at a time, because clients match
+  /// responses to requests by order.
   private var queued = CircularBuffer<WatchCreateRequest>()
   private var creating: Int64?
   private var isDraining = false
@@ -20,7 +21,7 @@ final class WatchStream: CallHandler {
   private var progress: Revision?
   private var isProgressRequestQueued = false
 
-  init(_ context: CallContext, _ output: any CallOutput) {
+  init(_ context: CallContext, _ output: any RPCResponseSink) {
     self.context = context
     self.output = output
     budget = WatchEventBudget(context, output)
@@ -96,7 +97,8 @@ final class WatchStream: CallHandler {
     }
     let watcher = Watcher(id, request, query, on: self)
     (watchers[id], creating) = (watcher, id)
-    // The client will apply the pending progress response to this watch too.
+    // Include the new watch in any pending progress request, because the client applies the
+    // progress response to every watch on the stream.
     if !awaitingProgress.isEmpty {
       awaitingProgress.insert(id)
       watcher.requestProgress()

@@ -153,7 +153,8 @@ final class Watcher {
     }
     response.isFragment = isPart
     response.events = events
-    // Events can be dropped only between revisions, so a partial revision keeps its reservation.
+    // Keep the memory reservation until the last part of a revision is sent, because a watch can
+    // pause for memory only between revisions.
     reservation?.isSent = true
     let finished = isPart ? nil : reservation.take()
     stream.send(response) { [weak self, window = stream.budget] in

@@ -1,6 +1,6 @@
 internal import ClientProtocol
 
-// etcd compares signed numbers, the store unsigned ones.
+// Translates etcd's comparisons, which use signed integers, into the store's unsigned comparisons.
 extension CompareRequest {
   private static let relations: [Comparison.Relation] = [.equal, .greater, .less, .notEqual]
 
@@ -23,7 +23,8 @@ extension CompareRequest {
     let operand = operand
     let bits = UInt64(bitPattern: operand)
     switch (target, relation) {
-    // Versions and revisions are never negative.
+    // Versions and revisions (targets 0 to 2) are never negative, so comparing them with a negative
+    // operand has a constant result.
     case (0...2, _) where operand < 0:
       comparisons.append(.constant(relation == .greater || relation == .notEqual, on: range))
     case (0, _): add(relation, .version(bits))

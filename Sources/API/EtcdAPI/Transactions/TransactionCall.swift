@@ -13,7 +13,8 @@ final class TransactionCall {
   private let request: TxnRequest
   private let context: CallContext
   private let completion: Completion
-  /// The reads that each attempt begins with.
+  /// The ranges to read before each attempt, to resolve `ignore_value`, `ignore_lease` and lease
+  /// comparisons.
   private var dependencies: [RangeRequest] = []
   private var conflicts = 0
   private var compactions = 0
@@ -31,22 +32,23 @@ final class TransactionCall {
 
   /// - Throws: if the request is invalid.
   func start() throws(GRPCStatus) {
-    let resolved = try ResolvedTransaction(request)
+    let resolved = try TranslatedEtcdTransaction(request)
     if request.isSerializable { context.request.transactionConsistency = .stale }
     dependencies = resolved.missingReads
     guard !dependencies.isEmpty else { return submit(resolved) }
     guard Command(.transaction(resolved.transaction)).encoded().count <= requestLimit else {
       throw .tooLarge
     }
-    // Check for duplicate writes now: a put that preserves part of a missing key will not reach the
-    // store as a write.
+    // Check for duplicate keys here, because the store could miss one: an `ignore_value` or
+    // `ignore_lease` put of a missing key is translated into a read.
     do throws(StoreRejection) { try Store.checkWrites(of: resolved.transaction) } catch {
       throw GRPCStatus(error)
     }
     attempt()
   }
 
-  /// Continues after the store has rejected the request for the size of its previous values.
+  /// Retries a request whose previous values (`prev_kv`) were too large for the store's result.
+  /// They are read from history instead.
   func startWithoutPrevious() {
     omitsPrevious = true
     // Read the previous values first: if they do not fit into a response, nothing must be deleted.
@@ -58,7 +60,7 @@ final class TransactionCall {
       let found = Dictionary(zip(self.dependencies.map(\.span), results)) { $1 }
       do throws(GRPCStatus) {
         self.submit(
-          try ResolvedTransaction(
+          try TranslatedEtcdTransaction(
             self.request, readResults: found, omitsPrevious: self.omitsPrevious))
       } catch {
         self.completion(.failure(error))
@@ -67,7 +69,7 @@ final class TransactionCall {
   }
 
   private func read(
-    _ requests: [RangeRequest], then: @escaping ([KeySelection]) -> Void
+    _ requests: [RangeRequest], then: @escaping ([RangeReadResult]) -> Void
   ) {
     context.read(requests) { result in
       switch result {
@@ -77,7 +79,7 @@ final class TransactionCall {
     }
   }
 
-  private func submit(_ resolved: ResolvedTransaction) {
+  private func submit(_ resolved: TranslatedEtcdTransaction) {
     let command = Command(.transaction(resolved.transaction))
     let limit = max(requestLimit, resolved.isGuarded ? Limits.resolvedRequestBytes : 0)
     context.write(command.operation, byteLimit: limit) { result in
@@ -123,7 +125,8 @@ final class TransactionCall {
     }
   }
 
-  /// If the client named the revision that was compacted, the store rejects the next attempt.
+  /// Retries a read-only transaction whose revision was compacted while its ranges were being read.
+  /// If the client requested that revision explicitly, the retry fails as `compacted`.
   private func retryAfterCompaction() {
     compactions += 1
     guard compactions < Limits.readAttempts else {

@@ -16,10 +16,10 @@ struct TxnResponseBuilder {
   private var operations: [(request: TxnRequest.Step, result: TransactionResult.StepResult)] = []
   /// The keys that each entry of `operations` writes.
   private var writes: [KeyInterval?] = []
-  /// The complete results that are known, by the position of their operation.
+  /// The range results that need no further read, keyed by index into `operations`.
   private var ranges: [Int: RangeResult] = [:]
   /// The reads that are still needed. `positions` has the operation index for each.
-  private(set) var jobs: [RangeJob] = []
+  private(set) var jobs: [RangeReadJob] = []
   private var positions: [Int] = []
 
   /// - Parameter lacksPrevious: Whether previous values were omitted from the store's result.
@@ -51,7 +51,7 @@ struct TxnResponseBuilder {
   }
 
   /// - Parameter read: the results of `jobs`.
-  func response(with read: [KeySelection], _ header: EtcdResponseHeader) -> TxnResponse {
+  func response(with read: [RangeReadResult], _ header: EtcdResponseHeader) -> TxnResponse {
     var position = -1
     func completed(_ result: TransactionResult) -> TransactionResult {
       let steps = result.steps.map { step -> TransactionResult.StepResult in
@@ -97,29 +97,30 @@ struct TxnResponseBuilder {
     let parts =
       page.readRevision > before
       ? segments(of: request.span, at: position)
-      : [RangeJob.Segment(range: request.span.interval.range, revision: page.readRevision)]
+      : [RangeReadJob.Segment(range: request.span.interval.range, revision: page.readRevision)]
     read(request, parts, count: page.count, at: position)
   }
 
   private mutating func read(
-    _ request: RangeRequest, _ segments: [RangeJob.Segment], count: UInt64?, at position: Int
+    _ request: RangeRequest, _ segments: [RangeReadJob.Segment], count: UInt64?, at position: Int
   ) {
-    jobs.append(RangeJob(request: request, segments: segments, count: count))
+    jobs.append(RangeReadJob(request: request, segments: segments, count: count))
     positions.append(position)
   }
 
-  /// The state of `span` as the operation at `position` saw it; at least one segment.
-  private func segments(of span: KeySpan, at position: Int) -> [RangeJob.Segment] {
+  /// Splits `span` into one or more segments, each with the revision at which to read it, to
+  /// reproduce the state visible to the operation at `position`.
+  private func segments(of span: KeySpan, at position: Int) -> [RangeReadJob.Segment] {
     let whole = span.interval
     guard writes[position...].contains(where: { $0?.intersection(whole) != nil }) else {
-      return [RangeJob.Segment(range: whole.range, revision: after)]
+      return [RangeReadJob.Segment(range: whole.range, revision: after)]
     }
     let written = writes[..<position].compactMap { $0?.intersection(whole) }
-    var segments: [RangeJob.Segment] = []
+    var segments: [RangeReadJob.Segment] = []
     var next: Bytes? = whole.low
     func extend(to high: Bytes?, at revision: Revision) {
       guard let part = next.map({ KeyInterval(low: $0, high: high) }), !part.isEmpty else { return }
-      segments.append(RangeJob.Segment(range: part.range, revision: revision))
+      segments.append(RangeReadJob.Segment(range: part.range, revision: revision))
       next = high
     }
     for interval in written.sorted(by: { $0.low.lexicographicallyPrecedes($1.low) }) {

@@ -45,7 +45,7 @@ struct AuthRequest: RequestMessage {
   }
 }
 
-/// `authpb.Permission`.
+/// Decodes etcd's `authpb.Permission` message: an access type and a key range.
 private struct PermissionMessage: RequestMessage {
   var kind = 0
   var span = KeySpan()

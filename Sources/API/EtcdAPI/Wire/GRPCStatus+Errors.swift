@@ -73,7 +73,8 @@ extension GRPCStatus {
       "the response would exceed \(limit) bytes; use smaller ranges, a limit or keys_only")
   }
 
-  /// The write was applied, so the code must not be one that clients retry or treat as a rejection.
+  /// Returns the status for a write that was applied but whose response could not be built. It uses
+  /// UNKNOWN, so that clients neither retry the write nor treat it as rejected.
   static func applied(at revision: Revision, succeeded: Bool, but cause: GRPCStatus) -> GRPCStatus {
     GRPCStatus(
       .unknown,
@@ -81,7 +82,8 @@ extension GRPCStatus {
         + "not be repeated, but the keys for its response could not be read: \(cause.summary)")
   }
 
-  /// The message without etcd's prefix: some clients search a whole error for etcd's texts.
+  /// The message without the `etcdserver:` prefix, for embedding in another error. Some clients
+  /// match etcd's messages by substring and would misclassify the outer error.
   private var summary: Substring { message.trimmingPrefix("etcdserver: ") }
 
   /// Maps a node error to etcd's status. Requests that may have been applied map to `unavailable`,
@@ -94,7 +96,8 @@ extension GRPCStatus {
       return
     }
     switch error.code {
-    // A membership change that would lose the quorum.
+    // A non-retryable `noQuorum` means that a membership change was rejected because it would lose
+    // the quorum. etcd reports that as "unhealthy cluster".
     case .noQuorum where error.outcome == .notApplied && !error.retryable: self = .unhealthy
     case .notLeader, .noQuorum: self = error.outcome == .unknown ? .timedOut : .noLeader
     case .timeout: self = .timedOut

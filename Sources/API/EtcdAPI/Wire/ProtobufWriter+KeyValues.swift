@@ -26,7 +26,7 @@ extension ProtobufWriter {
     write(1) { $0.write(3, revision?.number ?? 0) }
   }
 
-  mutating func write(_ field: Int, _ item: some KeyFields, withValue: Bool = true) {
+  mutating func write(_ field: Int, _ item: some KeyValueRepresentable, withValue: Bool = true) {
     begin(field, length: item.messageSize(withValue: withValue))
     item.withBytes { key, value in
       if !key.isEmpty { begin(1, length: key.count) }
@@ -42,7 +42,7 @@ extension ProtobufWriter {
   }
 
   /// Writes the fields of a `RangeResponse` that follow its header.
-  mutating func write(_ range: KeySelection) {
+  mutating func write(_ range: RangeReadResult) {
     splice(2, range)
     write(3, range.more)
     write(4, range.count)

@@ -3,13 +3,13 @@ internal import BinaryCodec
 /// Writes a protobuf message field by field, in call order. As in proto3, zero, false and empty
 /// strings are omitted.
 ///
-/// Large contents are referenced as splices instead of being copied; `MessageEncoder` produces the
-/// complete message.
+/// Large contents are referenced as splices instead of being copied; `ChunkedProtobufEncoder`
+/// produces the complete message.
 struct ProtobufWriter: Sendable {
   /// Content to insert at an offset in `bytes` when the message is encoded.
   struct Splice: Sendable {
     enum Content {
-      case keys(field: Int, KeySelection)
+      case keys(field: Int, RangeReadResult)
       case fields([UInt8])
     }
 
@@ -17,7 +17,7 @@ struct ProtobufWriter: Sendable {
     let content: Content
   }
 
-  /// The whole message, unless there are splices.
+  /// The encoded message, excluding the contents that `splices` holds by reference.
   private(set) var bytes: [UInt8] = []
   private(set) var splices: [Splice] = []
   private var splicedBytes = 0
@@ -90,7 +90,7 @@ struct ProtobufWriter: Sendable {
   mutating func append(raw: some Sequence<UInt8>) { bytes.append(contentsOf: raw) }
 
   /// Appends the keys as a repeated field, without copying them.
-  mutating func splice(_ field: Int, _ selection: KeySelection) {
+  mutating func splice(_ field: Int, _ selection: RangeReadResult) {
     guard !selection.keys.isEmpty else { return }
     splices.append(Splice(offset: bytes.count, content: .keys(field: field, selection)))
     splicedBytes += selection.size

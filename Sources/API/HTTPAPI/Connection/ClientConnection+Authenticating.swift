@@ -14,7 +14,8 @@ extension ClientConnection {
       isStillNeeded: isStillNeeded
     ) { result in
       self.isAuthenticating = false
-      // The client may have gone, or the request may have been rejected for another reason.
+      // Continue only if the request is still pending. During authentication the client may have
+      // disconnected, or the request may have been rejected.
       if self.context != nil, case .receiving? = self.exchanges.last?.state {
         self.proceed(with: request, result)
       }

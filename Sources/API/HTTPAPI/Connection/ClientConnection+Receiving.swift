@@ -26,7 +26,7 @@ extension ClientConnection {
     decode(&bytes)
     guard bytes.readableBytes > 0, self.context != nil else { return }
     if case .ended = inputState { return }
-    // Copied, so that a few bytes do not keep the whole read buffer in memory.
+    // Copy the unparsed remainder, because a slice would keep the whole read buffer in memory.
     unread = ByteBuffer(bytes: bytes.readableBytesView)
     if case .idle = inputState { setInputState(.head) }
   }
@@ -40,8 +40,7 @@ extension ClientConnection {
       rejectAndClose(rejection)
       return false
     }
-    // The HTTP/2 connection preface. No HTTP/1.1 method starts with these bytes (RFC 9113, section
-    // 3.4).
+    // "PRI" starts the HTTP/2 connection preface (RFC 9113, section 3.4), and no HTTP/1.1 method.
     guard bytes.readableBytesView.starts(with: "PRI".utf8), let serve = server.serveHTTP2,
       let context
     else { return false }
@@ -65,8 +64,8 @@ extension ClientConnection {
       guard !security.allowsPlaintext else { return nil }
       return HTTPRejection(.badRequest("this port speaks TLS, not plain HTTP: use https://"))
     }
-    // For HTTP/1 the certificate is checked per request, because a joining node does not have one
-    // yet.
+    // Require a client certificate here only for HTTP/2. HTTP/1 checks it per request, because a
+    // joining node calls the join route before it has a certificate.
     return bytes.readableBytesView.starts(with: "PRI".utf8) ? missingCertificate : nil
   }
 
@@ -266,8 +265,9 @@ extension ClientConnection {
     } else if server.services.requiresAuthentication || request.fields.credential != nil {
       authenticate(request)
     } else {
-      // A node that is replaying its log accepts the root certificate whether or not authentication
-      // is enabled.
+      // Record the client certificate even though authentication appears to be disabled. While the
+      // node replays its log, `Request.denial(on:)` requires the root user's certificate for
+      // root-only routes.
       if request.route.access == .root { request.credential = certificate }
       dispatch(request)
     }
@@ -286,14 +286,15 @@ extension ClientConnection {
           try submit(
             server.services.encode(operation, request.writeOptions), renderer, for: request)
         case .longPoll(let clientRequest, let renderer):
-          stream(try WatchResponse(clientRequest, .once(renderer), for: request, on: server))
+          stream(try WatchResponseSource(clientRequest, .once(renderer), for: request, on: server))
         case .watch(let clientRequest, let renderer):
-          stream(try WatchResponse(clientRequest, .lines(renderer), for: request, on: server))
+          stream(try WatchResponseSource(clientRequest, .lines(renderer), for: request, on: server))
         case .run(let source): stream(source(server))
         }
       case .local(let render):
         try request.validateHeaderOptions(for: nil)
-        // Any timeout is met here, but an invalid one is rejected as on every other route.
+        // Local routes respond immediately and ignore `timeout_ms`, but validate it like every
+        // other route.
         _ = try request.timeout(server.limits)
         newestExchange.state = .responseReady(
           .local(request) { request, server, response throws(ClientError) in
@@ -363,7 +364,7 @@ extension ClientConnection {
     if let last = exchanges.last, case .receiving = last.state {
       rejectNewest(rejection)
     } else if case .discarding = inputState {
-      // The request already has a response, and its exchange may have been removed.
+      // Send no second rejection: the request whose body is being discarded already has a response.
     } else if !isClosing {
       exchanges.append(
         HTTPExchange(
@@ -373,8 +374,8 @@ extension ClientConnection {
     writeReadyResponses()
   }
 
-  /// Ignores all further input. After the newest exchange's response, the connection is half-closed
-  /// and then closed.
+  /// Ignores all further input. After the response to the last request is sent, the connection is
+  /// half-closed and then closed.
   private func endInput() {
     setInputState(.ended(.midRequest))
     if exchanges.isEmpty {

@@ -18,8 +18,8 @@ extension ClientConnection {
     if context != nil { buffer(reply, at: index) }
   }
 
-  // Fast path: most replies are for the oldest request and are written without being stored in
-  // their exchange.
+  // Fast path for a reply to the oldest pending request, the common case: writes the response
+  // directly instead of storing it in `exchanges`.
   private func deliverOldest(_ reply: ClientReply) {
     let oldest = exchanges.removeFirst()
     guard case .waiting(let renderer, let start) = oldest.state else {
@@ -138,8 +138,8 @@ extension ClientConnection {
     out = ByteBuffer()
   }
 
-  // Sends early, so that many large responses in one event-loop iteration are checked one by one
-  // against the limit on unsent bytes.
+  // Sends a large output buffer without waiting for the end of the event-loop iteration, so that
+  // the limit on unsent bytes is enforced after each large response.
   private func sendIfBufferIsLarge() {
     if out.readableBytes > Self.retainedCapacity, !isClosing { send() }
   }
@@ -153,7 +153,8 @@ extension ClientConnection {
     // reuse.
     if out.capacity > Self.retainedCapacity { out = ByteBuffer() } else { out.clear() }
     guard self.context != nil, !context.channel.isWritable else { return }
-    // No client can read a large response at once, so the first one does not count as lag.
+    // Apply the per-connection limit only if earlier output was already unsent, so that a single
+    // large response does not disconnect a healthy client.
     let wasLagging = unsentBytes > 0
     unsentBytes += count
     server.metrics.unsentBytes += count
@@ -210,8 +211,8 @@ extension ClientConnection {
     case .discarding:
       if age >= limits.bodyTicks { abort() }
     case .ended:
-      // The final responses get the normal stall timeout; draining the input afterward gets the
-      // shorter linger timeout.
+      // Allow `stalledTicks` for sending the final responses, and then the shorter `lingerTicks`
+      // for the client to close its side.
       switch (outputState, backpressure) {
       case (.closing, .writable): if age >= limits.stalledTicks { abort() }
       case (.closed, .writable): if age >= limits.lingerTicks { abort() }
@@ -272,7 +273,8 @@ extension ClientConnection {
     guard let context else { return }
     // A non-socket channel, as in tests, is simply closed.
     if let socket = context.channel as? any SocketOptionProvider {
-      // On the channel's event loop, the option is set synchronously.
+      // There is no need to wait for the future: on the channel's event loop, SO_LINGER is set
+      // synchronously.
       socket.setSoLinger(linger(l_onoff: 1, l_linger: 0)).whenComplete { _ in }
     }
     context.close(promise: nil)

@@ -11,10 +11,11 @@ extension ClientConnection: ResponseChunkReceiver {
     return streaming
   }
 
-  /// Starts streaming the response of the oldest exchange.
+  /// Starts streaming the response to the oldest pending request.
   func startStreaming(_ source: any ResponseSource) {
     let index = exchanges.startIndex
-    // Release the request's bytes now, because the stream may run indefinitely.
+    // Stop counting the request body against the server's memory limit now, because the stream may
+    // run indefinitely.
     server.metrics.bufferedBytes -= exchanges[index].bufferedBytes
     exchanges[index].bufferedBytes = 0
     exchanges[index].state = .streaming(StreamingResponseState(source))

@@ -19,13 +19,15 @@ final class ClientConnection: ChannelDuplexHandler, ReplyReceiver {
   typealias OutboundOut = ByteBuffer
 
   let server: HTTPServer
-  /// A strong reference: a connection that is closed before it is registered with the event loop is
-  /// torn down one iteration later, when nothing else may retain the listener.
+  /// The listener that accepted this connection. The reference is strong because a connection that
+  /// closes before it is registered is torn down one event-loop iteration later, when nothing else
+  /// may retain the listener.
   let listener: Listener
   var context: ChannelHandlerContext?
 
   var decoder: RequestDecoder
-  /// The unfinished line that the decoder left; usually empty.
+  /// Received bytes that have not been decoded yet, such as an incomplete header line. Usually
+  /// empty.
   var unread = ByteBuffer()
   var inputState = ConnectionInputState.idle
   var wireProtocol = DetectedProtocol.unknown
@@ -97,7 +99,8 @@ final class ClientConnection: ChannelDuplexHandler, ReplyReceiver {
     unread = ByteBuffer()
     releaseUnsentBytes()
     if case .streaming(let streaming)? = exchanges.first?.state { streaming.source.stop() }
-    // Submitted requests stay counted until the port delivers their replies.
+    // Release the memory accounted to this connection's requests, except those still waiting for
+    // the node: `deliver` releases these when their replies arrive.
     for index in exchanges.indices {
       if case .waiting = exchanges[index].state { continue }
       server.metrics.bufferedBytes -= exchanges[index].bufferedBytes
@@ -133,7 +136,8 @@ final class ClientConnection: ChannelDuplexHandler, ReplyReceiver {
     if mayRead { context.read() } else { isReadPending = true }
   }
 
-  /// Called when the channel becomes writable again or closes.
+  /// Subtracts this connection's unsent bytes from the server's total. Called when the channel
+  /// becomes writable again or closes.
   private func releaseUnsentBytes() {
     server.metrics.unsentBytes -= unsentBytes
     unsentBytes = 0

@@ -29,7 +29,7 @@ enum ConnectionInputState {
 enum DetectedProtocol {
   case unknown
   case http1
-  /// Later handlers in the pipeline serve the requests. `ClientConnection` only tracks the
-  /// connection, so that it is closed with the others.
+  /// HTTP/2, whose requests are served by later handlers in the pipeline. `ClientConnection` only
+  /// tracks the connection, so that the server can close it.
   case http2
 }

@@ -10,7 +10,7 @@ struct HTTPExchange {
     /// The body is still being received. If `needsContinue` is true, the client is waiting for "100
     /// Continue" before sending it.
     case receiving(needsContinue: Bool)
-    /// Submitted to the node at the given time.
+    /// The request was submitted to the node at `since`, and is waiting for the reply.
     case waiting(ReplyRenderer, since: NIODeadline)
     /// Rejected due to overload. The response is queued, because rejections are rate-limited.
     indirect case rejectionDelayed(HTTPRejection)

@@ -2,10 +2,10 @@
 struct StreamingResponseState {
   /// How the end of a response body is signaled.
   enum Framing {
-    /// By Content-Length, with `remaining` bytes left to send.
+    /// The body has a Content-Length, of which `remaining` bytes are left to send.
     case sized(remaining: Int)
     case chunked
-    /// By closing the connection, because HTTP/1.0 has no chunked encoding.
+    /// The body ends when the connection closes. Used for HTTP/1.0, which has no chunked encoding.
     case untilClose
   }
 

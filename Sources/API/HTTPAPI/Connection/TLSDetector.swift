@@ -9,10 +9,10 @@ final class TLSDetector: ChannelInboundHandler, RemovableChannelHandler {
   /// The first byte of every TLS connection (RFC 8446, section 5.1).
   static let handshakeRecordType: UInt8 = 22
 
-  private let security: any ClientSecurity
+  private let security: any ClientTLSProvider
   private let connection: ClientConnection
 
-  init(_ security: any ClientSecurity, _ connection: ClientConnection) {
+  init(_ security: any ClientTLSProvider, _ connection: ClientConnection) {
     self.security = security
     self.connection = connection
   }

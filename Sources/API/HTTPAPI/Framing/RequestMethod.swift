@@ -3,7 +3,7 @@ enum RequestMethod: Hashable {
   case get, head, put, post, delete, options
   case other
 
-  /// Reads a token; methods are case-sensitive.
+  /// Parses a method name, which is case-sensitive.
   init(_ token: Span<UInt8>) {
     switch token.count {
     case 3 where token.isExactly("GET"): self = .get

@@ -65,13 +65,14 @@ extension Span<UInt8> {
 extension UInt8 {
   /// Whether the byte is valid in a token (tchar in RFC 9110, section 5.6.2).
   var isTokenByte: Bool {
-    // A bit for each of the 128 characters of ASCII.
+    // A 128-bit lookup table in two words: bit N is set if ASCII character N is valid in an HTTP
+    // token.
     let bits: UInt64 = self < 64 ? 0x03ff_6cfa_0000_0000 : 0x57ff_ffff_c7ff_fffe
     return self < 128 && bits >> UInt64(self & 63) & 1 == 1
   }
 
-  /// Whether the byte is valid in a field value: VCHAR, obs-text, space or tab (RFC 9110, section
-  /// 5.5).
+  /// Whether the byte is valid in an HTTP field value (RFC 9110, section 5.5): VCHAR, obs-text,
+  /// space or tab.
   var isFieldByte: Bool { (self >= 0x20 && self != 0x7f) || self == 0x09 }
 }
 

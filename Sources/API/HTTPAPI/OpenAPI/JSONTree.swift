@@ -36,9 +36,9 @@ enum JSONTree: Sendable {
     }
   }
 
-  /// Empty unless this is an object.
+  /// The members of a JSON object; empty for any other kind of value.
   var members: [Member] { if case .object(let members) = self { members } else { [] } }
-  /// Empty unless this is an array.
+  /// The elements of a JSON array; empty for any other kind of value.
   var elements: [JSONTree] { if case .array(let elements) = self { elements } else { [] } }
   var text: String? { if case .string(let text) = self { text } else { nil } }
 
@@ -67,7 +67,8 @@ enum JSONTree: Sendable {
       (open, close) = ("{", "}")
       items = members.map { Self.quoted($0.name) + ": " + $0.value.formatted(indent: inner) }
     }
-    // A multi-line item always exceeds this width, so it needs no separate check.
+    // Print the items on one line if they fit. An item that already spans several lines is too long
+    // to pass this check.
     if items.reduce(inner.utf8.count, { $0 + $1.utf8.count + 2 }) <= Limits.openAPIColumns {
       return open + items.joined(separator: ", ") + close
     }

@@ -13,7 +13,7 @@ internal import JSONText
 /// - `headers`, `sends`: request and response headers, from the sections with those names.
 /// - `body` or `body?`, and each status: a JSON type, or an object of media types and their types.
 struct OpenAPIDocument {
-  /// Generated on first use.
+  /// The document served at `/openapi.json`, generated on first use.
   static let served = Result { () throws(OpenAPIError) in
     Array((try OpenAPIDocument().generate(for: Routes.table).formatted() + "\n").utf8)
   }
@@ -29,7 +29,8 @@ struct OpenAPIDocument {
       requests: try source.require("requests"), responses: try source.require("responses"))
   }
 
-  /// Throws if a route, a parameter or a type has no entry.
+  /// Generates the OpenAPI document. Throws if a route, parameter or type is missing from
+  /// `schemas.json`.
   func generate(for routes: [Route]) throws(OpenAPIError) -> JSONTree {
     var paths: JSONTree = [:]
     for route in routes {
@@ -49,7 +50,8 @@ struct OpenAPIDocument {
 
   private func operation(_ route: Route) throws(OpenAPIError) -> JSONTree {
     let entry = try source.require("routes").require(route.name)
-    // The summary is Markdown, which OpenAPI allows only in a description.
+    // Emit the route's summary as `description`, because it is Markdown, which OpenAPI does not
+    // allow in `summary`.
     var operation: JSONTree = [
       "operationId": try entry.require("id"), "description": .string(route.summary),
     ]
@@ -65,7 +67,8 @@ struct OpenAPIDocument {
     return operation
   }
 
-  /// Nil where the document's default applies.
+  /// Returns the OpenAPI security requirements for a role, or nil if the document's default
+  /// requirements apply.
   private func security(for role: RequiredRole) throws(OpenAPIError) -> JSONTree? {
     switch role {
     case .anonymous: return .array([])
@@ -89,7 +92,7 @@ struct OpenAPIDocument {
       if query.isList { type = .array([type]) }
       var item = try parameter(query.name, in: "query", type, isRequired: required != nil)
       item["description"] = .string(query.summary)
-      // A name without a value means true.
+      // Boolean query parameters may omit their value: `?prev` means `?prev=true`.
       if type.text == "boolean" { item["allowEmptyValue"] = .literal("true") }
       all.append(item)
     }
@@ -107,7 +110,8 @@ struct OpenAPIDocument {
     return .object(parameter.members + (try described(type)).members)
   }
 
-  /// Documentation tools show the description of a parameter or header, not that of its schema.
+  /// Expands the type of a parameter or header and moves its `description` out of the schema, where
+  /// documentation tools would not show it.
   private func described(_ type: JSONTree) throws(OpenAPIError) -> JSONTree {
     var schema = try notation.expand(type, .request)
     var result: JSONTree = [:]

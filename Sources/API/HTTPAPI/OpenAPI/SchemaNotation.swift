@@ -12,13 +12,15 @@ internal import ClientProtocol
 /// - `"$": T` is a type that the other members refine.
 /// - `"$keyword": value` is a JSON Schema keyword, copied as it is.
 struct SchemaNotation {
-  /// Requests reject unknown fields. Responses stay open, because later releases add fields.
+  /// Whether a schema describes a request or a response. Request schemas forbid unknown fields;
+  /// response schemas allow them, because later releases may add fields.
   enum Direction { case request, response }
 
   private let requests: JSONTree
   private let responses: JSONTree
 
-  /// Taken from the Swift types, so that a new case cannot be forgotten.
+  /// The schemas of the API's enums, generated from the Swift types so that new cases are included
+  /// automatically.
   private static let enumerations: [JSONTree.Member] = [
     ("ErrorCode", cases(of: ClientError.Code.self)),
     ("Outcome", cases(of: ClientError.Outcome.self)),

@@ -1,7 +1,7 @@
 /// The client's media type preferences (RFC 9110, section 12.5.1). The response is JSON unless
 /// another type is explicitly preferred.
 struct AcceptHeader {
-  /// Quality values, in thousandths.
+  /// The quality value (`q=`) of each supported media type, in thousandths.
   private var json: UInt16 = 0
   private var bytes: UInt16 = 0
   private var events: UInt16 = 0

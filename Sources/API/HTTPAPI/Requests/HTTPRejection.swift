@@ -10,7 +10,7 @@ struct HTTPRejection: Error {
 
   init(_ error: ClientError, status: Int? = nil, allow: String? = nil) {
     self.error = error
-    self.status = status ?? ErrorMapping.status(of: error.code)
+    self.status = status ?? HTTPStatusMapping.status(of: error.code)
     self.allow = allow
   }
 }

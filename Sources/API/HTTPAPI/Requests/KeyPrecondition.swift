@@ -2,11 +2,11 @@ internal import ClientProtocol
 
 /// An HTTP precondition on a key (RFC 9110, section 13.1). A key's entity tag is its mod revision.
 enum KeyPrecondition {
-  /// `If-Match: *`
+  /// The key must exist (`If-Match: *`).
   case exists
-  /// `If-None-Match: *`
+  /// The key must not exist (`If-None-Match: *`).
   case absent
-  /// `If-Match: REVISION`
+  /// The key must have this mod revision (`If-Match: REVISION`).
   case isAt(Revision)
   /// `If-None-Match: REVISION, …`. Always satisfied by a key that does not exist.
   case isNotAt([Revision])

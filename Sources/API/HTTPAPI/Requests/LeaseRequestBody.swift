@@ -64,7 +64,8 @@ struct LeaseRequestBody {
     guard (1...Limits.slots).contains(slots) else {
       throw .badRequest("slots must be between 1 and \(Limits.slots)")
     }
-    // A semaphore stores its slot count in the value of each holder's key.
+    // A semaphore stores `slots=N` as the value of each holder's key, so it cannot have a client
+    // value, and no client value may use that prefix.
     guard slots == 1 || value.isEmpty, !value.starts(with: "slots=".utf8) else {
       throw .badRequest(
         "value cannot be set when slots is greater than 1, and must not begin with slots=")

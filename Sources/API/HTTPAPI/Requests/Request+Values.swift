@@ -28,7 +28,8 @@ extension Request {
     {
       return nil
     }
-    // The unapplied log may delete the caller, or enable authentication in the first place.
+    // Reject the request while the node is replaying its log, because an unapplied entry may delete
+    // the user or enable authentication.
     if server.services.isReplayingLog, route.access != .anonymous, credential != .rootCertificate,
       !Routes.openDuringLogReplay.contains(route.name)
     {

@@ -12,7 +12,7 @@ final class Request {
   let parameters: QueryParameters
   /// The decoded path parameter, such as a key or member ID. Empty if the route has none.
   let key: Bytes
-  /// Complete by the time the route's handler runs.
+  /// The request body, which is fully received before the route's handler runs.
   var body: Bytes = []
   /// The authenticated user, or nil if no authentication is required.
   var caller: Caller?

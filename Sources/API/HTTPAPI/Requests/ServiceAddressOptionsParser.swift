@@ -16,7 +16,7 @@ struct ServiceAddressOptionsParser {
   private var texts: [String: String] = [:]
   private var stopTimeout: TimeSpan?
   private var port: UInt64?
-  private var backends: [Balancer.Backend] = []
+  private var backends: [LoadBalancerConfig.Backend] = []
 
   /// - Returns: Whether this parser recognized the field.
   mutating func readField(_ name: String, _ scanner: inout JSONScanner) throws(JSONError) -> Bool {
@@ -79,12 +79,12 @@ struct ServiceAddressOptionsParser {
     return options
   }
 
-  private func unit(of service: ServiceAddress) throws(ClientError) -> ManagedUnit? {
+  private func unit(of service: ServiceAddress) throws(ClientError) -> ManagedSystemdUnit? {
     guard let text = texts["unit"] else {
       guard stopTimeout == nil else { throw .badRequest("stop_timeout needs a unit") }
       return nil
     }
-    guard let name = ManagedUnit.fullName(text) else {
+    guard let name = ManagedSystemdUnit.fullName(text) else {
       throw .badRequest("unit must be the name of a systemd service, such as haproxy.service")
     }
     let milliseconds = stopTimeout?.milliseconds ?? 3000
@@ -92,7 +92,7 @@ struct ServiceAddressOptionsParser {
       throw .badRequest("stop_timeout must be whole seconds from 2s to 60s")
     }
     switch service.check?.probe {
-    case nil, .program?: return ManagedUnit(name, stopSeconds: UInt8(milliseconds / 1000))
+    case nil, .program?: return ManagedSystemdUnit(name, stopSeconds: UInt8(milliseconds / 1000))
     case _:
       throw .badRequest(
         "network checks cannot be used with a unit, because standby nodes do not run it; "
@@ -101,7 +101,7 @@ struct ServiceAddressOptionsParser {
     }
   }
 
-  private func balancer(on address: IPAddress) throws(ClientError) -> Balancer? {
+  private func balancer(on address: IPAddress) throws(ClientError) -> LoadBalancerConfig? {
     let (kind, prefix) = (texts["protocol"], texts["backend_prefix"])
     let check = texts["backend_check"]
     guard port != nil || !backends.isEmpty || (kind ?? prefix ?? check) != nil else { return nil }
@@ -114,16 +114,16 @@ struct ServiceAddressOptionsParser {
     guard !backends.isEmpty || prefix != nil, (1...200).contains(prefix?.utf8.count ?? 1) else {
       throw .badRequest("a balancer needs backends, or a backend_prefix of 1 to 200 bytes")
     }
-    guard backends.count <= Balancer.maxBackends,
+    guard backends.count <= LoadBalancerConfig.maxBackends,
       Set(backends.map(\.endpoint)).count == backends.count,
       backends.allSatisfy({ $0.address.family == address.family && $0.address != address })
     else {
       throw .badRequest(
-        "backends must be at most \(Balancer.maxBackends) distinct servers of the address's "
+        "backends must be at most \(LoadBalancerConfig.maxBackends) distinct servers of the address's "
           + "IP version, and not the service address itself"
       )
     }
-    var balancer = Balancer(on: address, port: port, isUDP: kind == "udp")
+    var balancer = LoadBalancerConfig(on: address, port: port, isUDP: kind == "udp")
     (balancer.backends, balancer.prefix) = (backends, prefix)
     switch check ?? (balancer.isUDP ? "none" : "tcp") {
     case "none": break

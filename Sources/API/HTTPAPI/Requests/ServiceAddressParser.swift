@@ -109,7 +109,8 @@ struct ServiceAddressParser {
     }
     service.nodes = nodes
     if let interface {
-      // IFNAMSIZ of linux/if.h, with its terminator, is 16.
+      // Linux interface names have at most 15 bytes: IFNAMSIZ in linux/if.h is 16, including the
+      // NUL terminator.
       guard (1...15).contains(interface.utf8.count),
         interface.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F && $0 != 0x2F && $0 != 0x3A })
       else { throw .badRequest("interface must be a name as `ip link` shows it") }

@@ -3,7 +3,7 @@ internal import JSONText
 internal import RaftTypes
 
 extension ClusterStatus {
-  /// There is a leader, and writes survive the loss of one more voter.
+  /// Whether the cluster has a leader and would keep its quorum if one more voter failed.
   var isHealthy: Bool { leader != nil && canLose > 0 }
 }
 
@@ -50,7 +50,8 @@ extension JSONWriter {
     value(Double(lag) / 1000)
   }
 
-  /// Writes the `cluster` field and, after a recovery, `epoch_id`.
+  /// Writes the cluster ID as `cluster` and, if the cluster has been through disaster recovery, its
+  /// recovery epoch ID as `epoch_id`.
   mutating func writeMembers(of cluster: ClusterID?) {
     name("cluster")
     if let cluster { value(cluster.description) } else { null() }

@@ -5,7 +5,7 @@ internal import NetworkTypes
 internal import RaftTypes
 
 extension JSONWriter {
-  /// The body of the `POST /v1/addresses` that would define exactly this address.
+  /// Writes a service address's definition in the format that `POST /v1/addresses` accepts.
   mutating func writeDefinition(of service: ServiceAddress) {
     let (options, check, balancer) = (service.options, service.check, service.options.balancer)
     let texts: [(StaticString, String?)] = [

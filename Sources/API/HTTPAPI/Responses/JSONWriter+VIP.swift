@@ -32,7 +32,8 @@ extension JSONWriter {
     endObject()
   }
 
-  /// Writes the virtual IP claims, oldest first. Times are log times in Unix milliseconds.
+  /// Writes the history of virtual IP claims, oldest first. Times are the timestamps of the Raft
+  /// log entries, in Unix milliseconds.
   mutating func write(_ history: VIPClaimHistory) {
     beginObject()
     name("claims")

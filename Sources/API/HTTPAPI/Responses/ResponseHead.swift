@@ -91,7 +91,7 @@ struct ResponseHead {
   }
 
   private func writeOptionalHeaders(_ persistence: Persistence, into text: inout OutputRawSpan) {
-    if let seconds = ErrorMapping.retryAfter(status) {
+    if let seconds = HTTPStatusMapping.retryAfter(status) {
       text.append("\r\nRetry-After: ", UInt64(seconds))
     }
     // A 401 must include a challenge (RFC 9110, section 11.6.1), which makes browsers prompt for

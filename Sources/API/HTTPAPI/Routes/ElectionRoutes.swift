@@ -36,7 +36,7 @@ enum ElectionRoutes {
       "streams the leader, one line per change; `token` is null while there is none"
     ) { request, limits throws(ClientError) in
       let duration = try request.timeout(limits)
-      return .run { ElectionResponse(request, on: $0, duration: duration) }
+      return .run { ElectionLeaderStream(request, on: $0, duration: duration) }
     },
   ]
 

@@ -28,7 +28,7 @@ enum EpochRoutes {
     let (number, id) = try epoch(in: request.body)
     let timeout = try request.timeout(limits)
     return .run { server in
-      ServiceResponse<Bool>(
+      AsyncOperationResponder<Bool>(
         request, on: server, timeout: timeout, isLongRunning: false,
         { context, completion in
           dismissEpoch(number, id, request, server) { error in
@@ -43,7 +43,8 @@ enum EpochRoutes {
     }
   }
 
-  // Anonymous, so that a client can tell which cluster it has reached before it sends a password.
+  // This route needs no authentication, so that a client can verify which cluster it has reached
+  // before sending a password.
   private static let identity = Route(
     .get, "/v1/cluster/id", "returns this node's cluster ID and recovery epoch", [.timeout],
     for: .anonymous

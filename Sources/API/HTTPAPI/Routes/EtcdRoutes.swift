@@ -7,7 +7,7 @@ enum EtcdRoutes {
     Route(.post, "/v3/{key}", "[etcd's JSON gateway](../guides/ETCD.md)", for: .anonymous) {
       request, _ throws(ClientError) in
       // The gateway authenticates the caller itself, and reports errors in etcd's format.
-      return .run { GatewayResponse(request, on: $0) }
+      return .run { EtcdGatewayResponseForwarder(request, on: $0) }
     },
     Route(
       .get, "/version", "the emulated etcd version", for: .anonymous,
@@ -17,7 +17,7 @@ enum EtcdRoutes {
       for: .anonymous, respond: describe(.health)),
   ]
 
-  private static func describe(_ endpoint: GatewayInfoEndpoint) -> Route.LocalHandler {
+  private static func describe(_ endpoint: EtcdInfoEndpoint) -> Route.LocalHandler {
     { request, server, response throws(ClientError) in
       guard let gateway = server.etcdGateway else { throw .noSuchRoute(nil) }
       let isLocal = request.parameters[.serializable]?.elementsEqual("true".utf8) ?? false

@@ -14,7 +14,7 @@ enum JoinRoutes {
   ) { request, _ throws(ClientError) in
     let secret = try strings(["secret"], in: request.body)[0]
     return .run { server in
-      CAOperationResponse(for: request, on: server) { security, finish in
+      CAKeyTransferResponder(for: request, on: server) { security, finish in
         security.redeemJoinToken(secret) {
           finish($0.map { enrollment in { $0.write(enrollment) } })
         }
@@ -49,7 +49,7 @@ enum JoinRoutes {
     ) { request, _ throws(ClientError) in
       let fields = try strings(["pem", "signature"], in: request.body)
       return .run { server in
-        CAOperationResponse(for: request, on: server) { security, finish in
+        CAKeyTransferResponder(for: request, on: server) { security, finish in
           security.updateCA(fields[0], signature: fields[1]) { error in
             finish(error.map { .failure($0) } ?? .success { $0.writeDone() })
           }

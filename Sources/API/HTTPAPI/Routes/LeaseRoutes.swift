@@ -82,8 +82,8 @@ enum LeaseRoutes {
       [.sentAgo]
     ) { request, _ throws(ClientError) in
       let ago = try request.parameters.number(.sentAgo) ?? 0
-      // Settling is already idempotent, and below feature level 4 the store would record the key
-      // twice.
+      // Ignore an `Idempotency-Key` header that equals the key in the path. This request is
+      // idempotent by itself, and below feature level 4 the store would record that key twice.
       if request.fields.options?.idempotencyKey == request.key {
         request.fields.options?.idempotencyKey = nil
       }

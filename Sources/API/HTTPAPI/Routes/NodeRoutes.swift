@@ -5,11 +5,13 @@ internal import RaftTypes
 
 /// Routes that this node serves locally, without contacting the cluster.
 enum NodeRoutes {
-  // Accepts `timeout_ms`, although the response is immediate.
+  // The status route responds immediately, but accepts `timeout_ms` like the routes that wait for
+  // the cluster.
   static let status = Route(
     .get, "/v1/status", "returns this node's role, indexes, lag, disk and checks", [.timeout]
   ) { request, server, response in
-    // Only root may read the bootstrap proposal, because it contains root's password hash.
+    // Include the cluster bootstrap state only for the root user's client certificate, because the
+    // state contains the root password hash.
     let founding = request.credential == .rootCertificate ? server.port.foundingState : nil
     response.json.write(server.port.condition, founding: founding)
   }
@@ -85,7 +87,8 @@ enum NodeRoutes {
 }
 
 extension NodeHealth {
-  /// Returns the checks for a name, which may be Quoin's or etcd's.
+  /// Returns the readiness checks selected by `name`, which is either one of Quoin's check names or
+  /// one of etcd's.
   fileprivate func checks(named name: String) -> [Check] {
     let names: [String]
     switch name {
@@ -95,7 +98,8 @@ extension NodeHealth {
     case "linearizable_read": names = ["leader", "caught_up", "state"]
     case _: return checks.filter { $0.name == name }
     }
-    // A node that is still waiting for its initial data has none of these checks.
+    // Fall back to overall readiness if none of the checks exist, as on a node that is still
+    // waiting for its initial data.
     let found = checks.filter { names.contains($0.name) }
     return found.isEmpty ? [Check(name: name, isPassed: isReady)] : found
   }

@@ -1,6 +1,6 @@
 internal import ClientProtocol
 
-/// The API's machine-readable description.
+/// The route that serves the OpenAPI document.
 enum OpenAPIRoutes {
   static let all = [
     Route(.get, "/openapi.json", "returns the [OpenAPI 3.1 document](openapi.json)") {

@@ -38,7 +38,7 @@ final class Route: Sendable {
   enum BodyKind {
     /// A JSON document, or nothing.
     case json
-    /// The value of a key.
+    /// The body is the raw value to store under a key.
     case value
   }
 
@@ -101,6 +101,7 @@ final class Route: Sendable {
   /// session ID.
   var name: String { "\(method.name) \(path)" }
 
-  /// Whether requests of this route wait for the node.
+  /// Whether this route submits requests to the node, and so is subject to the limit on in-flight
+  /// requests.
   var submitsToNode: Bool { if case .node = handler { true } else { false } }
 }

@@ -10,12 +10,13 @@ enum Routes {
     + ServiceAddressRoutes.all
     + AuthRoutes.all + RevisionTimeRoutes.all + NodeRoutes.all + OpenAPIRoutes.all + EtcdRoutes.all
 
-  /// Routes that the root certificate can always call. Bootstrap and recovery use them on nodes
-  /// that have no leader and may not have the user table.
+  /// Routes that always accept the root user's client certificate. Bootstrap and recovery call them
+  /// on nodes that have no leader and may not have loaded any users.
   static let openToRootCertificate = [NodeRoutes.status, EpochRoutes.list, EpochRoutes.dismiss]
 
-  /// Diagnosis and epoch dismissal need these on a restarted node that cannot catch up, so they
-  /// accept the users in its snapshot.
+  /// Routes that stay available while a restarted node replays its log, authenticated against the
+  /// users in its snapshot. Operators need them to diagnose a node that cannot catch up, or to
+  /// dismiss a recovery epoch.
   static let openDuringLogReplay: Set = [
     "GET /v1/status", "GET /v1/vip", "GET /v1/vip/history", "GET /v1/cluster/limits",
     "GET /v1/cluster/epochs", "GET /metrics",

@@ -6,7 +6,7 @@ internal import JSONText
 enum TransactionRoutes {
   static let all = [
     Route(.post, "/v1/txn", "runs a transaction") { request, limits throws(ClientError) in
-      var reader = TransactionReader(request.body, limits)
+      var reader = TransactionJSONParser(request.body, limits)
       return .write(.transaction(try reader.read()), .transaction)
     },
     Route(

@@ -65,8 +65,9 @@ enum WatchRoutes {
       }
     case .changes(let revisions):
       for change in revisions {
-        // A partial revision gets no event ID, so that a reconnecting browser does not skip the
-        // rest of it.
+        // If a revision is split across several server-sent events, only the last gets an event ID.
+        // Otherwise a reconnecting browser would resume after the revision and miss the remaining
+        // parts.
         document(change.isPart ? nil : change.revision) { $0.write(change) }
       }
     case .written, .range, .transferred, .snapshotTaken, .status, .membership, .levelRaised,

@@ -1,10 +1,11 @@
 internal import Glibc
 package import NIOCore
 
-/// Observes connections to the virtual IP. The next holder needs them to notify their clients that
-/// the address has moved. Called on the server's event loop.
+/// Observes client connections to the virtual IP, so that the node that takes over the address can
+/// prompt those clients to reconnect. Called on the server's event loop.
 package protocol VIPConnectionObserver: AnyObject {
-  /// A client has connected; `closed` with the same addresses follows.
+  /// Called when a client connects. A call to `closed` with the same addresses follows when it
+  /// disconnects.
   func opened(local: SocketAddress, remote: SocketAddress)
   func closed(local: SocketAddress, remote: SocketAddress)
 }

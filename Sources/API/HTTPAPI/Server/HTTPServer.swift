@@ -11,7 +11,7 @@ package final class HTTPServer {
   package let limits: Limits
   let names: AllowedHosts
   let port: any HTTPNodeDelegate
-  package let services: Services
+  package let services: ClientRequestDispatcher
   let loop: any EventLoop
 
   var writer = ResponseWriter()
@@ -31,18 +31,18 @@ package final class HTTPServer {
   /// disables HTTP/2.
   package var serveHTTP2: ((any Channel, Credential?) throws -> Void)?
   /// Nil if TLS is disabled.
-  package var security: (any ClientSecurity)?
+  package var security: (any ClientTLSProvider)?
   /// The settings that a joining node inherits, by their keys in node.yaml.
   package var sharedSettings: [(key: String, value: String)] = []
-  /// Serves `/v3`. Nil disables the gateway.
-  package weak var etcdGateway: (any JSONGateway)?
+  /// etcd's JSON gateway, which serves the paths under `/v3`. Nil if it is disabled.
+  package weak var etcdGateway: (any EtcdJSONGateway)?
   package weak var vipConnectionObserver: (any VIPConnectionObserver)?
   var isDraining = false
   var drained: EventLoopPromise<Void>?
 
   /// - Parameter services: Must belong to the same node as `port` and run on `loop`.
   package init(
-    on loop: any EventLoop, port: any HTTPNodeDelegate, services: Services,
+    on loop: any EventLoop, port: any HTTPNodeDelegate, services: ClientRequestDispatcher,
     limits: Limits = Limits(),
     names: AllowedHosts = AllowedHosts()
   ) {
@@ -53,12 +53,12 @@ package final class HTTPServer {
     self.limits = limits
   }
 
-  /// For a node without users or an audit log.
+  /// Creates a server without authentication or audit logging.
   package convenience init(
     on loop: any EventLoop, port: any HTTPNodeDelegate & ClientCallPort, limits: Limits = Limits(),
     names: AllowedHosts = AllowedHosts()
   ) {
-    let services = Services(port: port, environment: EventLoopEnvironment(loop))
+    let services = ClientRequestDispatcher(port: port, environment: EventLoopEnvironment(loop))
     self.init(on: loop, port: port, services: services, limits: limits, names: names)
   }
 
@@ -88,8 +88,9 @@ package final class HTTPServer {
   /// limit.
   func adopt(_ channel: any Channel, by listener: Listener) throws {
     if !listener.isAdmitting {
-      // The connection arrived after the last reset but before the address was removed, so reset it
-      // too.
+      // This node is not serving the virtual IP, but connections can still arrive until the address
+      // is removed from the interface. Reset them, so that their clients reconnect to the new
+      // holder.
       if let socket = channel as? any SocketOptionProvider {
         socket.setSoLinger(linger(l_onoff: 1, l_linger: 0)).whenComplete { _ in }
       }

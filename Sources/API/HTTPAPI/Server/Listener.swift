@@ -3,7 +3,7 @@ internal import NIOCore
 /// One listening socket and the connections that were accepted through it.
 final class Listener {
   var channel: (any Channel)?
-  /// Nothing depends on the iteration order of this dictionary.
+  /// The open connections accepted by this listener. No behavior depends on their iteration order.
   var connections: [ObjectIdentifier: ClientConnection] = [:]
   /// Whether the listener is bound to the cluster's virtual IP.
   var isVirtual = false
@@ -11,7 +11,8 @@ final class Listener {
   var validatesHost = false
   /// Whether new connections are served. If false, they are reset.
   var isAdmitting = true
-  /// Checked when the bind completes, in case the listener was closed in the meantime.
+  /// Whether `close` has been called. A bind that completes afterward must close its socket
+  /// immediately.
   private(set) var isClosed = false
 
   /// Stops accepting connections and closes the socket synchronously.

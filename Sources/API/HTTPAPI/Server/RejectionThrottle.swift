@@ -10,7 +10,8 @@ struct RejectionThrottle {
   private var waiting = CircularBuffer<ClientConnection>()
   private var sentInInterval = 0
 
-  /// Each interval releases at least 1/`intervalsToDrain` of the queue, which bounds the delay.
+  /// The rate-limiting interval. In each one, at least 1/`intervalsToDrain` of the queued
+  /// rejections are sent, which bounds their delay.
   static let interval = TimeAmount.milliseconds(10)
   private static let intervalsToDrain = 100
 

@@ -10,7 +10,7 @@ struct EventStreamRenderer: Sendable {
       ClientReply.Body, _ document: (Revision?, (inout JSONWriter) -> Void) -> Void
     ) throws(ClientError) -> Void
 
-  /// Either `ndjson` or `events`.
+  /// The stream's format: `.ndjson` or `.events` (server-sent events).
   let content: ResponseHead.ContentType
   let render: RenderFunction
 
@@ -45,7 +45,8 @@ struct EventStreamRenderer: Sendable {
     return .begin(head, length: nil, lines)
   }
 
-  /// Once the status is sent, only the last line can report an error.
+  /// Returns the final chunk of a stream. If the HTTP status has already been sent, `error` is
+  /// reported as the last line of the body.
   func end(_ error: ClientError?, hasStarted: Bool) -> ResponseChunk {
     guard hasStarted else { return .complete(.rejection(HTTPRejection(error ?? .waitTimedOut))) }
     return .end(error.map { line(of: $0) } ?? [])

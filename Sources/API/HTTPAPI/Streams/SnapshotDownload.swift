@@ -5,7 +5,8 @@ internal import RaftTypes
 final class SnapshotDownload: ResponseSource, SnapshotChunkReceiver {
   private let request: Request
   private let server: HTTPServer
-  /// The next read. After the first chunk, it is pinned to that chunk's snapshot.
+  /// The request for the next chunk. After the first chunk it names a specific snapshot, so that
+  /// the download cannot switch to a newer one.
   private var readRequest: SnapshotReadRequest
   /// Nil until the first chunk reports the file size.
   private var remainingBytes: UInt64?

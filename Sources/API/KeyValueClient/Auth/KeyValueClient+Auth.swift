@@ -47,17 +47,20 @@ extension KeyValueClient {
   /// Whether a connection to the first endpoint, with its TLS handshake, succeeds.
   package func isReachable() async -> Bool {
     guard let endpoint = configuration.endpoints.first,
-      let connection = try? await pool.lease(endpoint, connectTimeout: configuration.deadline)
+      let connection = try? await pool.acquire(endpoint, connectTimeout: configuration.deadline)
     else { return false }
     connection.close()
     return true
   }
 
-  /// Why the first endpoint knows no leader; nil if it knows one or does not respond. This needs no
-  /// credentials, which a node that has restarted cannot verify until it has a leader.
+  /// Returns the reason the first endpoint gives for having no leader, or nil if it has one or does
+  /// not respond.
+  ///
+  /// This uses the unauthenticated readiness route, because a restarted node cannot verify
+  /// credentials until it has a leader.
   package func reasonForNoLeader() async -> String? {
     guard let endpoint = configuration.endpoints.first,
-      let connection = try? await pool.lease(endpoint, connectTimeout: configuration.deadline)
+      let connection = try? await pool.acquire(endpoint, connectTimeout: configuration.deadline)
     else { return nil }
     defer { connection.close() }
     let reply = try? await connection.exchange(

@@ -36,12 +36,12 @@ extension KeyValueClient {
       HTTPRequest(post: Self.path(user: name) + "/password") { $0.member("password", password) })
   }
 
-  /// Gives a user a role.
+  /// Grants an existing role, and with it the role's permissions, to a user.
   public func grantRole(_ role: String, toUser name: String) async throws(ClientError) {
     try await send(HTTPRequest(post: Self.path(user: name) + "/grant") { $0.member("role", role) })
   }
 
-  /// Takes a role from a user.
+  /// Revokes a role from a user. The role itself is not deleted.
   public func revokeRole(_ role: String, fromUser name: String) async throws(ClientError) {
     try await send(HTTPRequest(post: Self.path(user: name) + "/revoke") { $0.member("role", role) })
   }

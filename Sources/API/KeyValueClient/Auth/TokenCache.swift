@@ -1,9 +1,10 @@
 internal import Synchronization
 
-/// The token that a client sends in place of its password.
+/// Caches the login token that a client sends instead of its password.
 ///
-/// A node that has not seen a password recently needs 0.2 s of CPU time to verify it, for each user
-/// in turn, and after a failover all clients arrive together. Any node verifies a token at once.
+/// Verifying a password costs a node 0.2 s of CPU time unless it has seen the password recently,
+/// and users are verified one at a time. That would delay the clients that all reconnect after a
+/// failover. Verifying a token is cheap on any node.
 final class TokenCache: Sendable {
   private struct State {
     let credentials: ClientCredentials
@@ -13,7 +14,8 @@ final class TokenCache: Sendable {
 
   private let state = Mutex<State?>(nil)
 
-  /// The `Authorization` header for `credentials`.
+  /// Returns the `Authorization` header value: the cached token for `credentials` if there is one,
+  /// otherwise the credentials themselves.
   func authorization(for credentials: ClientCredentials?) -> String? {
     state.withLock { $0?.credentials == credentials ? $0?.authorization : nil }
       ?? credentials?.authorization

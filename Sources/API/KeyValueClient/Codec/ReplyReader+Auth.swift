@@ -58,7 +58,8 @@ extension ReplyReader {
     return RoleView(name: try required(role, "name"), permissions: permissions)
   }
 
-  /// An unknown kind of access is an error: guessing or omitting it would misreport a permission.
+  /// Parses one permission. Throws on an unknown access mode, because guessing or omitting it would
+  /// misreport the role's permissions.
   private static func permission(_ scanner: inout JSONScanner) throws(JSONError) -> Permission {
     var (access, range, end) = (Permission.Access?.none, KeyRange?.none, Bytes?.none)
     try members(&scanner) { name, scanner throws(JSONError) in

@@ -13,7 +13,7 @@ extension ReplyReader {
   static func epochReport(_ scanner: inout JSONScanner) throws(JSONError) -> EpochReport {
     var node: NodeID?
     var addresses: [EpochReport.MemberAddress] = []
-    var epochs: [(number: UInt64, id: UInt64, state: EpochReport.State)] = []
+    var epochs: [(number: UInt64, id: UInt64, state: EpochReport.DetectedEpochState)] = []
     let own = try epochDocument(&scanner) { name, scanner throws(JSONError) in
       switch name {
       case "node": node = NodeID(try scanner.readUInt64())
@@ -30,7 +30,9 @@ extension ReplyReader {
     return EpochReport(
       cluster: own, node: try required(node, "node"), members: addresses,
       epochs: epochs.compactMap { other in
-        own.recovery(epoch: other.number, id: other.id).map { EpochReport.Epoch($0, other.state) }
+        own.recovery(epoch: other.number, id: other.id).map {
+          EpochReport.DetectedEpoch($0, other.state)
+        }
       })
   }
 
@@ -68,14 +70,14 @@ extension ReplyReader {
 
   private static func otherEpoch(
     _ scanner: inout JSONScanner
-  ) throws(JSONError) -> (number: UInt64, id: UInt64, state: EpochReport.State) {
+  ) throws(JSONError) -> (number: UInt64, id: UInt64, state: EpochReport.DetectedEpochState) {
     var (number, id): (UInt64?, UInt64?)
-    var state: EpochReport.State?
+    var state: EpochReport.DetectedEpochState?
     try members(&scanner) { name, scanner throws(JSONError) in
       switch name {
       case "epoch": number = try scanner.readUInt64()
       case "epoch_id": id = try scanner.readUInt64()
-      case "state": state = EpochReport.State(rawValue: try scanner.readString())
+      case "state": state = EpochReport.DetectedEpochState(rawValue: try scanner.readString())
       default: return false
       }
       return true

@@ -14,8 +14,8 @@ enum WatchMessage: Equatable {
 }
 
 extension ReplyReader {
-  static func watchMessage(_ line: [UInt8]) throws(ReplyError) -> WatchMessage {
-    if let error = ErrorReply.read(line) { return .end(error) }
+  static func watchMessage(_ line: [UInt8]) throws(ReplyDecodingError) -> WatchMessage {
+    if let error = ErrorReplyParser.read(line) { return .end(error) }
     return try document(line) { scanner throws(JSONError) in
       var revision: UInt64?
       var events: [KeyEvent]?

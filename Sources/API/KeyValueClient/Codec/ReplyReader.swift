@@ -7,7 +7,7 @@ internal import JSONText
 enum ReplyReader {
   static func document<Value>(
     _ body: [UInt8], _ read: (inout JSONScanner) throws(JSONError) -> Value
-  ) throws(ReplyError) -> Value {
+  ) throws(ReplyDecodingError) -> Value {
     do {
       var scanner = JSONScanner(body)
       let value = try read(&scanner)
@@ -30,7 +30,8 @@ enum ReplyReader {
     }
   }
 
-  /// Reads an object of which only one member matters.
+  /// Parses a JSON object and returns the value of the member named `wanted`, skipping all others.
+  /// Throws if that member is missing.
   static func member<Value>(
     _ wanted: String, _ scanner: inout JSONScanner,
     _ read: (inout JSONScanner) throws(JSONError) -> Value

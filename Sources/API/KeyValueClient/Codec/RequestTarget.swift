@@ -1,7 +1,7 @@
 internal import BinaryCodec
 internal import ClientProtocol
 
-/// Builds a path and its query.
+/// Builds an HTTP request target: a URL path and its query string.
 struct RequestTarget {
   private(set) var text: String
   private var hasQuery = false
@@ -44,7 +44,7 @@ struct RequestTarget {
     }
   }
 
-  /// RFC 3986 §2.3: all but the unreserved characters are encoded.
+  /// Percent-encodes every byte except the unreserved characters of RFC 3986 §2.3.
   static func percentEncoded(_ bytes: Bytes) -> String {
     let digits = Array("0123456789ABCDEF".utf8)
     var text: [UInt8] = []
@@ -71,7 +71,8 @@ extension KeyRange {
   /// version accepts.
   var forDeletion: KeyRange { self == .all ? KeyRange(start: [0], end: .unbounded) : self }
 
-  /// The part of the range that follows the key `after`, which may lie outside of it.
+  /// Returns the part of the range that remains after the key `after` in the given order, for
+  /// reading the next page. `after` may lie outside the range.
   func following(_ after: Bytes?, _ order: RangeQuery.Order) -> KeyRange {
     guard let after else { return self }
     switch (order, end) {

@@ -6,55 +6,58 @@ internal import JSONText
 package struct EtcdWatchStream: Sendable {
   /// A put or deletion of one key.
   package enum Change: Sendable {
-    case put(EtcdSource.Item)
+    case put(EtcdClusterReader.KeyValuePair)
     case delete(Bytes)
   }
 
-  /// The changes of one response. The last revision may continue in the next one.
-  package struct Batch: Sendable {
+  /// The key changes in one etcd watch response. The changes of its last revision may continue in
+  /// the next response.
+  package struct ChangeBatch: Sendable {
     package var changes: [Change] = []
     /// The revision up to which all changes have been delivered, or 0 if this response does not
     /// establish one.
     package var revision: UInt64 = 0
     fileprivate var isCreated = false
     fileprivate var isFragment = false
-    fileprivate var compacted: UInt64 = 0
+    fileprivate var compactRevision: UInt64 = 0
     fileprivate var isCanceled = false
   }
 
-  private let stream: LineStream
+  private let stream: HTTPLineStream
   private let endpoint: Endpoint
 
-  init(_ stream: LineStream, _ endpoint: Endpoint) {
+  init(_ stream: HTTPLineStream, _ endpoint: Endpoint) {
     self.stream = stream
     self.endpoint = endpoint
   }
 
   /// Returns the next batch. Throws `compacted` if etcd has already compacted the next revision.
-  package func next() async throws(ClientError) -> Batch {
-    let batch: Batch
-    do throws(ExchangeError) {
+  package func next() async throws(ClientError) -> ChangeBatch {
+    let batch: ChangeBatch
+    do throws(HTTPTransportError) {
       guard let line = try await stream.next() else {
         throw .lost("the server closed the watch stream unexpectedly")
       }
-      do throws(ReplyError) { batch = try Self.parseBatch(in: line) } catch {
+      do throws(ReplyDecodingError) { batch = try Self.parseBatch(in: line) } catch {
         throw .lost("\(error)")
       }
     } catch {
-      throw AttemptFailure(error, at: endpoint).error
+      throw RequestAttemptError(error, at: endpoint).error
     }
-    guard !batch.isCanceled, batch.compacted == 0 else {
-      let cause = batch.compacted > 0 ? ", because it compacted revision \(batch.compacted)" : ""
+    guard !batch.isCanceled, batch.compactRevision == 0 else {
+      let cause =
+        batch.compactRevision > 0 ? ", because it compacted revision \(batch.compactRevision)" : ""
       throw ClientError(
-        batch.compacted > 0 ? .compacted : .connectionLost, "\(endpoint) ended the watch\(cause)",
-        outcome: .notApplied, retryable: batch.compacted == 0)
+        batch.compactRevision > 0 ? .compacted : .connectionLost,
+        "\(endpoint) ended the watch\(cause)",
+        outcome: .notApplied, retryable: batch.compactRevision == 0)
     }
     return batch
   }
 
-  private static func parseBatch(in line: [UInt8]) throws(ReplyError) -> Batch {
+  private static func parseBatch(in line: [UInt8]) throws(ReplyDecodingError) -> ChangeBatch {
     try ReplyReader.document(line) { scanner throws(JSONError) in
-      var batch = Batch()
+      var batch = ChangeBatch()
       try ReplyReader.members(&scanner) { name, scanner throws(JSONError) in
         batch.isCanceled = name == "error" || batch.isCanceled
         guard name == "result" else { return false }
@@ -66,29 +69,30 @@ package struct EtcdWatchStream: Sendable {
       // The `created` response precedes historical events, so its revision does not indicate
       // progress.
       if batch.isCreated { batch.revision = 0 }
-      // A watch that is opened again must repeat the revision of which a part is missing.
+      // A fragment's last revision may be incomplete. Report progress only up to the previous
+      // revision, so that a reopened watch fetches the last one again.
       if batch.isFragment, batch.revision > 0 { batch.revision -= 1 }
       return batch
     }
   }
 
   private static func read(
-    _ name: String, _ scanner: inout JSONScanner, into batch: inout Batch
+    _ name: String, _ scanner: inout JSONScanner, into batch: inout ChangeBatch
   ) throws(JSONError) -> Bool {
     switch name {
-    case "header": batch.revision = try EtcdJSON.revision(&scanner)
+    case "header": batch.revision = try EtcdJSONParser.revision(&scanner)
     case "created": batch.isCreated = try scanner.readBool()
     case "fragment": batch.isFragment = try scanner.readBool()
     case "canceled": batch.isCanceled = try scanner.readBool()
-    case "compact_revision": batch.compacted = try EtcdJSON.number(&scanner)
+    case "compact_revision": batch.compactRevision = try EtcdJSONParser.number(&scanner)
     case "events":
       try scanner.beginArray()
       while try scanner.nextElement() {
-        var (item, isDeletion) = (EtcdSource.Item(), false)
+        var (item, isDeletion) = (EtcdClusterReader.KeyValuePair(), false)
         try ReplyReader.members(&scanner) { name, scanner throws(JSONError) in
           switch name {
           case "type": isDeletion = try scanner.readString() == "DELETE"
-          case "kv": item = try EtcdJSON.item(&scanner)
+          case "kv": item = try EtcdJSONParser.item(&scanner)
           default: return false
           }
           return true

@@ -55,8 +55,8 @@ public final class HeldLease: Sendable {
       return false
     } catch {
       expiry.renewalFailed(error)
-      // Past `end`, the lease may have expired during this request, which does not prove an earlier
-      // loss.
+      // Report a loss only if the response arrived before the lease's expiry time. Otherwise the
+      // lease may have expired during this request, and still have been valid when it was sent.
       return [.leaseNotFound, .lockLost].contains(error.code) && .now < end
     }
   }

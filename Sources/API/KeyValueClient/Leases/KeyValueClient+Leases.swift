@@ -4,7 +4,7 @@ internal import JSONText
 
 // A lease expires unless it is renewed within its TTL. The keys attached to it are then deleted.
 extension KeyValueClient {
-  /// Grants a lease. `holdLease` also renews it.
+  /// Grants a lease that the caller must renew. Use `holdLease` for automatic renewal.
   ///
   /// - Parameter timeToLive: how long the lease remains valid after each renewal; at least one
   ///   second.
@@ -42,7 +42,7 @@ extension KeyValueClient {
         var target = RequestTarget("/v1/leases/\(id.number)")
         if let last = keys.last { target.add("after", bytes: last) }
         let (lease, more) = try await perform(HTTPRequest(.get, target.text), .read) {
-          reply throws(ReplyError) in
+          reply throws(ReplyDecodingError) in
           try ReplyReader.document(reply.body) { scanner throws(JSONError) in
             try ReplyReader.leaseWithKeys(&scanner)
           }
@@ -68,7 +68,7 @@ extension KeyValueClient {
       do throws(ClientError) {
         lease = try await read(HTTPRequest(.get, path + "?ttl_only"), ReplyReader.lease).0
       } catch {
-        // Older servers reject the parameter.
+        // Older servers reject the `ttl_only` parameter, so retry without it.
         guard error.code == .badRequest else { throw error }
         lease = try await read(HTTPRequest(.get, path), ReplyReader.lease).0
       }
@@ -86,7 +86,7 @@ extension KeyValueClient {
       var target = RequestTarget("/v1/leases")
       if let last = all.last { target.add("after", last.id.number) }
       let page = try await perform(HTTPRequest(.get, target.text), .read) {
-        reply throws(ReplyError) in
+        reply throws(ReplyDecodingError) in
         try ReplyReader.document(reply.body) { scanner throws(JSONError) in
           try ReplyReader.leases(&scanner)
         }
@@ -99,7 +99,7 @@ extension KeyValueClient {
   private func lease(
     _ request: HTTPRequest, ifUnknown: UnknownOutcome
   ) async throws(ClientError) -> LeaseView {
-    try await perform(request, .write(ifUnknown: ifUnknown)) { reply throws(ReplyError) in
+    try await perform(request, .write(ifUnknown: ifUnknown)) { reply throws(ReplyDecodingError) in
       try ReplyReader.document(reply.body) { scanner throws(JSONError) in
         try ReplyReader.lease(&scanner)
       }

@@ -43,7 +43,7 @@ extension KeyValueClient {
   }
 }
 
-/// The leader of an election as others see it.
+/// The current leader of an election, as reported to observers.
 public struct LeaderView: Hashable, Sendable {
   /// The fencing token, which is greater than that of every previous leader.
   public let token: Revision
@@ -65,7 +65,7 @@ public struct LeaderView: Hashable, Sendable {
   public var valueText: String { String(decoding: value, as: UTF8.self) }
 }
 
-/// The leaders of an election, one after the other; see `KeyValueClient.leaders`.
+/// A stream of an election's successive leaders, as returned by `KeyValueClient.leaders`.
 public struct LeaderSequence: AsyncSequence, Sendable {
   /// An element is nil while there is no leader.
   public typealias Element = LeaderView?
@@ -91,7 +91,8 @@ public struct LeaderSequence: AsyncSequence, Sendable {
       self.candidates = candidates
     }
 
-    /// The leader now, then after each change; nil once the task was cancelled.
+    /// Returns the current leader on the first call, then waits for each change of leader. Returns
+    /// nil once the task is canceled.
     public mutating func next(
       isolation actor: isolated (any Actor)? = #isolation
     ) async throws(ClientError) -> LeaderView?? {

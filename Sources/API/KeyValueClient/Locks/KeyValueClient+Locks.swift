@@ -23,7 +23,7 @@ extension KeyValueClient {
         grant = try await perform(
           .lock(name, request, wait: remaining), .write(ifUnknown: .fail),
           idempotencyKey: idempotencyKey
-        ) { reply throws(ReplyError) in
+        ) { reply throws(ReplyDecodingError) in
           try ReplyReader.document(reply.body) { scanner throws(JSONError) in
             try ReplyReader.grant(&scanner)
           }
@@ -34,13 +34,14 @@ extension KeyValueClient {
           !Task.isCancelled
         else { throw error }
         if lostQueuePosition { idempotencyKey = idempotencyKeys.next(at: .now) }
-        // A request that lasted so long was waiting in the queue.
+        // A request that outlasted the normal timeouts was waiting in the lock's queue on a working
+        // node, so reset the outage tracking and the backoff.
         if .now - sent > configuration.deadline + Limits.watchIdleTimeout {
           outage.end()
           failures = 0
         }
         failures += 1
-        _ = outage.record(AttemptFailure(streamError: error), at: .now)
+        _ = outage.record(RequestAttemptError(streamError: error), at: .now)
         try? await Task.sleep(
           for: configuration.backoff.wait(before: failures, floor: nil, &random))
         continue
@@ -50,8 +51,9 @@ extension KeyValueClient {
     }
   }
 
-  /// After a long wait the lease's TTL started well after `sent`, so the lease is renewed first to
-  /// get an accurate expiry time.
+  /// Wraps a grant in a `HeldLock`. The expiry time is counted from when the request was sent,
+  /// which is much too early after a long wait for the lock. In that case the lease is renewed
+  /// first.
   private func makeHeldLock(
     _ name: Bytes, _ grant: LockGrant, _ timeToLive: Duration, sent: ContinuousClock.Instant
   ) async throws(ClientError) -> HeldLock {

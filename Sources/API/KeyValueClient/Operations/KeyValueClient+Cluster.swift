@@ -17,7 +17,8 @@ extension KeyValueClient {
     if let target { writer.member("to", target.number) }
     writer.endObject()
     let request = HTTPRequest(.post, "/v1/cluster/leader/transfer", body: writer.bytes[...])
-    return try await perform(request, .write(ifUnknown: .fail)) { reply throws(ReplyError) in
+    return try await perform(request, .write(ifUnknown: .fail)) {
+      reply throws(ReplyDecodingError) in
       try ReplyReader.document(reply.body) { scanner throws(JSONError) in
         var leader: UInt64?
         try ReplyReader.members(&scanner) { name, scanner throws(JSONError) in
@@ -35,7 +36,8 @@ extension KeyValueClient {
   public func upgrade() async throws(ClientError) -> FeatureLevel {
     let request = HTTPRequest(.post, "/v1/cluster/upgrade")
     // The upgrade is idempotent.
-    return try await perform(request, .write(ifUnknown: .sendAgain)) { reply throws(ReplyError) in
+    return try await perform(request, .write(ifUnknown: .sendAgain)) {
+      reply throws(ReplyDecodingError) in
       try ReplyReader.document(reply.body) { scanner throws(JSONError) in
         var level: FeatureLevel?
         try ReplyReader.members(&scanner) { name, scanner throws(JSONError) in
@@ -56,7 +58,8 @@ extension KeyValueClient {
     ifUnknown: UnknownOutcome = .sendAgain
   ) async throws(ClientError) -> SnapshotResponse {
     let request = HTTPRequest(.post, "/v1/snapshot")
-    return try await perform(request, .write(ifUnknown: ifUnknown)) { reply throws(ReplyError) in
+    return try await perform(request, .write(ifUnknown: ifUnknown)) {
+      reply throws(ReplyDecodingError) in
       try ReplyReader.document(reply.body) { scanner throws(JSONError) in
         try ReplyReader.snapshot(&scanner)
       }
@@ -67,7 +70,7 @@ extension KeyValueClient {
 extension KeyValueClient {
   /// Returns the cluster status together with the raw JSON response.
   package func statusDocument() async throws(ClientError) -> (ClusterStatus, [UInt8]) {
-    try await perform(HTTPRequest(.get, "/v1/cluster"), .read) { reply throws(ReplyError) in
+    try await perform(HTTPRequest(.get, "/v1/cluster"), .read) { reply throws(ReplyDecodingError) in
       let status = try ReplyReader.document(reply.body) { scanner throws(JSONError) in
         try ReplyReader.clusterStatus(&scanner)
       }
@@ -79,7 +82,7 @@ extension KeyValueClient {
   package func recordSizeLimits() async throws(ClientError) -> (key: UInt64, value: UInt64) {
     var request = HTTPRequest(.get, "/v1/cluster/limits")
     request.takesTimeout = false
-    return try await perform(request, .read) { reply throws(ReplyError) in
+    return try await perform(request, .read) { reply throws(ReplyDecodingError) in
       try ReplyReader.document(reply.body) { scanner throws(JSONError) in
         var (key, value): (UInt64?, UInt64?) = (nil, nil)
         try ReplyReader.members(&scanner) { name, scanner throws(JSONError) in

@@ -5,12 +5,12 @@ package import RaftTypes
 
 // These calls are node-local: configure the client with only the endpoint of the target node.
 extension KeyValueClient {
-  /// The other recovery epochs that the node knows.
+  /// Returns the recovery epochs, other than its own, that the node has detected.
   package func epochReport() async throws(ClientError) -> EpochReport {
     try await read(HTTPRequest(.get, "/v1/cluster/epochs"), ReplyReader.epochReport).0
   }
 
-  /// Dismisses a recovery epoch on the node, permanently. May be repeated.
+  /// Makes the node permanently ignore the given recovery epoch. Idempotent.
   package func dismiss(_ epoch: ClusterID) async throws(ClientError) {
     let request = HTTPRequest(post: "/v1/cluster/epochs/dismiss") { json in
       json.member("epoch", epoch.epoch)
@@ -19,8 +19,8 @@ extension KeyValueClient {
     try await send(request)
   }
 
-  /// The cluster that responds at the first endpoint; nil if that is unknown. It makes one attempt,
-  /// and sends no password or token.
+  /// Returns the ID of the cluster at the first endpoint, or nil if it cannot be determined. Makes
+  /// one attempt, and sends no password or token.
   package func identifyCluster() -> EventLoopFuture<ClusterID?> {
     let timeout = TimeAmount(configuration.deadline)
     return Connection.open(
@@ -28,7 +28,8 @@ extension KeyValueClient {
     ).flatMap { connection in
       connection.send(HTTPRequest(.get, "/v1/cluster/id"), timeout: timeout).flatMap { reply in
         guard reply.status != 200 else { return connection.eventLoop.makeSucceededFuture(reply) }
-        // Released versions lack that route. This one is open to root's certificate.
+        // Older servers lack `/v1/cluster/id`. Fall back to `/v1/status`, which the root user's
+        // client certificate can access without a password.
         return connection.send(HTTPRequest(.get, "/v1/status"), timeout: timeout)
       }.always { _ in connection.close() }
     }.map { (reply: HTTPReply) -> ClusterID? in

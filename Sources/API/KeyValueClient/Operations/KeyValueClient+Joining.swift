@@ -37,7 +37,8 @@ extension KeyValueClient {
     }.0
   }
 
-  /// Carries out one step of a CA rotation on the node that responds. A step may be repeated.
+  /// Performs one step of a CA certificate rotation on the responding node. Each step is
+  /// idempotent.
   package func updateCA(_ pem: String, signature: String) async throws(ClientError) {
     var request = HTTPRequest(post: "/v1/cluster/ca") { json in
       json.member("pem", pem)
@@ -55,7 +56,8 @@ extension KeyValueClient {
     writer.endObject()
     var request = HTTPRequest(.post, "/v1/cluster/join", body: writer.bytes[...])
     request.takesTimeout = false
-    return try await perform(request, .write(ifUnknown: .fail)) { reply throws(ReplyError) in
+    return try await perform(request, .write(ifUnknown: .fail)) {
+      reply throws(ReplyDecodingError) in
       try ReplyReader.document(reply.body) { scanner throws(JSONError) in
         var (node, membershipIndex): (UInt64?, UInt64?)
         var (certificate, key): (String?, String?)

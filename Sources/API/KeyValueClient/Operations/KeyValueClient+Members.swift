@@ -82,7 +82,7 @@ extension KeyValueClient {
 
   /// Returns the identity of the first node that responds.
   public func node() async throws(ClientError) -> NodeInfoResponse {
-    try await perform(HTTPRequest(.get, "/v1/status"), .read) { reply throws(ReplyError) in
+    try await perform(HTTPRequest(.get, "/v1/status"), .read) { reply throws(ReplyDecodingError) in
       try ReplyReader.document(reply.body) { scanner throws(JSONError) in
         try ReplyReader.nodeInfo(&scanner)
       }
@@ -90,7 +90,7 @@ extension KeyValueClient {
   }
 
   private func change(_ request: HTTPRequest) async throws(ClientError) -> MembershipResponse {
-    try await perform(request, .write(ifUnknown: .fail)) { reply throws(ReplyError) in
+    try await perform(request, .write(ifUnknown: .fail)) { reply throws(ReplyDecodingError) in
       try ReplyReader.document(reply.body) { scanner throws(JSONError) in
         try ReplyReader.membership(&scanner)
       }
@@ -101,7 +101,8 @@ extension KeyValueClient {
 extension KeyValueClient {
   /// Returns the membership together with the raw JSON response.
   package func membersDocument() async throws(ClientError) -> (MembershipResponse, [UInt8]) {
-    try await perform(HTTPRequest(.get, "/v1/cluster/members"), .read) { reply throws(ReplyError) in
+    try await perform(HTTPRequest(.get, "/v1/cluster/members"), .read) {
+      reply throws(ReplyDecodingError) in
       let membership = try ReplyReader.document(reply.body) { scanner throws(JSONError) in
         try ReplyReader.membership(&scanner)
       }

@@ -3,10 +3,10 @@ internal import JSONText
 internal import NIOCore
 
 extension KeyValueClient {
-  /// Requests a node's status once, over a new connection. Each of connecting, the TLS handshake
-  /// and the response may take the configured deadline.
-  /// - Parameter peer: the node's peer address, which is tried if `endpoint` is absent. A firewall
-  ///   may block the client port of a node that takes part in its cluster.
+  /// Checks whether a node is running by requesting its status once, over a new connection. The
+  /// configured deadline applies separately to connecting, the TLS handshake and the response.
+  /// - Parameter peer: the node's peer address, tried if `endpoint` is unreachable, because a
+  ///   firewall may block only the client port of a running node.
   package func probe(_ endpoint: Endpoint, peer: Endpoint? = nil) async -> LivenessProbeResult {
     let result = await withConnection(to: endpoint) { await status(over: $0) }
     guard result.isAbsent, let peer else { return result }
@@ -37,16 +37,16 @@ extension KeyValueClient {
       .get, "/v1/status",
       headers: configuration.authorization.map { [(name: "Authorization", value: $0)] } ?? [])
     let reply: HTTPReply
-    do throws(ExchangeError) {
+    do throws(HTTPTransportError) {
       reply = try await connection.exchange(request, timeout: TimeAmount(configuration.deadline))
     } catch {
       return .alive(Self.withoutAdvice(error.description))
     }
     guard reply.status < 300 else {
-      let message = ErrorReply.read(reply.body).map { ": " + Self.withoutAdvice($0.message) }
+      let message = ErrorReplyParser.read(reply.body).map { ": " + Self.withoutAdvice($0.message) }
       return .alive("HTTP \(reply.status)\(message ?? "")")
     }
-    do throws(ReplyError) {
+    do throws(ReplyDecodingError) {
       return .node(
         try ReplyReader.document(reply.body) { scanner throws(JSONError) in
           try ReplyReader.nodeInfo(&scanner)
@@ -56,7 +56,8 @@ extension KeyValueClient {
     }
   }
 
-  /// The advice in a client's errors names options that the caller of a probe does not have.
+  /// Strips the trailing advice from an error message, because the advice names command-line
+  /// options that the probing command does not have.
   private static func withoutAdvice(_ message: String) -> String {
     let ends = [": ", "; "].compactMap { message.firstRange(of: $0)?.lowerBound }
     return String(message[..<(ends.min() ?? message.endIndex)])

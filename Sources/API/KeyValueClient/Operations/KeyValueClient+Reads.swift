@@ -12,7 +12,8 @@ extension KeyValueClient {
     if let revision { target.add("revision", revision.number) }
     target.add(consistency)
     do {
-      return try await perform(HTTPRequest(.get, target.text), .read) { reply throws(ReplyError) in
+      return try await perform(HTTPRequest(.get, target.text), .read) {
+        reply throws(ReplyDecodingError) in
         try ReplyReader.document(reply.body) { scanner throws(JSONError) in
           try ReplyReader.keyValue(&scanner)
         }
@@ -60,7 +61,8 @@ extension KeyValueClient {
     if let limit = query.limit { target.add("limit", UInt64(limit)) }
     if let bytes = query.maxBytes { target.add("max_bytes", UInt64(bytes)) }
     target.add(consistency)
-    return try await perform(HTTPRequest(.get, target.text), .read) { reply throws(ReplyError) in
+    return try await perform(HTTPRequest(.get, target.text), .read) {
+      reply throws(ReplyDecodingError) in
       try ReplyReader.document(reply.body) { scanner throws(JSONError) in
         try ReplyReader.page(&scanner)
       }
@@ -129,7 +131,8 @@ public struct RangeSequence: AsyncSequence, Sendable {
       page = result.items
       cursor = response.cursor
       next = 0
-      // Later pages read the first one's revision: together they are one consistent view.
+      // Read all later pages at the first page's revision, so that together they form a consistent
+      // view.
       query.revision = query.revision ?? result.readRevision
       query.after = page.last?.key
       isDone = !result.more || page.isEmpty

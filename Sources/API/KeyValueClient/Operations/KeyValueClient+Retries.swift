@@ -3,8 +3,8 @@ internal import Determinism
 internal import JSONText
 internal import NIOCore
 
-/// What a request does to the cluster, which decides when it may be sent again.
-enum RequestEffect: Hashable, Sendable {
+/// Determines whether a failed request may be resent, based on its side effects.
+enum RequestRetryPolicy: Hashable, Sendable {
   /// Has no side effects, so it can be retried after any failure.
   case read
   /// A write that is retried after a lost reply only if the caller allows it.
@@ -22,8 +22,9 @@ extension KeyValueClient {
   /// for the operation as a whole.
   /// - Parameter callerKey: the idempotency key of a write that the caller retries itself.
   func perform<Response>(
-    _ request: HTTPRequest, _ effect: RequestEffect, idempotencyKey callerKey: String? = nil,
-    _ decode: (HTTPReply) throws(ReplyError) -> Response
+    _ request: HTTPRequest, _ retryPolicy: RequestRetryPolicy,
+    idempotencyKey callerKey: String? = nil,
+    _ decode: (HTTPReply) throws(ReplyDecodingError) -> Response
   ) async throws(ClientError) -> Response {
     try beginRequest()
     defer { endRequest() }
@@ -31,32 +32,36 @@ extension KeyValueClient {
     let deadline = clock.now + configuration.deadline + request.wait
     var random = SeededRandom(seed: .random(in: .min ... .max))
     var rotation = EndpointRotation(
-      configuration.endpoints, preferred: preference.current(at: clock.now))
+      configuration.endpoints, preferred: preferredEndpoint.current(at: clock.now))
     var isUnknown = false
     var attempts = 0
-    var idempotencyKey = effect.usesIdempotencyKey ? idempotencyKeys.next(at: clock.now) : callerKey
+    var idempotencyKey =
+      retryPolicy.usesIdempotencyKey ? idempotencyKeys.next(at: clock.now) : callerKey
     var outage = OutageTracker(configuration)
     while true {
       let (endpoint, startTime) = (rotation.current, clock.now)
       let credentials = configuration.effectiveCredentials
-      let used = tokens.authorization(for: credentials)
-      let failure: AttemptFailure
-      do throws(AttemptFailure) {
+      let sentAuthorization = tokens.authorization(for: credentials)
+      let failure: RequestAttemptError
+      do throws(RequestAttemptError) {
         let response = try await attempt(
-          request.withIdempotencyKey(idempotencyKey).withAuthorization(used), at: endpoint,
+          request.withIdempotencyKey(idempotencyKey).withAuthorization(sentAuthorization),
+          at: endpoint,
           until: deadline, decode)
-        preference.recordSuccess(endpoint, at: clock.now)
+        preferredEndpoint.recordSuccess(endpoint, at: clock.now)
         logInIfDue(with: credentials, at: endpoint)
         outage.end()
         return response
       } catch let caught {
         failure = caught
       }
-      if failure.error.code == .unauthenticated, used != credentials?.authorization {
-        tokens.discard(used)
+      if failure.error.code == .unauthenticated, sentAuthorization != credentials?.authorization {
+        tokens.discard(sentAuthorization)
         continue
       }
-      if configuration.reloadsCredentials(after: failure.error, used: used) { continue }
+      if configuration.reloadsCredentials(after: failure.error, used: sentAuthorization) {
+        continue
+      }
       if idempotencyKey != nil, !isUnknown, failure.mayBeIdempotencyKeyRejection {
         idempotencyKeys.recordRejection(at: clock.now)
         idempotencyKey = nil
@@ -64,30 +69,32 @@ extension KeyValueClient {
       }
       attempts += 1
       isUnknown = isUnknown || failure.error.outcome == .unknown
-      var canRetry = effect.allowsResending(after: failure.error)
-      if !canRetry, effect.usesIdempotencyKey, idempotencyKey != nil, failure.error.isLostReply {
+      var canRetry = retryPolicy.allowsResending(after: failure.error)
+      if !canRetry, retryPolicy.usesIdempotencyKey, idempotencyKey != nil, failure.error.isLostReply
+      {
         canRetry = await supportsIdempotencyKeys(until: deadline)
       }
       guard canRetry, !Task.isCancelled else {
-        throw effect.finalError(failure, isUnknown: isUnknown)
+        throw retryPolicy.finalError(failure, isUnknown: isUnknown)
       }
       if !failure.isOverload { advance(&rotation, after: failure.error) }
-      let isDirect = rotation.isHinted && !failure.isOverload
+      let skipsBackoff = rotation.isHinted && !failure.isOverload
       let wait =
-        isDirect
+        skipsBackoff
         ? .zero
         : configuration.backoff.wait(before: attempts, floor: failure.retryAfter, &random)
-      // An attempt that outlasted every timeout was waiting in a queue, which is no outage.
+      // An attempt that outlasted the normal timeouts was blocked on a working node, for example
+      // waiting for a lock. Do not count that time as an outage.
       if clock.now - startTime > configuration.deadline + Limits.watchIdleTimeout { outage.end() }
       // With no time left for a reply, another attempt could only turn a definite rejection into an
       // unknown outcome.
       guard clock.now + wait + Limits.minAttemptTime < deadline,
         !outage.record(failure, at: clock.now)
-      else { throw effect.finalError(outage.cause(of: failure), isUnknown: isUnknown) }
-      if !isDirect {
+      else { throw retryPolicy.finalError(outage.cause(of: failure), isUnknown: isUnknown) }
+      if !skipsBackoff {
         // Stop retrying if the task is canceled during the backoff.
         do { try await clock.sleep(for: wait) } catch {
-          throw effect.finalError(failure, isUnknown: isUnknown)
+          throw retryPolicy.finalError(failure, isUnknown: isUnknown)
         }
       }
     }
@@ -97,7 +104,7 @@ extension KeyValueClient {
   func read<Value>(
     _ request: HTTPRequest, _ parse: (inout JSONScanner) throws(JSONError) -> Value
   ) async throws(ClientError) -> (Value, [UInt8]) {
-    try await perform(request, .read) { reply throws(ReplyError) in
+    try await perform(request, .read) { reply throws(ReplyDecodingError) in
       (try ReplyReader.document(reply.body, parse), reply.body)
     }
   }
@@ -107,7 +114,8 @@ extension KeyValueClient {
     try await perform(request, .write(ifUnknown: ifUnknown)) { _ in }
   }
 
-  /// Logs in at a node that has just accepted the password. No request waits for it.
+  /// Exchanges the password for a token in a background task, if one is due. Uses the node that has
+  /// just verified the password.
   private func logInIfDue(with credentials: ClientCredentials?, at endpoint: Endpoint) {
     guard let credentials, case .password(let user, let password) = credentials,
       !configuration.isExternalCluster, tokens.isLoginDue(with: credentials, at: .now)
@@ -115,14 +123,16 @@ extension KeyValueClient {
     Task {
       let token = try? await attempt(
         .login(user: user, password: password), at: endpoint, until: .now + configuration.deadline
-      ) { reply throws(ReplyError) in try ReplyReader.document(reply.body, ReplyReader.token) }
+      ) { reply throws(ReplyDecodingError) in
+        try ReplyReader.document(reply.body, ReplyReader.token)
+      }
       if let token { tokens.store(token, for: credentials, at: .now) }
     }
   }
 
   private func advance(_ rotation: inout EndpointRotation, after error: ClientError) {
     let failed = rotation.current
-    preference.recordFailure(failed)
+    preferredEndpoint.recordFailure(failed)
     rotation.advance(hint: error.leader.flatMap { Endpoint($0.client)?.secured(as: failed) })
   }
 
@@ -133,7 +143,7 @@ extension KeyValueClient {
       let request = HTTPRequest(.get, "/v1/cluster")
         .withAuthorization(tokens.authorization(for: configuration.effectiveCredentials))
       let status = try? await attempt(request, at: endpoint, until: deadline) {
-        reply throws(ReplyError) in
+        reply throws(ReplyDecodingError) in
         try ReplyReader.document(reply.body) { scanner throws(JSONError) in
           try ReplyReader.clusterStatus(&scanner)
         }
@@ -150,29 +160,30 @@ extension KeyValueClient {
   /// Sends the request once to one endpoint, with connect and reply timeouts.
   private func attempt<Response>(
     _ request: HTTPRequest, at endpoint: Endpoint, until deadline: ContinuousClock.Instant,
-    _ decode: (HTTPReply) throws(ReplyError) -> Response
-  ) async throws(AttemptFailure) -> Response {
+    _ decode: (HTTPReply) throws(ReplyDecodingError) -> Response
+  ) async throws(RequestAttemptError) -> Response {
     let remaining = deadline - .now
     guard remaining > .zero else {
-      throw AttemptFailure(.notSent("the deadline passed"), at: endpoint)
+      throw RequestAttemptError(.notSent("the deadline passed"), at: endpoint)
     }
     let reply: HTTPReply
-    do throws(ExchangeError) {
-      let connection = try await pool.lease(
+    do throws(HTTPTransportError) {
+      let connection = try await pool.acquire(
         endpoint, connectTimeout: min(configuration.connectTimeout, remaining))
       let timeout = max(
         .milliseconds(1), min(configuration.replyTimeout + request.wait, deadline - .now))
-      reply = try await exchange(request.bounded(by: timeout), on: connection, within: timeout)
+      reply = try await exchange(
+        request.withServerTimeout(by: timeout), on: connection, within: timeout)
       pool.release(connection)
     } catch let failure {
-      throw AttemptFailure(failure, at: endpoint)
+      throw RequestAttemptError(failure, at: endpoint)
     }
     guard reply.status < 300 else {
       let isEtcdAPI = request.target.hasPrefix("/v3/")
-      throw AttemptFailure(refused: reply, at: endpoint, isEtcdAPI: isEtcdAPI)
+      throw RequestAttemptError(errorReply: reply, at: endpoint, isEtcdAPI: isEtcdAPI)
     }
-    do throws(ReplyError) { return try decode(reply) } catch let error {
-      throw AttemptFailure(error, at: endpoint)
+    do throws(ReplyDecodingError) { return try decode(reply) } catch let error {
+      throw RequestAttemptError(error, at: endpoint)
     }
   }
 }
@@ -182,12 +193,12 @@ extension KeyValueClient {
   /// liveness is probed periodically during a long wait.
   private func exchange(
     _ request: HTTPRequest, on connection: Connection, within timeout: Duration
-  ) async throws(ExchangeError) -> HTTPReply {
+  ) async throws(HTTPTransportError) -> HTTPReply {
     guard request.wait > Limits.watchIdleTimeout else {
       return try await connection.exchange(request, timeout: TimeAmount(timeout))
     }
     let node: UInt64?
-    do throws(ExchangeError) {
+    do throws(HTTPTransportError) {
       let probeTimeout = TimeAmount(configuration.replyTimeout)
       node = try await connection.exchange(.livenessProbe, timeout: probeTimeout).node
     } catch {
@@ -206,7 +217,7 @@ extension KeyValueClient {
         connection.close()
       }
     } catch {
-      throw error as? ExchangeError ?? .lost(error.shortDescription, cause: error.tlsCause)
+      throw error as? HTTPTransportError ?? .lost(error.shortDescription, cause: error.tlsCause)
     }
   }
 
@@ -215,7 +226,7 @@ extension KeyValueClient {
   private func close(_ connection: Connection, whenUnresponsive node: UInt64?) async {
     while (try? await Task.sleep(for: Limits.watchIdleTimeout / 3)) != nil {
       let endpoint = connection.endpoint
-      let probe = try? await pool.lease(endpoint, connectTimeout: configuration.connectTimeout)
+      let probe = try? await pool.acquire(endpoint, connectTimeout: configuration.connectTimeout)
       let reply = try? await probe?.exchange(
         .livenessProbe, timeout: TimeAmount(Limits.watchIdleTimeout))
       guard !Task.isCancelled else { return }
@@ -244,7 +255,7 @@ extension HTTPRequest {
 
   /// Adds a server-side timeout shorter than the client's, because only the server's reply reveals
   /// the request's outcome. The margin allows for the server's half-second timer granularity.
-  func bounded(by timeout: Duration) -> HTTPRequest {
+  func withServerTimeout(by timeout: Duration) -> HTTPRequest {
     guard takesTimeout else { return self }
     let milliseconds = max(1, timeout.nanoseconds / 1_000_000 * 3 / 5)
     var bounded = self
@@ -255,12 +266,12 @@ extension HTTPRequest {
 
 extension Connection {
   /// Sends a request and awaits its reply.
-  func exchange(_ request: HTTPRequest, timeout: TimeAmount) async throws(ExchangeError)
+  func exchange(_ request: HTTPRequest, timeout: TimeAmount) async throws(HTTPTransportError)
     -> HTTPReply
   {
     do {
       return try await send(request, timeout: timeout).get()
-    } catch let failure as ExchangeError {
+    } catch let failure as HTTPTransportError {
       throw failure
     } catch {
       throw .lost(error.shortDescription, cause: error.tlsCause)
@@ -268,9 +279,10 @@ extension Connection {
   }
 }
 
-extension AttemptFailure {
-  /// Whether the write might be taken without its name: the cluster's level is too low, the node is
-  /// of release 67a7e5d, or there is no room for another name.
+extension RequestAttemptError {
+  /// Whether the write might succeed if resent without its idempotency key. A key is rejected if
+  /// the cluster's feature level is too low, the node runs the old release 67a7e5d, or the key
+  /// table is full.
   fileprivate var mayBeIdempotencyKeyRejection: Bool {
     guard isFromServer, error.outcome == .notApplied else { return false }
     return error.code == .internalError || error.cause == .idempotencyKey
@@ -281,7 +293,7 @@ extension ClientError {
   fileprivate var isLostReply: Bool { outcome == .unknown && code != .tooLarge }
 }
 
-extension RequestEffect {
+extension RequestRetryPolicy {
   fileprivate var usesIdempotencyKey: Bool {
     if case .deduplicatedWrite = self { true } else { false }
   }
@@ -292,8 +304,8 @@ extension RequestEffect {
     // `locked` is not retried, because the request has already waited as long as the caller
     // allowed.
     case .notApplied: error.retryable && error.code != .locked
-    // The caller allowed a second attempt after an unknown outcome. Only a request that is too
-    // large is not repeated.
+    // After an unknown outcome, resend reads, and writes for which the caller allowed it. Never
+    // resend after `tooLarge`, which would occur again.
     case .unknown:
       error.code != .tooLarge && self != .write(ifUnknown: .fail)
         && self != .deduplicatedWrite(ifUnknown: .fail)
@@ -301,7 +313,7 @@ extension RequestEffect {
   }
 
   /// Converts the last attempt's failure into the error for the whole operation.
-  func finalError(_ failure: AttemptFailure, isUnknown: Bool) -> ClientError {
+  func finalError(_ failure: RequestAttemptError, isUnknown: Bool) -> ClientError {
     let last = failure.error
     switch self {
     case .read:
@@ -310,7 +322,8 @@ extension RequestEffect {
         leader: last.leader, cause: last.cause)
     case .write where isUnknown && last.outcome != .applied,
       .deduplicatedWrite where isUnknown && last.outcome != .applied:
-      // A server's own `unknown` error already explains the uncertainty.
+      // Append the "may have been applied" advice only if the server's own error message does not
+      // already say so.
       let hasServerAdvice = last.outcome == .unknown && failure.isFromServer
       let advice = "; the write may have been applied: check its result before retrying"
       return ClientError(

@@ -17,7 +17,7 @@ extension KeyValueClient {
 
   private func moment(_ query: String) async throws(ClientError) -> RevisionTimestamp {
     let request = HTTPRequest(.get, "/v1/moment?\(query)")
-    return try await perform(request, .read) { reply throws(ReplyError) in
+    return try await perform(request, .read) { reply throws(ReplyDecodingError) in
       try ReplyReader.document(reply.body) { scanner throws(JSONError) in
         var (revision, time): (UInt64?, UInt64?) = (nil, nil)
         try ReplyReader.members(&scanner) { name, scanner throws(JSONError) in
@@ -39,6 +39,6 @@ extension KeyValueClient {
   package func document(_ path: String) async throws(ClientError) -> [UInt8] {
     var request = HTTPRequest(.get, path)
     request.takesTimeout = false
-    return try await perform(request, .read) { reply throws(ReplyError) in reply.body }
+    return try await perform(request, .read) { reply throws(ReplyDecodingError) in reply.body }
   }
 }

@@ -47,9 +47,9 @@ extension KeyValueClient {
   /// Throws `ClientError`, or the error from `consume`.
   package func streamSnapshot(at endpoint: Endpoint, _ consume: (Bytes) throws -> Void) async throws
   {
-    let stream: LineStream
-    do throws(AttemptFailure) {
-      stream = try await LineStream.open(
+    let stream: HTTPLineStream
+    do throws(RequestAttemptError) {
+      stream = try await HTTPLineStream.open(
         "/v3/maintenance/snapshot", body: Array("{}".utf8)[...], at: endpoint, on: group,
         connectTimeout: configuration.connectTimeout, timeout: Limits.downloadIdleTimeout,
         encryption: encryption, authorization: configuration.authorization)
@@ -61,21 +61,24 @@ extension KeyValueClient {
   }
 
   private static func nextBlob(
-    of stream: LineStream, from endpoint: Endpoint
+    of stream: HTTPLineStream, from endpoint: Endpoint
   ) async throws(ClientError) -> Bytes? {
-    do throws(ExchangeError) {
+    do throws(HTTPTransportError) {
       guard let line = try await stream.next() else { return nil }
       let blob: Bytes?
-      do throws(ReplyError) { blob = try Self.blob(in: line) } catch { throw .lost("\(error)") }
+      do throws(ReplyDecodingError) { blob = try Self.blob(in: line) } catch {
+        throw .lost("\(error)")
+      }
       guard let blob else { throw .lost("the node ended the snapshot with an error") }
       return blob
     } catch {
-      throw AttemptFailure(error, at: endpoint).error
+      throw RequestAttemptError(error, at: endpoint).error
     }
   }
 
-  /// Nil if the line is an error.
-  private static func blob(in line: [UInt8]) throws(ReplyError) -> Bytes? {
+  /// Returns the snapshot bytes in one JSON line of the stream, or nil if the line reports an
+  /// error.
+  private static func blob(in line: [UInt8]) throws(ReplyDecodingError) -> Bytes? {
     try ReplyReader.document(line) { scanner throws(JSONError) -> Bytes? in
       var blob: Bytes?
       try ReplyReader.members(&scanner) { name, scanner throws(JSONError) in

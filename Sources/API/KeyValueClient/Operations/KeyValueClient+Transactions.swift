@@ -16,10 +16,10 @@ extension KeyValueClient {
     _ transaction: Transaction, holding lock: LockGuard? = nil, ifUnknown: UnknownOutcome = .fail
   ) async throws(ClientError) -> TransactionResponse {
     let request = HTTPRequest(
-      .post, "/v1/txn", body: TransactionWriter.document(transaction)[...]
+      .post, "/v1/txn", body: TransactionJSONEncoder.document(transaction)[...]
     ).holding(lock)
     return try await perform(request, .deduplicatedWrite(ifUnknown: ifUnknown)) {
-      reply throws(ReplyError) in
+      reply throws(ReplyDecodingError) in
       try ReplyReader.document(reply.body) { scanner throws(JSONError) in
         try ReplyReader.transaction(&scanner)
       }
@@ -32,7 +32,7 @@ extension KeyValueClient {
   ) async throws(ClientError) -> (succeeded: Bool, document: [UInt8]) {
     let request = HTTPRequest(.post, "/v1/txn", body: document)
     return try await perform(request, .deduplicatedWrite(ifUnknown: .fail)) {
-      reply throws(ReplyError) in
+      reply throws(ReplyDecodingError) in
       let response = try ReplyReader.document(reply.body) { scanner throws(JSONError) in
         try ReplyReader.transaction(&scanner)
       }
@@ -47,8 +47,8 @@ extension KeyValueClient {
     writer.member("revision", revision.number)
     writer.endObject()
     let request = HTTPRequest(.post, "/v1/compact", body: writer.bytes[...])
-    // Compacting twice at one revision is the same as once.
-    try await perform(request, .write(ifUnknown: .sendAgain)) { _ throws(ReplyError) in }
+    // Resending is safe, because compaction to a given revision is idempotent.
+    try await perform(request, .write(ifUnknown: .sendAgain)) { _ throws(ReplyDecodingError) in }
   }
 
   /// Raises the store's revision so that new writes come after `revision`. Earlier history is
@@ -56,6 +56,6 @@ extension KeyValueClient {
   package func raiseRevision(to revision: Revision) async throws(ClientError) {
     let body = Array(#"{"revision":\#(revision.number)}"#.utf8)
     let request = HTTPRequest(.post, "/v1/revision", body: body[...])
-    try await perform(request, .write(ifUnknown: .sendAgain)) { _ throws(ReplyError) in }
+    try await perform(request, .write(ifUnknown: .sendAgain)) { _ throws(ReplyDecodingError) in }
   }
 }

@@ -14,14 +14,15 @@ extension KeyValueClient {
   public func announceAddress() async throws(ClientError) -> VIPReport {
     // A repeated announcement is harmless.
     let request = HTTPRequest(.post, "/v1/vip/announce")
-    return try await perform(request, .write(ifUnknown: .sendAgain)) { reply throws(ReplyError) in
+    return try await perform(request, .write(ifUnknown: .sendAgain)) {
+      reply throws(ReplyDecodingError) in
       try Self.address(reply)
     }
   }
 
   /// Returns the VIP report together with the raw JSON response.
   package func addressDocument() async throws(ClientError) -> (VIPReport, [UInt8]) {
-    try await perform(HTTPRequest(.get, "/v1/vip"), .read) { reply throws(ReplyError) in
+    try await perform(HTTPRequest(.get, "/v1/vip"), .read) { reply throws(ReplyDecodingError) in
       (try Self.address(reply), reply.body)
     }
   }
@@ -30,7 +31,7 @@ extension KeyValueClient {
   /// response.
   package func addressHistory() async throws(ClientError) -> ([VIPClaimHistory.Entry], [UInt8]) {
     let request = HTTPRequest(.get, "/v1/vip/history")
-    return try await perform(request, .read) { reply throws(ReplyError) in
+    return try await perform(request, .read) { reply throws(ReplyDecodingError) in
       let claims = try ReplyReader.document(reply.body) { scanner throws(JSONError) in
         try ReplyReader.addressClaims(&scanner)
       }
@@ -38,7 +39,7 @@ extension KeyValueClient {
     }
   }
 
-  private static func address(_ reply: HTTPReply) throws(ReplyError) -> VIPReport {
+  private static func address(_ reply: HTTPReply) throws(ReplyDecodingError) -> VIPReport {
     try ReplyReader.document(reply.body) { scanner throws(JSONError) in
       try ReplyReader.addressReport(&scanner)
     }

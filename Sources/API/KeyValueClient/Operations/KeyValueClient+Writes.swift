@@ -25,8 +25,8 @@ extension KeyValueClient {
       key, value, if: condition, lease: lease, timeToLive: timeToLive,
       wantsPrevious: wantsPrevious
     ).holding(lock)
-    let effect = RequestEffect.deduplicatedWrite(ifUnknown: ifUnknown)
-    return try await perform(request, effect) { reply throws(ReplyError) in
+    let retryPolicy = RequestRetryPolicy.deduplicatedWrite(ifUnknown: ifUnknown)
+    return try await perform(request, retryPolicy) { reply throws(ReplyDecodingError) in
       try ReplyReader.document(reply.body) { scanner throws(JSONError) in
         try ReplyReader.put(&scanner)
       }
@@ -86,7 +86,7 @@ extension KeyValueClient {
     if let flag { target.add(flag, "true") }
     let request = HTTPRequest(.delete, target.text).holding(lock)
     return try await perform(request, .deduplicatedWrite(ifUnknown: ifUnknown)) {
-      reply throws(ReplyError) in
+      reply throws(ReplyDecodingError) in
       try ReplyReader.document(reply.body) { scanner throws(JSONError) in
         try ReplyReader.delete(&scanner)
       }
@@ -108,7 +108,7 @@ extension KeyValueClient {
     let target = RequestTarget("/v1/kv", key: key.storedBytes).text + "/add"
     let request = HTTPRequest(.post, target, body: writer.bytes[...]).holding(lock)
     return try await perform(request, .deduplicatedWrite(ifUnknown: ifUnknown)) {
-      reply throws(ReplyError) in
+      reply throws(ReplyDecodingError) in
       try ReplyReader.document(reply.body) { scanner throws(JSONError) in
         try ReplyReader.increment(&scanner)
       }
@@ -125,7 +125,7 @@ extension HTTPRequest {
     return guarded
   }
 
-  /// The put that `KeyValueClient.put` sends.
+  /// Builds the HTTP request that `KeyValueClient.put` sends.
   package static func put(
     _ key: Bytes, _ value: Bytes, if condition: PutCondition? = nil, lease: LeaseID? = nil,
     timeToLive: Duration? = nil, wantsPrevious: Bool = false
@@ -144,7 +144,7 @@ extension HTTPRequest {
     return request
   }
 
-  /// The linearizable get that `KeyValueClient.get` sends.
+  /// Builds the HTTP request for a linearizable read of one key.
   package static func get(_ key: Bytes) -> HTTPRequest {
     HTTPRequest(.get, RequestTarget("/v1/kv", key: key).text)
   }

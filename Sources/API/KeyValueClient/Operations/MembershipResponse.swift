@@ -7,10 +7,10 @@ public struct MembershipResponse: Hashable, Sendable {
   public struct Member: Hashable, Sendable {
     public let id: NodeID
     public let standing: MemberStatus
-    /// `host:port` for peers and for clients.
+    /// The `host:port` at which other members reach this member.
     public let peerAddress: String
     public let clientAddress: String
-    /// The disk incarnation registered for this node ID.
+    /// The unique ID of the member's data directory, as registered in the cluster configuration.
     public let disk: DiskIncarnation
     /// The number of the leader's log entries that the member has not persisted yet; nil without a
     /// leader.
@@ -47,7 +47,8 @@ public struct NodeInfoResponse: Hashable, Sendable {
   /// The position of the node's last log entry, or nil if it is not reported.
   package var lastEntry: LogPosition?
   package var hasLeader = false
-  /// A founder's encoded state, if it has no cluster yet and the caller has root's certificate.
+  /// The encoded bootstrap state of a node that is still forming a new cluster. Reported only to
+  /// callers that present the root user's client certificate.
   package var founding: ArraySlice<UInt8>?
 }
 

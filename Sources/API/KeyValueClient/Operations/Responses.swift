@@ -18,7 +18,7 @@ public struct PutResponse: Hashable, Sendable {
 public struct DeleteResponse: Hashable, Sendable {
   /// The store's revision afterwards; unchanged when nothing was deleted.
   public let revision: Revision
-  /// Keys that existed and were deleted.
+  /// The number of keys that were deleted.
   public let count: UInt64
 
   public init(revision: Revision, count: UInt64) {

@@ -13,8 +13,8 @@ public struct Backoff: Hashable, Sendable {
     self.most = most
   }
 
-  /// The wait before attempt `attempt` (the first retry is 1), at least `floor` (a server's
-  /// `Retry-After`).
+  /// Returns the jittered delay before retry number `attempt`, counted from 1. The delay is at
+  /// least `floor`, which is the server's `Retry-After` value.
   func wait(before attempt: Int, floor: Duration?, _ random: inout SeededRandom) -> Duration {
     let doublings = min(max(attempt - 1, 0), 20)
     let full = min(first * (1 << doublings), most)
@@ -26,7 +26,7 @@ public struct Backoff: Hashable, Sendable {
 }
 
 extension Duration {
-  /// Whole nanoseconds.
+  /// The duration in whole nanoseconds, or `Int64.max` on overflow.
   var nanoseconds: Int64 {
     let (seconds, attoseconds) = components
     let (scaled, overflowed) = seconds.multipliedReportingOverflow(by: 1_000_000_000)

@@ -19,18 +19,20 @@ struct EndpointRotation: Sendable {
     precondition(!endpoints.isEmpty, "Itinerary: no endpoints")
     self.endpoints = endpoints
     current = preferred ?? endpoints[0]
-    // A preferred endpoint outside the list (a hint of an earlier operation) is followed by the
-    // whole list.
+    // The preferred endpoint may come from an earlier leader hint and not be in the list. A cursor
+    // of -1 then makes the rotation continue with the list's first entry.
     cursor = endpoints.firstIndex(of: current) ?? -1
   }
 
-  /// A loopback hint is followed only if it is a configured endpoint. Through a forwarded port, the
-  /// node's `127.0.0.1` is not the client's, where a different cluster may be listening.
+  /// Returns whether a leader hint may be followed. A loopback address is followed only if it is a
+  /// configured endpoint: with port forwarding, the node's `127.0.0.1` is not the client's, where a
+  /// different cluster may be listening.
   private func isUsable(_ hint: Endpoint) -> Bool {
     !hint.isLocal || endpoints.contains(hint)
   }
 
-  /// Moves on after `current` failed.
+  /// Selects the next endpoint after `current` failed: the hinted leader if usable, otherwise the
+  /// next one in the list.
   mutating func advance(hint: Endpoint?) {
     if let hint, hint != current, hintsFollowed < Self.hintLimit, isUsable(hint) {
       hintsFollowed += 1

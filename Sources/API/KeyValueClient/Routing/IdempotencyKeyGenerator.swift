@@ -21,7 +21,8 @@ final class IdempotencyKeyGenerator: Sendable {
   /// Whether every node is known to support idempotency keys.
   var isSupported: Bool { state.withLock(\.isSupported) }
 
-  /// This is permanent, because a cluster's feature level never decreases.
+  /// Records that the cluster supports idempotency keys. The flag is never reset, because a
+  /// cluster's feature level never decreases.
   func markSupported() { state.withLock { $0.isSupported = true } }
 
   /// Returns a unique key, or nil if generation is paused or rate-limited.
@@ -39,8 +40,8 @@ final class IdempotencyKeyGenerator: Sendable {
     }
   }
 
-  /// Pauses key generation after the cluster rejected a key, because it is too old or its key table
-  /// is full.
+  /// Pauses key generation after a rejection, which means that the cluster's feature level is too
+  /// low or its idempotency key table is full.
   func recordRejection(at now: ContinuousClock.Instant) {
     state.withLock { $0.pausedUntil = now + Limits.idempotencyKeyPause }
   }

@@ -6,9 +6,9 @@ struct OutageTracker: Sendable {
   private let deadline: Duration
   private let report: (@Sendable (ClientError?) -> Void)?
   private var start: ContinuousClock.Instant?
-  private var rejection: (first: ContinuousClock.Instant, latest: AttemptFailure)?
+  private var tlsRejection: (first: ContinuousClock.Instant, latest: RequestAttemptError)?
   /// The latest response from any node, if it reported that the whole cluster is unavailable.
-  private var clusterFailure: AttemptFailure?
+  private var clusterFailure: RequestAttemptError?
   private var isReported = false
 
   init(_ configuration: ClientConfiguration) {
@@ -18,16 +18,17 @@ struct OutageTracker: Sendable {
 
   /// Records a failure.
   /// - Returns: whether to give up, because TLS handshakes have been rejected for too long.
-  mutating func record(_ failure: AttemptFailure, at now: ContinuousClock.Instant) -> Bool {
+  mutating func record(_ failure: RequestAttemptError, at now: ContinuousClock.Instant) -> Bool {
     let start = start ?? now
     self.start = start
     if failure.isTLSRejection {
-      let first = rejection?.first ?? now
-      rejection = (first, failure)
+      let first = tlsRejection?.first ?? now
+      tlsRejection = (first, failure)
       if now - first >= deadline * Limits.rejectedDeadlines { return true }
     } else if failure.isFromServer {
-      // Some node accepts this client, and may serve it soon.
-      rejection = nil
+      // A server response proves that at least one node accepts this client's TLS settings, so
+      // forget earlier TLS rejections.
+      tlsRejection = nil
       let concernsCluster = failure.error.code == .noQuorum || failure.error.isSuperseded
       clusterFailure = concernsCluster ? failure : nil
     }
@@ -40,8 +41,8 @@ struct OutageTracker: Sendable {
 
   /// Returns the most informative failure. An earlier TLS rejection or lost quorum takes precedence
   /// over an unreachable endpoint.
-  func cause(of failure: AttemptFailure) -> AttemptFailure {
-    if let rejection { return rejection.latest }
+  func cause(of failure: RequestAttemptError) -> RequestAttemptError {
+    if let tlsRejection { return tlsRejection.latest }
     let isUnreachable = !failure.isFromServer && failure.error.code == .connectionLost
     guard isUnreachable, failure.error.outcome == .notApplied else { return failure }
     return clusterFailure ?? failure
@@ -50,6 +51,6 @@ struct OutageTracker: Sendable {
   /// Records that the operation has recovered.
   mutating func end() {
     if isReported { report?(nil) }
-    (start, rejection, clusterFailure, isReported) = (nil, nil, nil, false)
+    (start, tlsRejection, clusterFailure, isReported) = (nil, nil, nil, false)
   }
 }

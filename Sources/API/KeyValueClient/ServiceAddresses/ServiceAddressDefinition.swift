@@ -2,7 +2,8 @@ public import ClientProtocol
 internal import JSONText
 public import RaftTypes
 
-/// A service address to define. The server validates it and supplies the defaults.
+/// The settings for creating or replacing a service address (a floating IP). The server validates
+/// them and supplies the defaults.
 public struct ServiceAddressDefinition: Hashable, Sendable {
   private let address: String
   private let name: String?

@@ -1,11 +1,13 @@
 public import ClientProtocol
 public import RaftTypes
 
-/// The service addresses, and the nodes that can hold them, as the leader sees them.
+/// The leader's view of the service addresses and of the nodes that can hold them.
 ///
-/// A policy, reason or state that is newer than this client is nil.
+/// A policy, reason or state from a newer server that this client does not recognize is reported as
+/// nil.
 public struct ServiceAddressList: Hashable, Sendable {
-  /// One service address. `ServiceAddressDefinition` describes the fields that it defines.
+  /// The settings and current holder of one service address. The settings are documented in
+  /// `ServiceAddressDefinition`.
   public struct Address: Hashable, Sendable {
     public internal(set) var address = ""
     public internal(set) var name = ""
@@ -44,12 +46,13 @@ public struct ServiceAddressList: Hashable, Sendable {
   public struct Node: Hashable, Sendable {
     public internal(set) var id = NodeID(0)
     public internal(set) var isDrained = false
-    /// Nil if the node has not reported to the current leader.
+    /// The time since the node last reported its health, or nil if it has not reported to the
+    /// current leader.
     public internal(set) var sinceLastReport: Duration?
     public internal(set) var health: [Health] = []
   }
 
-  /// Whether a node can hold one address.
+  /// A node's health check result for one service address.
   public struct Health: Hashable, Sendable {
     public internal(set) var address = ""
     public internal(set) var state: ServiceHealth.State?

@@ -12,7 +12,7 @@ package final class Connection: Sendable {
     self.endpoint = endpoint
   }
 
-  /// Connects within `timeout`. Fails with `ExchangeError.notSent` or `.tlsRejected`.
+  /// Connects within `timeout`. Fails with `HTTPTransportError.notSent` or `.tlsRejected`.
   package static func open(
     _ endpoint: Endpoint, on group: any EventLoopGroup, timeout: TimeAmount,
     encryption: TLSConnector = TLSConnector(ClientEncryption())
@@ -21,7 +21,7 @@ package final class Connection: Sendable {
       .flatMapErrorThrowing { error in
         let cause = (error as? DialError)?.cause ?? error
         if let rejection = cause.tlsRejection { throw rejection }
-        throw ExchangeError.notSent(
+        throw HTTPTransportError.notSent(
           "cannot connect to \(endpoint): \(cause.shortDescription)", cause: cause.tlsCause)
       }
   }
@@ -31,7 +31,8 @@ package final class Connection: Sendable {
     let cause: any Error
   }
 
-  /// Fails with a `DialError`, or with the error of the TLS handshake.
+  /// Opens the TCP connection and completes any TLS handshake. Fails with a `DialError`, or with
+  /// the handshake's error.
   static func connect(
     _ endpoint: Endpoint, on group: any EventLoopGroup, timeout: TimeAmount,
     encryption: TLSConnector
@@ -58,7 +59,7 @@ package final class Connection: Sendable {
   package var eventLoop: any EventLoop { channel.eventLoop }
 
   /// Writes a request. The future completes on the connection's event loop with the reply or an
-  /// `ExchangeError`. Requests may be pipelined; replies arrive in order.
+  /// `HTTPTransportError`. Requests may be pipelined; replies arrive in order.
   ///
   /// - Parameter timeout: how long to wait for the whole reply. On expiry the connection is closed,
   ///   which also fails all later requests.
@@ -77,7 +78,7 @@ package final class Connection: Sendable {
   /// write to a closed channel without handlers would never complete or time out.
   private func begin(_ exchange: HTTPExchange, timeout: TimeAmount?) {
     guard channel.isActive else {
-      return exchange.reply.fail(ExchangeError.notSent("the connection is closed"))
+      return exchange.reply.fail(HTTPTransportError.notSent("the connection is closed"))
     }
     channel.writeAndFlush(exchange, promise: nil)
     guard let timeout else { return }

@@ -2,8 +2,8 @@ internal import NIOCore
 internal import NIOPosix
 internal import Synchronization
 
-/// Idle connections by endpoint. A leased connection carries one request at a time, so that a slow
-/// reply holds up nobody else.
+/// A pool of idle connections per endpoint. An acquired connection carries one request at a time,
+/// so that a slow reply does not delay other requests.
 final class ConnectionPool: Sendable {
   private struct State {
     var idle: [Endpoint: [Connection]] = [:]
@@ -18,9 +18,9 @@ final class ConnectionPool: Sendable {
     self.encryption = encryption
   }
 
-  /// An idle connection, the most recently used first (the oldest go stale and are dropped), or a
-  /// new one.
-  func lease(_ endpoint: Endpoint, connectTimeout: Duration) async throws(ExchangeError)
+  /// Returns the most recently used idle connection to `endpoint`, or opens a new one. Idle
+  /// connections that have closed are discarded.
+  func acquire(_ endpoint: Endpoint, connectTimeout: Duration) async throws(HTTPTransportError)
     -> Connection
   {
     if let idle = takeIdle(endpoint) { return idle }
@@ -28,7 +28,7 @@ final class ConnectionPool: Sendable {
       return try await Connection.open(
         endpoint, on: group, timeout: TimeAmount(connectTimeout), encryption: encryption
       ).get()
-    } catch let failure as ExchangeError {
+    } catch let failure as HTTPTransportError {
       throw failure
     } catch {
       throw .notSent(error.shortDescription, cause: error.tlsCause)

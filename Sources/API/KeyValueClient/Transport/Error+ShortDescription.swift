@@ -21,7 +21,7 @@ extension Error {
   var tlsCause: ClientError.Cause? {
     if let tlsRejection { return tlsRejection.cause }
     switch self {
-    case let failure as ExchangeError: return failure.cause
+    case let failure as HTTPTransportError: return failure.cause
     case let error as NIOConnectionError: return error.connectionErrors.first?.error.tlsCause
     case let error as NIOSSLError where error == .uncleanShutdown: return nil
     case is NIOSSLError, is BoringSSLError, is NIOSSLExtraError: return .tlsProtocol
@@ -29,7 +29,7 @@ extension Error {
     }
   }
 
-  /// Why a connection failed, without the nesting of NIO's errors.
+  /// A short, user-facing reason for a connection failure, unwrapped from NIO's nested errors.
   var shortDescription: String {
     if let tlsRejection { return tlsRejection.description }
     switch self {

@@ -30,13 +30,13 @@ final class HTTPExchangeHandler: ChannelDuplexHandler {
   func write(context: ChannelHandlerContext, data: NIOAny, promise: EventLoopPromise<Void>?) {
     let exchange = unwrapOutboundIn(data)
     guard !isClosed, !closesAfterReply, context.channel.isActive else {
-      exchange.reply.fail(ExchangeError.notSent("the connection is closed"))
+      exchange.reply.fail(HTTPTransportError.notSent("the connection is closed"))
       promise?.fail(ChannelError.ioOnClosedChannel)
       return
     }
     guard pendingReplies.count < Limits.pipelined else {
       exchange.reply.fail(
-        ExchangeError.notSent(
+        HTTPTransportError.notSent(
           "\(pendingReplies.count) requests are already queued on this connection"))
       promise?.fail(ChannelError.operationUnsupported)
       return
@@ -112,7 +112,7 @@ final class HTTPExchangeHandler: ChannelDuplexHandler {
 
   /// Fails all pending requests and closes the channel, because later bytes can no longer be
   /// matched to a request.
-  private func failAll(_ context: ChannelHandlerContext, _ failure: ExchangeError) {
+  private func failAll(_ context: ChannelHandlerContext, _ failure: HTTPTransportError) {
     guard !isClosed else { return }
     isClosed = true
     partial = nil

@@ -1,4 +1,4 @@
-/// One whole reply; its body is bounded by `Limits.replyBytes`.
+/// A fully buffered HTTP response. Its body is at most `Limits.replyBytes` long.
 package struct HTTPReply: Sendable {
   package var status: Int
   /// The `Retry-After` header in seconds, if it is numeric.

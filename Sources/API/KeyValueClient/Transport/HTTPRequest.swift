@@ -1,7 +1,7 @@
 package import BinaryCodec
 internal import JSONText
 
-/// One request, ready to be written.
+/// An HTTP request to a node, with its body already encoded.
 package struct HTTPRequest: Sendable {
   /// The HTTP methods that the API uses.
   package enum Method: String, Sendable {
@@ -29,7 +29,7 @@ package struct HTTPRequest: Sendable {
     self.body = body
   }
 
-  /// A POST of a JSON object.
+  /// Creates a POST request whose body is a JSON object filled in by `writeMembers`.
   init(post target: String, _ writeMembers: (inout JSONWriter) -> Void) {
     var json = JSONWriter()
     json.beginObject()

@@ -3,8 +3,9 @@ internal import NIOCore
 internal import NIOPosix
 internal import RaftTypes
 
-/// The result of probing a node. Any step that requires a node to be down must use a probe, because
-/// an ordinary request's error does not distinguish an absent node from a rejection.
+/// The result of checking whether a node is running. Operations that require a node to be down must
+/// use this check, because an ordinary request's error does not distinguish a stopped node from one
+/// that rejects the request.
 package enum LivenessProbeResult: Sendable {
   /// A node reported its status.
   case node(NodeInfoResponse)
@@ -13,17 +14,19 @@ package enum LivenessProbeResult: Sendable {
   case alive(String)
   /// The connection was refused, the name does not resolve, or the host is silent or unreachable.
   case absent(String)
-  /// The probe failed on this machine, and so shows nothing.
+  /// The probe failed because of a local problem, so the node's state is unknown.
   case unknown(String)
 
   /// Classifies a failure to establish a TCP connection.
   init(dialError error: any Error) {
     switch error {
     case let error as NIOConnectionError where error.connectionErrors.isEmpty:
-      // Without a file descriptor, the resolver reports that the name is unknown.
+      // Name resolution also fails when this process is out of file descriptors. Rule that out
+      // before reporting the node as absent.
       self = Self.socketError().map(LivenessProbeResult.unknown) ?? .absent(error.shortDescription)
     case let error as NIOConnectionError:
-      // On a machine without IPv6, a name's IPv4 addresses decide.
+      // Ignore IPv6 attempts that failed because this machine has no IPv6, so that only the IPv4
+      // attempts determine the result.
       let usable = error.connectionErrors.filter {
         let code = ($0.error as? IOError)?.errnoCode
         return $0.target.protocol != .inet6 || code != EAFNOSUPPORT && code != EADDRNOTAVAIL
@@ -54,7 +57,7 @@ package enum LivenessProbeResult: Sendable {
 }
 
 extension LivenessProbeResult: CustomStringConvertible {
-  /// Continues a sentence whose subject is the node.
+  /// A phrase to append to the node's name in a message, such as "does not respond (…)".
   package var description: String {
     switch self {
     case .node(let node):

@@ -8,7 +8,7 @@ package enum ServerCertificateFetcher {
   /// so no application data is sent.
   package static func fetch(
     _ endpoint: Endpoint, serverName: String, within time: Duration
-  ) async throws(ExchangeError) -> [[UInt8]] {
+  ) async throws(HTTPTransportError) -> [[UInt8]] {
     let loop = MultiThreadedEventLoopGroup.singleton.next()
     let promise = loop.makePromise(of: [[UInt8]].self)
     let timer = loop.scheduleTask(in: TimeAmount(time)) {

@@ -13,10 +13,10 @@ struct SnapshotStream {
 
   let endpoint: Endpoint
   let target: String
-  /// Where in the file the reply begins.
+  /// The byte offset in the snapshot file at which the download starts.
   let offset: UInt64
   let connectTimeout: Duration
-  /// How long the server may send nothing.
+  /// The download fails if the server sends no data for this long.
   let timeout: Duration
   let encryption: TLSConnector
   let authorization: String?
@@ -106,7 +106,7 @@ struct SnapshotStream {
       body.append(contentsOf: bytes.readableBytesView)
     }
     let reply = HTTPReply(status: Int(head.status.code), body: body)
-    return AttemptFailure(refused: reply, at: endpoint).error
+    return RequestAttemptError(errorReply: reply, at: endpoint).error
   }
 
   private func lost(_ reason: String) -> ClientError {

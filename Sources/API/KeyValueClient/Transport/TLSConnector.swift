@@ -20,7 +20,8 @@ package final class TLSConnector: Sendable {
 
   package convenience init(_ settings: ClientEncryption) { self.init(following: { settings }) }
 
-  /// Why no connection could be made with these settings; nil if they are usable.
+  /// Validates the certificates and key in `settings`. Returns a description of the problem, or nil
+  /// if they are usable.
   package static func problem(with settings: ClientEncryption) -> String? {
     do {
       _ = try context(settings)
@@ -48,16 +49,18 @@ package final class TLSConnector: Sendable {
     // SNI carries only host names. For an IP address, the certificate must list that address.
     let name = current.serverName ?? (Self.isAddress(endpoint.host) ? nil : endpoint.host)
     try pipeline.addHandler(try NIOSSLClientHandler(context: context, serverHostname: name))
-    try pipeline.addHandler(HandshakeWatcher(channel.eventLoop.makePromise()))
+    try pipeline.addHandler(TLSHandshakeObserver(channel.eventLoop.makePromise()))
   }
 
-  /// Completes once the TLS handshake has finished, or immediately for plaintext. Nothing may be
-  /// written earlier: it would be flushed with the last handshake message, and after a failure its
-  /// delivery would be unknown.
+  /// Completes once the TLS handshake has finished, or immediately for plaintext.
+  ///
+  /// Callers must wait for this before writing a request. An earlier write would be flushed with
+  /// the last handshake message, so after a failure it would be unknown whether the server had
+  /// received the request.
   static func awaitHandshake(
     on channel: any Channel, within time: TimeAmount
   ) -> EventLoopFuture<any Channel> {
-    let watcher = try? channel.pipeline.syncOperations.handler(type: HandshakeWatcher.self)
+    let watcher = try? channel.pipeline.syncOperations.handler(type: TLSHandshakeObserver.self)
     guard let watcher else { return channel.eventLoop.makeSucceededFuture(channel) }
     let timer = channel.eventLoop.scheduleTask(in: time) {
       channel.pipeline.fireErrorCaught(ChannelError.connectTimeout(time))
@@ -81,7 +84,7 @@ package final class TLSConnector: Sendable {
     }
     if let certificate = settings.certificate {
       guard let key = settings.key else {
-        throw ExchangeError.notSent(
+        throw HTTPTransportError.notSent(
           "a client certificate requires its private key", cause: .tlsRejected)
       }
       configuration.certificateChain = try certificates(certificate, "of this client").map {
@@ -91,7 +94,7 @@ package final class TLSConnector: Sendable {
         configuration.privateKey = .privateKey(
           try NIOSSLPrivateKey(bytes: Array(key.utf8), format: .pem))
       } catch {
-        throw ExchangeError.notSent("the client key is not in PEM format, or is encrypted")
+        throw HTTPTransportError.notSent("the client key is not in PEM format, or is encrypted")
       }
     }
     return try NIOSSLContext(configuration: configuration)
@@ -99,7 +102,7 @@ package final class TLSConnector: Sendable {
 
   private static func certificates(
     _ text: String, _ owner: String
-  ) throws(ExchangeError) -> [NIOSSLCertificate] {
+  ) throws(HTTPTransportError) -> [NIOSSLCertificate] {
     guard let found = try? NIOSSLCertificate.fromPEMBytes(Array(text.utf8)), !found.isEmpty else {
       throw .notSent("the certificate \(owner) is not PEM", cause: .tlsRejected)
     }
@@ -109,7 +112,7 @@ package final class TLSConnector: Sendable {
 
 /// Reports the outcome of the TLS handshake. No application data reaches the server before the
 /// handshake completes.
-private final class HandshakeWatcher: ChannelInboundHandler, RemovableChannelHandler {
+private final class TLSHandshakeObserver: ChannelInboundHandler, RemovableChannelHandler {
   typealias InboundIn = ByteBuffer
   typealias InboundOut = ByteBuffer
 
@@ -140,7 +143,7 @@ private final class HandshakeWatcher: ChannelInboundHandler, RemovableChannelHan
 
 extension Error {
   /// Why a TLS handshake was rejected; nil for any other error, such as a broken connection.
-  var tlsRejection: ExchangeError? {
+  var tlsRejection: HTTPTransportError? {
     let otherName = "the server's certificate is not valid for this host name or address"
     if let error = self as? NIOSSLExtraError, error == .failedToValidateHostname {
       return .tlsRejected(otherName)

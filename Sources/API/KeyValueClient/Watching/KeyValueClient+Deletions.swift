@@ -14,10 +14,10 @@ extension KeyValueClient {
   public func lastDeletion(of key: Bytes) async throws(ClientError) -> KeyDeletion? {
     let oldest = try await node().oldestRevision
     let query = WatchQuery(range: .key(key), from: oldest ?? Revision(1), wantsPrevious: true)
-    var feed = ResumableWatch(client: self, query: query, progress: 100)
+    var watch = ResumableWatch(client: self, query: query, progress: 100)
     var last: KeyDeletion?
     // The first progress notification means that all historical events have been delivered.
-    while let update = try await feed.next() {
+    while let update = try await watch.next() {
       switch update {
       case .started: continue
       case .progress: return last

@@ -22,7 +22,7 @@ public struct MirroredKeys: Sendable {
   public var count: Int { items.count }
   public var isEmpty: Bool { items.isEmpty }
 
-  /// The key, if it exists.
+  /// Returns the key-value pair for `key`, or nil if the key does not exist.
   public subscript(key: some Storable) -> KeyValue? { items[SortKey(bytes: key.storedBytes)] }
 
   /// Visits the keys in order until `body` returns false.

@@ -18,7 +18,7 @@ struct ResumableWatch: Sendable {
   private var query: WatchQuery
   /// The interval between progress notifications while the watch is idle, in milliseconds.
   private let progress: UInt64
-  private var stream: LineStream?
+  private var stream: HTTPLineStream?
   private var rotation: EndpointRotation
   private var random = SeededRandom(seed: .random(in: .min ... .max))
   private var failures = 0
@@ -26,7 +26,7 @@ struct ResumableWatch: Sendable {
   /// The authorization with which `stream` was requested.
   private var authorization: String?
   private var hasStarted = false
-  /// Events of a revision whose other lines are still to come.
+  /// The events received so far for a revision that the server split across several messages.
   private var partialEvents: [KeyEvent] = []
 
   init(client: KeyValueClient, query: WatchQuery, progress: UInt64 = Limits.watchProgress) {
@@ -37,11 +37,11 @@ struct ResumableWatch: Sendable {
     outage = OutageTracker(client.configuration)
   }
 
-  /// Nil once the task was cancelled.
+  /// Returns the next event, reconnecting as needed, or nil once the task is canceled.
   mutating func next() async throws(ClientError) -> Event? {
     let deadline = ContinuousClock.now + client.configuration.deadline
     while !Task.isCancelled {
-      do throws(AttemptFailure) {
+      do throws(RequestAttemptError) {
         let stream = try await connected()
         if let event = try handle(try await line(of: stream)) { return event }
       } catch {
@@ -52,7 +52,7 @@ struct ResumableWatch: Sendable {
     return nil
   }
 
-  private mutating func connected() async throws(AttemptFailure) -> LineStream {
+  private mutating func connected() async throws(RequestAttemptError) -> HTTPLineStream {
     if let stream { return stream }
     var target = RequestTarget("/v1/watch")
     if query.range.end == .single {
@@ -70,22 +70,23 @@ struct ResumableWatch: Sendable {
     return opened
   }
 
-  private func line(of stream: LineStream) async throws(AttemptFailure) -> WatchMessage {
-    do throws(ExchangeError) {
+  private func line(of stream: HTTPLineStream) async throws(RequestAttemptError) -> WatchMessage {
+    do throws(HTTPTransportError) {
       guard let line = try await stream.next() else {
         throw .lost("the server closed the watch stream unexpectedly")
       }
-      do throws(ReplyError) { return try ReplyReader.watchMessage(line) } catch {
+      do throws(ReplyDecodingError) { return try ReplyReader.watchMessage(line) } catch {
         throw .lost("\(error)")
       }
     } catch {
-      throw AttemptFailure(error, at: rotation.current)
+      throw RequestAttemptError(error, at: rotation.current)
     }
   }
 
-  private mutating func handle(_ line: WatchMessage) throws(AttemptFailure) -> Event? {
+  private mutating func handle(_ line: WatchMessage) throws(RequestAttemptError) -> Event? {
     switch line {
-    // A stream that begins and then fails every time is still an outage.
+    // Only events or progress notifications count as recovery. A watch that is repeatedly created
+    // and then fails is still in an outage.
     case .created, .end: break
     case .progress, .events:
       failures = 0
@@ -104,20 +105,20 @@ struct ResumableWatch: Sendable {
       partialEvents += events.events
       guard !events.isPart else {
         guard partialEvents.count <= Limits.revisionEvents else {
-          throw AttemptFailure(.replyTooLarge, at: rotation.current)
+          throw RequestAttemptError(.replyTooLarge, at: rotation.current)
         }
         return nil
       }
       defer { partialEvents = [] }
       query.from = events.revision.next
       return .changes(RevisionEvents(revision: events.revision, events: partialEvents))
-    case .end(let error): throw AttemptFailure(streamError: error)
+    case .end(let error): throw RequestAttemptError(streamError: error)
     }
   }
 
   /// Moves to the next node after a backoff, or throws if retrying cannot help.
   private mutating func recover(
-    from failure: AttemptFailure, _ deadline: ContinuousClock.Instant
+    from failure: RequestAttemptError, _ deadline: ContinuousClock.Instant
   ) async throws(ClientError) {
     stream = nil
     let last = failure.error
@@ -141,8 +142,8 @@ struct ResumableWatch: Sendable {
 extension KeyValueClient {
   func stream(
     _ target: String, at endpoint: Endpoint
-  ) async throws(AttemptFailure) -> LineStream {
-    try await LineStream.open(
+  ) async throws(RequestAttemptError) -> HTTPLineStream {
+    try await HTTPLineStream.open(
       target, at: endpoint, on: group, connectTimeout: configuration.connectTimeout,
       timeout: Limits.watchIdleTimeout, encryption: encryption,
       authorization: configuration.authorization)

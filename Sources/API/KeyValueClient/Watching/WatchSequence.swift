@@ -18,17 +18,18 @@ public struct WatchSequence: AsyncSequence, Sendable {
   /// Holds one connection, and reconnects when it is lost. Not thread-safe: iterate from a single
   /// task.
   public struct Iterator: AsyncIteratorProtocol {
-    private var feed: ResumableWatch
+    private var watch: ResumableWatch
 
     init(client: KeyValueClient, query: WatchQuery) {
-      feed = ResumableWatch(client: client, query: query)
+      watch = ResumableWatch(client: client, query: query)
     }
 
-    /// The next revision that changed something; nil once the task was cancelled.
+    /// Returns the events of the next revision that changed a watched key, or nil once the task is
+    /// canceled.
     public mutating func next(
       isolation actor: isolated (any Actor)? = #isolation
     ) async throws(ClientError) -> RevisionEvents? {
-      while let event = try await feed.next() {
+      while let event = try await watch.next() {
         if case .changes(let events) = event { return events }
       }
       return nil

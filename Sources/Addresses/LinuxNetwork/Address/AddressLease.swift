@@ -11,7 +11,7 @@ package final class AddressLease {
   package let interface: NetworkInterface
 
   private let socket: NetlinkSocket
-  /// Nil for IPv4.
+  /// The address's solicited-node multicast membership. Nil for IPv4.
   private let group: SolicitedNodeGroup?
   private var isAdded = false
 
@@ -27,8 +27,8 @@ package final class AddressLease {
       }
   }
 
-  /// Adds the address or resets its lifetime to `seconds` (at least 2). The kernel expires it up to
-  /// 0.7 s late. Throws `addressTaken` if another program configured it.
+  /// Adds the address or resets its lifetime to `seconds` (at least 2). The kernel may expire the
+  /// address up to 0.7 s late. Throws `addressTaken` if another program configured the address.
   package func renew(seconds: UInt32) throws(NetworkError) {
     precondition(seconds >= 2, "a lifetime of \(seconds) s ends before it can be renewed")
     if !isAdded { try rejectForeignAddresses() }
@@ -38,9 +38,9 @@ package final class AddressLease {
     isAdded = true
   }
 
-  /// For IPv6, RTM_NEWADDR returns some milliseconds before the address is local. A client's first
-  /// packet would be lost and retransmitted only after a second. Gives up silently after
-  /// `Limits.routePollAttempts`.
+  /// Waits until the kernel has a local route for an IPv6 address, which appears some milliseconds
+  /// after RTM_NEWADDR returns. A client packet that arrived earlier would be lost and
+  /// retransmitted only after a second. Gives up silently after `Limits.routePollAttempts` polls.
   private func waitForLocalRoute() throws(NetworkError) {
     guard address.family == .v6 else { return }
     for _ in 0..<Limits.routePollAttempts {
@@ -49,7 +49,7 @@ package final class AddressLease {
           RTNetlinkMessages.route(to: address), "look up the route to the address")
         if RTNetlinkMessages.isLocal(route) { return }
       } catch .refused(_, ENETUNREACH), .refused(_, EHOSTUNREACH) {
-        // No route at all, so far.
+        // The kernel has no route to the address yet; keep polling.
       }
       usleep(Limits.routePollMicroseconds)
     }
@@ -74,8 +74,9 @@ package final class AddressLease {
     return !leftovers.isEmpty
   }
 
-  /// RTM_NEWADDR with replace would put a lifetime on another program's address, or add a
-  /// duplicate.
+  /// Throws `addressTaken` if another program configured the address, or if it is on another
+  /// interface. Adding the address anyway would make the other program's address expire, or create
+  /// a duplicate.
   private func rejectForeignAddresses() throws(NetworkError) {
     let foreign = try ConfiguredAddress.all(of: address, by: socket).filter {
       !$0.isOurs || $0.interface != interface.index

@@ -14,7 +14,7 @@ struct ConfiguredAddress: Equatable {
   /// Whether the address is tagged as added by Quoin.
   let isOurs: Bool
 
-  /// Nil for any other message, and for one that is cut short.
+  /// Parses an RTM_NEWADDR or RTM_DELADDR message. Returns nil for other or truncated messages.
   init?(_ reply: NetlinkReply) {
     guard [Self.newAddress, Self.deletedAddress].contains(reply.type),
       let prefixLength = reply.payload.dropFirst().first,
@@ -24,7 +24,8 @@ struct ConfiguredAddress: Equatable {
     func payload(_ type: UInt16) -> ArraySlice<UInt8>? {
       attributes.first { $0.type == type }?.payload
     }
-    // On a link between two hosts IFA_ADDRESS (1) is the other end and IFA_LOCAL (2) this one.
+    // Prefer IFA_LOCAL (2): on a point-to-point link, IFA_ADDRESS (1) is the address of the remote
+    // end.
     guard let address = (payload(2) ?? payload(1)).flatMap({ IPAddress(bytes: $0) }) else {
       return nil
     }
@@ -35,7 +36,8 @@ struct ConfiguredAddress: Equatable {
     let isTagged = payload(11).map { Array($0) == [RTNetlinkMessages.tag] } ?? false
     let flags = payload(8).flatMap { ByteOrder.host($0, at: 0, as: UInt32.self) } ?? 0
     let looksLikeLease = address.family == .v6 && Self.looksLikeLease(flags, lifetimes: payload(6))
-    // Only host addresses count, so that an operator's address with the same tag is not removed.
+    // Treat only /32 and /128 addresses as added by Quoin, so that an operator's subnet address
+    // with the same tag is never removed.
     isOurs =
       Int(prefixLength) == address.family.byteCount * 8
       && (isTagged || looksLikeLease || label?.hasSuffix(RTNetlinkMessages.labelSuffix) == true)

@@ -21,7 +21,8 @@ final class SolicitedNodeGroup {
 
   deinit { close(descriptor) }
 
-  /// ff02::1:ff00:0/104 and the address' last 24 bits.
+  /// Returns the solicited-node multicast address: the prefix ff02::1:ff00:0/104 followed by the
+  /// last 24 bits of `address`.
   static func group(of address: IPAddress) -> [UInt8] {
     [0xff, 0x02] + [UInt8](repeating: 0, count: 9) + [1, 0xff] + address.bytes.suffix(3)
   }

@@ -3,8 +3,9 @@ import NetworkTypes
 
 /// Requests and replies of sock_diag(7) (linux/sock_diag.h, linux/inet_diag.h).
 enum SocketDiagnostics {
-  /// `struct inet_diag_msg`, of which only the first 52 bytes matter here.
-  struct Entry: Equatable {
+  /// One TCP socket reported by the kernel, parsed from the first 52 bytes of `struct
+  /// inet_diag_msg`.
+  struct SocketEntry: Equatable {
     let flow: Flow
     let family: UInt8
     /// `struct inet_diag_sockid`. Its cookie distinguishes the socket from a later one with the
@@ -31,11 +32,12 @@ enum SocketDiagnostics {
 
   private static let byFamily: UInt16 = 20  // SOCK_DIAG_BY_FAMILY
   private static let destroy: UInt16 = 21  // SOCK_DESTROY
-  /// Bits of `enum tcp_states` (linux/tcp.h, net/tcp_states.h): every state of a connection, but
-  /// not TIME_WAIT (6) and CLOSE (7), which have no peer to tell, nor LISTEN (10).
+  /// A bit mask of the TCP states to match (net/tcp_states.h). It excludes TIME_WAIT (6), CLOSE (7)
+  /// and LISTEN (10), in which there is no peer to reset.
   private static let connected: UInt32 = 0b1_1011_0011_1110
 
-  /// All TCP connections of sockets of an address family, with this local port unless it is zero.
+  /// Builds a request that lists the TCP connections of an address family, filtered by local port
+  /// unless `port` is zero.
   static func list(family: Int32, port: UInt16) -> NetlinkMessage {
     let wildcard = ByteOrder.network(port) + [UInt8](repeating: 0, count: 46)
     return NetlinkMessage(
@@ -43,7 +45,7 @@ enum SocketDiagnostics {
   }
 
   /// Aborts one connection: its peer gets a reset, its owner ECONNABORTED.
-  static func destroy(_ entry: Entry) -> NetlinkMessage {
+  static func destroy(_ entry: SocketEntry) -> NetlinkMessage {
     NetlinkMessage(
       destroy, .acknowledge, header: request(entry.family, states: connected, entry.identity))
   }
@@ -62,7 +64,7 @@ enum SocketDiagnostics {
 
   private static func address(_ field: ArraySlice<UInt8>, _ family: UInt8) -> IPAddress? {
     if family == UInt8(AF_INET) { return IPAddress(bytes: field.prefix(4)) }
-    // RFC 4291 §2.5.5.2: ::ffff:a.b.c.d.
+    // Convert an IPv4-mapped IPv6 address (::ffff:a.b.c.d, RFC 4291 §2.5.5.2) to IPv4.
     let mapped = [UInt8](repeating: 0, count: 10) + [0xff, 0xff]
     return IPAddress(bytes: field.starts(with: mapped) ? field.dropFirst(12) : field)
   }

@@ -41,7 +41,7 @@ package enum TCPConnections {
   }
 
   private static func tickle(_ flows: [Flow], _ family: IPAddress.Family) throws(NetworkError) {
-    // raw(7): IPPROTO_RAW means that the header comes with the packet.
+    // With IPPROTO_RAW, the caller supplies the IP header as part of each packet (raw(7)).
     let descriptor = socket(
       Int32(RTNetlinkMessages.code(of: family)),
       Int32(SOCK_RAW.rawValue | SOCK_CLOEXEC.rawValue | SOCK_NONBLOCK.rawValue),
@@ -58,7 +58,8 @@ package enum TCPConnections {
     }
   }
 
-  // linux/in.h struct sockaddr_in, linux/in6.h struct sockaddr_in6; the port is in the packet.
+  // Encodes a `sockaddr_in` or `sockaddr_in6` for a raw socket. The port is zero, because the
+  // packet's own TCP header carries the destination port.
   private static func socketAddress(of address: IPAddress) -> [UInt8] {
     let family = ByteOrder.host(UInt16(RTNetlinkMessages.code(of: address.family)))
     switch address.family {
@@ -69,13 +70,15 @@ package enum TCPConnections {
 
   private static func entries(
     of address: IPAddress, port: UInt16?, by socket: NetlinkSocket
-  ) throws(NetworkError) -> [SocketDiagnostics.Entry] {
-    // A socket that listens on :: serves IPv4 too, and is listed among those of IPv6.
+  ) throws(NetworkError) -> [SocketDiagnostics.SocketEntry] {
+    // For an IPv4 address, query IPv6 sockets too: the kernel lists the IPv4 connections of a
+    // dual-stack listener (::) under AF_INET6.
     let families = address.family == .v4 ? [AF_INET, AF_INET6] : [AF_INET6]
-    var entries: [SocketDiagnostics.Entry] = []
+    var entries: [SocketDiagnostics.SocketEntry] = []
     for family in families {
       let list = SocketDiagnostics.list(family: family, port: port ?? 0)
-      entries += try socket.dump(list, "list connections").compactMap(SocketDiagnostics.Entry.init)
+      entries += try socket.dump(list, "list connections").compactMap(
+        SocketDiagnostics.SocketEntry.init)
     }
     return entries.filter { $0.flow.local == address }
   }

@@ -1,11 +1,11 @@
 import NetworkTypes
 
-/// A bare TCP acknowledgement with its IP header, as the holder of the address would send it
-/// (RFC 9293 §3.1; RFC 791, RFC 8200).
+/// Builds a tickle ACK: an empty TCP ACK from the virtual IP to a client, including the IP header
+/// (RFC 9293 §3.1, RFC 791, RFC 8200).
 ///
-/// Its numbers are wrong on purpose: RFC 9293 §3.10.7.4 makes the client answer what lies outside
-/// its window with the numbers it expects, and a host that knows no such connection resets on that
-/// (§3.10.7.1).
+/// The sequence number is deliberately wrong, so the client replies with an ACK that carries the
+/// correct numbers (RFC 9293 §3.10.7.4). This host has no such connection and responds with a valid
+/// RST (§3.10.7.1).
 enum TickleACKPacket {
   private static let protocolNumber: UInt8 = 6
   private static let hops: UInt8 = 64
@@ -16,7 +16,7 @@ enum TickleACKPacket {
     switch flow.local.family {
     case .v4:
       var header: [UInt8] = [0x45, 0] + ByteOrder.network(UInt16(20 + segment.count))
-      // No identification, do not fragment.
+      // The IPv4 identification field is 0, and the Don't Fragment flag is set.
       header += [0, 0, 0x40, 0, hops, protocolNumber, 0, 0]
       header += flow.local.bytes + flow.remote.bytes
       header.replaceSubrange(10..<12, with: ByteOrder.network(InternetChecksum.of(header)))

@@ -6,7 +6,7 @@ enum FenceSupportCheck {
   /// A documentation address (RFC 5737), which no host uses.
   private static let testAddress = IPAddress(bytes: [192, 0, 2, 1] as [UInt8])
 
-  static func run() -> (tier: HostReport.Tier, finding: HostReport.CheckResult) {
+  static func run() -> (tier: HostReport.FencingSupport, finding: HostReport.CheckResult) {
     do throws(NetworkError) {
       let (guardsEgress, margin) = try build()
       let cost = "blocks the VIP \(margin.milliseconds) ms before its lease expires"

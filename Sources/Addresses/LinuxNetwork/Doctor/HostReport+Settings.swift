@@ -10,7 +10,8 @@ extension HostReport {
     }
   }
 
-  /// Linux answers for any of its addresses on every interface (ip-sysctl, `arp_ignore`).
+  /// Checks that the nftables fence can cover the host's other interfaces. By default, Linux
+  /// answers ARP for any local address on every interface (ip-sysctl, `arp_ignore`).
   private static func otherInterfaces(than interface: String) -> CheckResult {
     let subject = "other interfaces"
     let index = Int32(bitPattern: if_nametoindex(interface))

@@ -6,7 +6,7 @@ package import NetworkTypes
 /// unused address on loopback.
 package struct HostReport: Hashable, Sendable {
   /// The kernel mechanism that ends a lease if all Quoin processes are dead.
-  package enum Tier: Hashable, Sendable {
+  package enum FencingSupport: Hashable, Sendable {
     /// The fence blocks both directions, with millisecond precision.
     case fenceAndLifetime
     /// The fence blocks only incoming traffic, with millisecond precision.
@@ -36,7 +36,7 @@ package struct HostReport: Hashable, Sendable {
     package let message: String
   }
 
-  package let tier: Tier
+  package let tier: FencingSupport
   package let results: [CheckResult]
 
   /// Runs all checks. A complete report requires root.

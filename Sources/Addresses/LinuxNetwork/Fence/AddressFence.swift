@@ -20,7 +20,8 @@ package final class AddressFence {
   private let socket: NetlinkSocket
   private var table: InstalledNFTable?
   private var latency = NetlinkLatencyTracker()
-  /// The length of a jiffy, in which timeouts run: CLOCK_MONOTONIC_COARSE is as coarse as that.
+  /// The length of a jiffy, which is the granularity of nftables timeouts. Read from the resolution
+  /// of CLOCK_MONOTONIC_COARSE.
   private let tick: TimeSpan
   private let clocks: () -> FenceDeadlines.ClockReading
 
@@ -91,7 +92,8 @@ package final class AddressFence {
         break
       }
       try send(deadlines)
-      // The timeout started no later than the end of the call.
+      // Compute the latest time at which the fence can close, assuming that the kernel started the
+      // timeout just as the netlink call returned. Retry if that is after the deadline.
       let end = clocks().boot + .milliseconds(deadlines.timeout) + tick * 2
       if end <= deadline { return true }
     }
@@ -99,7 +101,8 @@ package final class AddressFence {
     return false
   }
 
-  /// The second half of `open`; a process may freeze before it for any length of time.
+  /// Sends the deadlines computed by `open(until:)` to the kernel. They may be stale, because the
+  /// process can be paused for any length of time before this call.
   func send(_ deadlines: FenceDeadlines) throws(NetworkError) {
     try send(rules.open(deadlines), "open the nftables fence")
   }

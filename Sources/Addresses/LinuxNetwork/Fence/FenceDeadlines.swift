@@ -15,9 +15,10 @@ struct FenceDeadlines: Equatable {
     }
   }
 
-  /// Milliseconds from when the kernel reads the message.
+  /// The time until the fence closes, in milliseconds from when the kernel processes the netlink
+  /// message.
   let timeout: UInt64
-  /// Nanoseconds of CLOCK_REALTIME.
+  /// The absolute time at which the fence closes, in CLOCK_REALTIME nanoseconds.
   let wallDeadline: UInt64
 }
 

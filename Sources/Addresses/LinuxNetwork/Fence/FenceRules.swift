@@ -32,7 +32,8 @@ struct FenceRules {
 
   var table: String { Self.table(of: address) }
 
-  /// `quoin_` and the address in hexadecimal: nft's names have no colons.
+  /// Returns the table name: `quoin_` followed by the address in hexadecimal, because nftables
+  /// names cannot contain the colons of an IPv6 address.
   static func table(of address: IPAddress) -> String {
     "quoin_"
       + address.bytes.map { byte in
@@ -97,13 +98,14 @@ struct FenceRules {
 
   /// The conditions that select the address's packets, and the expression that loads the address
   /// for a set lookup.
-  private struct Match {
+  private struct PacketMatch {
     let conditions: [NFTablesExpression]
     let address: NFTablesExpression
   }
 
   private func addChain(
-    _ name: String, at hook: NFTablesBatch.Hook, matches: [Match], to batch: inout NFTablesBatch
+    _ name: String, at hook: NFTablesBatch.Hook, matches: [PacketMatch],
+    to batch: inout NFTablesBatch
   ) {
     batch.addChain(name, at: hook, of: interfaces)
     for match in matches {
@@ -116,10 +118,11 @@ struct FenceRules {
     }
   }
 
-  private var incoming: [Match] {
+  private var incoming: [PacketMatch] {
     switch address.family {
     case .v4:
-      // RFC 791 §3.1: destination at 16. RFC 826: sender at 14, target at 24.
+      // Byte offsets: the IPv4 destination address is at 16 (RFC 791 §3.1); the ARP sender and
+      // target addresses are at 14 and 24 (RFC 826).
       [
         packet(offset: 16),
         match(
@@ -131,7 +134,7 @@ struct FenceRules {
     }
   }
 
-  private var outgoing: [Match] {
+  private var outgoing: [PacketMatch] {
     switch address.family {
     case .v4:
       [
@@ -143,7 +146,7 @@ struct FenceRules {
   }
 
   /// Any IP packet with the address at this offset of its header.
-  private func packet(offset: Int) -> Match {
+  private func packet(offset: Int) -> PacketMatch {
     switch address.family {
     case .v4: match(.protocolNumber, [0x08, 0x00], [], .load(.network, offset: offset, count: 4))
     case .v6: match(.protocolNumber, [0x86, 0xdd], [], .load(.network, offset: offset, count: 16))
@@ -155,7 +158,7 @@ struct FenceRules {
 
   /// Matches an ICMPv6 message of this type whose target, at offset 8, is the address (RFC 4861
   /// §4.3, §4.4). The kernel skips extension headers.
-  private func neighborMessage(_ type: UInt8) -> Match {
+  private func neighborMessage(_ type: UInt8) -> PacketMatch {
     match(
       .protocolNumber, [0x86, 0xdd],
       [
@@ -167,8 +170,8 @@ struct FenceRules {
   private func match(
     _ meta: NFTablesExpression.MetaKey, _ value: [UInt8], _ further: [NFTablesExpression],
     _ address: NFTablesExpression
-  ) -> Match {
-    Match(
+  ) -> PacketMatch {
+    PacketMatch(
       conditions: [.load(meta), .compare(.equal, value)] + further + [
         address, .compare(.equal, self.address.bytes),
       ],

@@ -5,7 +5,8 @@ package struct InstalledNFTable {
   private let family: UInt8
   private let ruleCount: Int
   private let socket: NetlinkSocket
-  /// The kernel never reuses a handle, so this tells the table from a copy in a saved ruleset.
+  /// The kernel's handle for the table. Handles are never reused, so a different handle reveals
+  /// that the table was replaced, for example by restoring a saved ruleset.
   private var handle: UInt64?
 
   /// Sends a batch that replaces the whole table.
@@ -21,11 +22,13 @@ package struct InstalledNFTable {
   /// Whether the kernel confirms that it still has this table, with all its rules.
   package var isIntact: Bool {
     guard let handle, currentHandle() == handle else { return false }
-    // NFT_MSG_GETRULE. `nft flush table` removes the rules, but keeps the chains and sets.
+    // Count the rules too (NFT_MSG_GETRULE), because `nft flush table` removes them but keeps the
+    // table and its handle.
     return (try? socket.dump(query(7, .dump), "list nftables rules"))?.count == ruleCount
   }
 
-  /// NFTA_TABLE_HANDLE (4) in the response to NFT_MSG_GETTABLE.
+  /// Queries the table's handle (NFT_MSG_GETTABLE, attribute NFTA_TABLE_HANDLE). Returns nil if the
+  /// table is missing or the query fails.
   private func currentHandle() -> UInt64? {
     let reply = try? socket.get(query(1, []), "look up an nftables table")
     let attribute = reply?.attributes(after: 4).first { $0.type == 4 }

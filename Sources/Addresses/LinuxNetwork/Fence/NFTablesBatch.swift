@@ -30,7 +30,7 @@ struct NFTablesBatch {
     change(0, .create)
   }
 
-  /// NFT_MSG_DELTABLE, with all that is in it.
+  /// Deletes the table and its contents (NFT_MSG_DELTABLE).
   mutating func deleteTable() {
     change(2, [])
   }
@@ -70,7 +70,8 @@ struct NFTablesBatch {
     }
   }
 
-  /// NFT_MSG_NEWCHAIN: one of type `filter` or `nat` at an IP hook (`enum nf_inet_hooks`).
+  /// Adds a base chain of type `filter` or `nat` at an IP hook (NFT_MSG_NEWCHAIN, `enum
+  /// nf_inet_hooks`).
   mutating func addChain(_ name: String, type: String, hook: UInt32, priority: Int32) {
     change(3, .create) {
       $0.attribute(3, name)
@@ -82,12 +83,13 @@ struct NFTablesBatch {
     }
   }
 
-  /// NFT_MSG_NEWSET and NFT_MSG_NEWSETELEM: a map from 0, 1, … to `values`, which are equally long.
+  /// Adds a map from each index of `values` to its value (NFT_MSG_NEWSET, NFT_MSG_NEWSETELEM). All
+  /// values must have the same length.
   mutating func addMap(_ name: String, id: UInt32, valueType: UInt32, _ values: [[UInt8]]) {
     change(9, .create) {
       $0.attribute(2, name)
       $0.attribute(3, ByteOrder.network(UInt32(0x8)))  // NFTA_SET_FLAGS: NFT_SET_MAP
-      $0.attribute(4, ByteOrder.network(UInt32(19)))  // nft(8)'s `mark`, a number in host order
+      $0.attribute(4, ByteOrder.network(UInt32(19)))  // key type `mark`: a host-order integer
       $0.attribute(5, ByteOrder.network(UInt32(4)))
       $0.attribute(6, ByteOrder.network(valueType))
       $0.attribute(7, ByteOrder.network(UInt32(values.first?.count ?? 0)))
@@ -106,7 +108,7 @@ struct NFTablesBatch {
     }
   }
 
-  /// NFT_MSG_NEWRULE at the chain's end.
+  /// Appends a rule to the chain (NFT_MSG_NEWRULE).
   mutating func addRule(to chain: String, _ expressions: [NFTablesExpression]) {
     ruleCount += 1
     change(6, [.create, .append]) {

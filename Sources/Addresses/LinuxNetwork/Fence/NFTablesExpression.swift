@@ -10,8 +10,8 @@ struct NFTablesExpression: Sendable {
     case wallClock = 30  // NFT_META_TIME_NS, kernel 5.4
   }
 
-  /// `enum nft_payload_bases`.
-  enum Header: UInt32 {
+  /// The packet header that a payload offset is relative to (`enum nft_payload_bases`).
+  enum PayloadBase: UInt32 {
     case network = 1
     case transport = 2
   }
@@ -24,14 +24,14 @@ struct NFTablesExpression: Sendable {
   }
 
   let name: String
-  private let attributes: [(type: UInt16, value: Value)]
+  private let attributes: [(type: UInt16, value: AttributeValue)]
 
-  private enum Value: Sendable {
+  private enum AttributeValue: Sendable {
     case bytes([UInt8])
-    case nest([(type: UInt16, value: Value)])
+    case nest([(type: UInt16, value: AttributeValue)])
   }
 
-  private init(_ name: String, _ attributes: [(type: UInt16, value: Value)]) {
+  private init(_ name: String, _ attributes: [(type: UInt16, value: AttributeValue)]) {
     self.name = name
     self.attributes = attributes
   }
@@ -41,7 +41,8 @@ struct NFTablesExpression: Sendable {
   }
 
   /// - Parameter after: the number of leading register bytes to preserve, a multiple of four.
-  static func load(_ header: Header, offset: Int, count: Int, after: Int = 0) -> NFTablesExpression
+  static func load(_ header: PayloadBase, offset: Int, count: Int, after: Int = 0)
+    -> NFTablesExpression
   {
     NFTablesExpression(
       "payload",
@@ -73,9 +74,10 @@ struct NFTablesExpression: Sendable {
     case destinationV6 = 22
   }
 
-  /// Addresses and ports are those of the connection's first packet.
+  /// Loads a connection-tracking field. Addresses and ports are those of the original direction,
+  /// before NAT.
   static func load(_ key: ConntrackKey) -> NFTablesExpression {
-    let direction: [(type: UInt16, value: Value)] = key == .state ? [] : [(3, .bytes([0]))]
+    let direction: [(type: UInt16, value: AttributeValue)] = key == .state ? [] : [(3, .bytes([0]))]
     return NFTablesExpression("ct", [(1, .bytes(register)), (2, number(key.rawValue))] + direction)
   }
 
@@ -93,7 +95,8 @@ struct NFTablesExpression: Sendable {
       ])
   }
 
-  /// Replaces the register by its value in a map of the same batch.
+  /// Looks up the register in a map that was added in the same batch, and stores the result in the
+  /// register.
   static func map(_ name: String, id: UInt32) -> NFTablesExpression {
     NFTablesExpression(
       "lookup", [(1, text(name)), (2, .bytes(register)), (3, .bytes(register)), (4, number(id))])
@@ -114,8 +117,9 @@ struct NFTablesExpression: Sendable {
     NFTablesExpression("nat", [(1, number(0)), (2, number(UInt32(family))), (3, .bytes(register))])
   }
 
-  /// Register 1 begins with the four-byte register NFT_REG32_00, whose number is 8.
-  private static func register(after bytes: Int) -> Value {
+  /// Returns the register located `bytes` bytes into register 1. The 16-byte register 1 overlaps
+  /// the 4-byte registers that start at NFT_REG32_00 (number 8).
+  private static func register(after bytes: Int) -> AttributeValue {
     bytes == 0 ? .bytes(register) : number(UInt32(8 + bytes / 4))
   }
 
@@ -134,16 +138,17 @@ struct NFTablesExpression: Sendable {
   static func go(to chain: String) -> NFTablesExpression { verdict(-4, to: chain) }  // NFT_GOTO
 
   private static func verdict(_ code: Int32, to chain: String?) -> NFTablesExpression {
-    var verdict: [(type: UInt16, value: Value)] = [(1, .bytes(ByteOrder.network(code)))]
+    var verdict: [(type: UInt16, value: AttributeValue)] = [(1, .bytes(ByteOrder.network(code)))]
     if let chain { verdict.append((2, text(chain))) }
-    // Register 0 is the verdict's.
+    // A verdict is an immediate value written to register 0 (NFT_REG_VERDICT).
     return NFTablesExpression("immediate", [(1, number(0)), (2, .nest([(2, .nest(verdict))]))])
   }
 
-  private static func number(_ value: UInt32) -> Value { .bytes(ByteOrder.network(value)) }
-  private static func text(_ value: String) -> Value { .bytes(Array(value.utf8) + [0]) }
+  private static func number(_ value: UInt32) -> AttributeValue { .bytes(ByteOrder.network(value)) }
+  private static func text(_ value: String) -> AttributeValue { .bytes(Array(value.utf8) + [0]) }
 
-  /// NFTA_LIST_ELEM with NFTA_EXPR_NAME and NFTA_EXPR_DATA.
+  /// Appends this expression to a rule's expression list, as an NFTA_LIST_ELEM containing
+  /// NFTA_EXPR_NAME and NFTA_EXPR_DATA.
   func write(into message: inout NetlinkMessage) {
     message.nest(1) { element in
       element.attribute(1, name)
@@ -152,7 +157,7 @@ struct NFTablesExpression: Sendable {
   }
 
   private static func write(
-    _ attributes: [(type: UInt16, value: Value)], into message: inout NetlinkMessage
+    _ attributes: [(type: UInt16, value: AttributeValue)], into message: inout NetlinkMessage
   ) {
     for (type, value) in attributes {
       switch value {

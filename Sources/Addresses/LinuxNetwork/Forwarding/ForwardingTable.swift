@@ -1,7 +1,7 @@
 import Glibc
 package import NetworkTypes
 
-/// The nftables rules of a balancer. In the words of nft(8), for TCP port 80 of 10.0.0.101:
+/// The nftables rules of a load balancer. In nft(8) syntax, for TCP port 80 of 10.0.0.101:
 ///
 ///     table ip quoin_0a000065 {
 ///       chain filter {     # prerouting, after connection tracking
@@ -15,10 +15,10 @@ package import NetworkTypes
 ///         ct original proto-dst 80 snat to 10.0.0.101 }
 ///     }
 ///
-/// A successor hashes a client's next packet to the same backend, and translates it to the same
-/// source, so the connection goes on. Until then it drops what the backend sends; its own stack
-/// would answer with a reset. Every forwarded packet enters for the address, and so meets the
-/// fence.
+/// Connections survive a failover: the new holder hashes a client's next packet to the same backend
+/// and applies the same SNAT. Until that packet arrives, the new holder drops the backend's
+/// packets, which its TCP stack would otherwise answer with a reset. All forwarded packets arrive
+/// addressed to the service address, so the fence applies to them.
 package struct ForwardingTable {
   private let address: IPAddress
 
@@ -27,7 +27,7 @@ package struct ForwardingTable {
   /// NFPROTO_IPV4 or NFPROTO_IPV6.
   private var family: UInt8 { address.family == .v4 ? 2 : 10 }
 
-  /// Whether the kernel forwards what arrives on the interface.
+  /// Whether IP forwarding is enabled for packets that arrive on the interface.
   package func isForwardingEnabled(on interface: String) -> Bool {
     let scope = address.family == .v4 ? "ipv4/conf/\(interface)" : "ipv6/conf/all"
     let file = open("/proc/sys/net/\(scope)/forwarding", O_RDONLY | O_CLOEXEC)
@@ -92,8 +92,8 @@ package struct ForwardingTable {
         ])
     }
     batch.addChain("set_source", type: "nat", hook: 4, priority: 100)
-    // Skip a standby's own connections to the address: they are not translated and keep it as their
-    // destination.
+    // Apply SNAT only to packets that were forwarded to a backend. Packets still addressed to the
+    // service address are a standby host's own client connections, and must keep their source.
     batch.addRule(
       to: "set_source",
       [
@@ -113,7 +113,8 @@ package struct ForwardingTable {
     .load(.network, offset: address.family == .v4 ? 16 : 24, count: address.bytes.count)
   }
 
-  /// Packets of the balancer's protocol for the address, by their destination port.
+  /// Matches TCP or UDP packets sent to the service address whose destination port equals, or
+  /// differs from, the load-balanced port.
   private func toPort(_ comparison: NFTablesExpression.Comparison, _ rules: PortForwardingRule)
     -> [NFTablesExpression]
   {

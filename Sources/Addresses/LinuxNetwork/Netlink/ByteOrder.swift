@@ -1,5 +1,5 @@
-/// Integers as bytes. Netlink's own headers are in the host's order, nf_tables' attributes and
-/// everything on the wire in the network's.
+/// Converts integers to and from bytes. Netlink headers use host byte order; nf_tables attributes
+/// and network packets use network byte order.
 enum ByteOrder {
   static func host<Integer: FixedWidthInteger>(_ value: Integer) -> [UInt8] {
     withUnsafeBytes(of: value) { Array($0) }

@@ -16,7 +16,7 @@ struct LinkState: Equatable {
   /// Nil if the link is not Ethernet.
   let hardwareAddress: HardwareAddress?
 
-  /// Nil for any other message, and for one that is cut short.
+  /// Parses an RTM_NEWLINK or RTM_DELLINK message. Returns nil for other or truncated messages.
   init?(_ reply: NetlinkReply) {
     // struct ifinfomsg: family, padding, u16 type, s32 index, u32 flags, u32 change.
     guard [Self.newLink, Self.deletedLink].contains(reply.type),

@@ -1,5 +1,5 @@
-/// A netlink message on its way to the kernel (linux/netlink.h, `struct nlmsghdr`): sixteen bytes
-/// of header, the family's own header, then attributes (`struct nlattr`), all padded to four.
+/// A netlink request to the kernel (linux/netlink.h): a 16-byte `nlmsghdr`, a family-specific
+/// header, then `nlattr` attributes, each padded to a multiple of four bytes.
 struct NetlinkMessage {
   /// Header flags.
   struct Flags: OptionSet {

@@ -1,6 +1,6 @@
 /// One netlink message from the kernel. All length fields are bounds-checked.
 struct NetlinkReply {
-  enum Kind: UInt16 {
+  enum ControlMessageType: UInt16 {
     case error = 2  // NLMSG_ERROR: with code 0 an acknowledgement
     case done = 3  // NLMSG_DONE
   }
@@ -18,9 +18,10 @@ struct NetlinkReply {
   /// NLM_F_DUMP_INTR: the list changed during the dump.
   var wasInterrupted: Bool { flags & 0x10 != 0 }
 
-  /// The positive errno of an NLMSG_ERROR or NLMSG_DONE; zero acknowledges.
+  /// The positive errno of an NLMSG_ERROR or NLMSG_DONE message, or zero for success. Nil for other
+  /// message types.
   var code: Int32? {
-    guard Kind(rawValue: type) != nil else { return nil }
+    guard ControlMessageType(rawValue: type) != nil else { return nil }
     return ByteOrder.host(payload, at: 0, as: Int32.self).map { $0 == .min ? .max : abs($0) }
   }
 

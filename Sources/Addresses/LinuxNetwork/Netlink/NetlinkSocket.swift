@@ -102,7 +102,8 @@ final class NetlinkSocket {
         if code == EAGAIN { return nil }
         throw .system(operation, code)
       }
-      // Other processes may write to a netlink socket too; the kernel's port is 0.
+      // Ignore datagrams that do not come from the kernel (port ID 0), because other processes can
+      // also send to a netlink socket.
       guard ByteOrder.host(sender[...], at: 4, as: UInt32.self) == 0 else { continue }
       guard count <= buffer.count, let replies = NetlinkReply.all(in: Array(buffer[..<count]))
       else { throw .invalidResponse(operation: operation) }

@@ -26,20 +26,21 @@ enum RTNetlinkMessages {
       message.attribute(3, label(on: interface.name))  // IFA_LABEL
     case .v6:
       flags |= noDuplicateDetection
-      // Deprecated from the start, so that local connections do not pick it as their source
-      // address.
+      // A preferred lifetime of 0 marks the IPv6 address as deprecated, so that outgoing
+      // connections do not pick it as their source address.
       preferred = 0
     }
     appendAddress(address, in: &message)
     message.attribute(8, ByteOrder.host(flags))  // IFA_FLAGS
-    // struct ifa_cacheinfo: preferred, valid, and two stamps that only the kernel fills.
+    // IFA_CACHEINFO (`struct ifa_cacheinfo`): the preferred and valid lifetimes, then two
+    // timestamps that the kernel fills in.
     message.attribute(
       6, ByteOrder.host(preferred) + ByteOrder.host(seconds) + [UInt8](repeating: 0, count: 8))
     message.attribute(11, [tag])  // IFA_PROTO
     return message
   }
 
-  /// RTM_DELADDR.
+  /// Builds an RTM_DELADDR request for the address on the interface with this index.
   static func removeAddress(_ address: IPAddress, index: Int32) -> NetlinkMessage {
     var message = NetlinkMessage(21, .acknowledge, header: header(address, index))
     appendAddress(address, in: &message)
@@ -51,7 +52,7 @@ enum RTNetlinkMessages {
     NetlinkMessage(22, .dump, header: [code(of: family), 0, 0, 0] + ByteOrder.host(UInt32(0)))
   }
 
-  /// RTM_GETROUTE: how a packet to the address would go.
+  /// Builds an RTM_GETROUTE request that looks up the route to the address.
   static func route(to address: IPAddress) -> NetlinkMessage {
     // struct rtmsg: family, destination and source lengths, five further bytes, u32 flags.
     let length = UInt8(address.family.byteCount * 8)
@@ -78,7 +79,8 @@ enum RTNetlinkMessages {
     }
   }
 
-  /// A long name is cut: IFNAMSIZ is 16 with the final zero, and the kernel takes any text.
+  /// Returns the address label, truncating the interface name so that the label fits IFNAMSIZ (15
+  /// bytes plus NUL). The kernel does not require the label to match the interface name.
   private static func label(on interface: String) -> String {
     var name = interface[...]
     while name.utf8.count + labelSuffix.utf8.count > 15 { name.removeLast() }

@@ -1,7 +1,7 @@
-/// The ones' complement sum of IP and what it carries (RFC 1071).
+/// The ones' complement checksum used by IPv4, TCP and ICMPv6 (RFC 1071).
 enum InternetChecksum {
-  /// Over bytes whose checksum field is zero: the value for that field. Over bytes with their
-  /// checksum: zero if it is right.
+  /// Computes the checksum of `bytes`. To fill in a packet's checksum, pass the packet with that
+  /// field zeroed. To verify a packet, pass it unchanged: the result is zero if it is valid.
   static func of(_ bytes: [UInt8]) -> UInt16 {
     var sum: UInt64 = 0
     for start in stride(from: 0, to: bytes.count, by: 2) {

@@ -3,13 +3,14 @@ import NetworkTypes
 /// An Ethernet frame with an IPv6 neighbor solicitation or advertisement (RFC 4861 §4.3, §4.4).
 /// Extension headers are unsupported; these messages have none in practice.
 struct NDPFrame: Equatable {
-  enum Kind: UInt8 {
+  enum MessageType: UInt8 {
     case solicitation = 135
     case advertisement = 136
   }
 
   static let etherType: UInt16 = 0x86dd
-  /// Ethernet, IPv6, and the message up to its options.
+  /// The minimum frame size: the Ethernet header, the IPv6 header and an NDP message without
+  /// options.
   static let minByteCount = 14 + 40 + 24
   private static let icmp: UInt8 = 58
   /// Routers decrement the hop limit, so 255 proves an on-link sender (RFC 4861 §7.1).
@@ -18,7 +19,7 @@ struct NDPFrame: Equatable {
   private static let targetOption: UInt8 = 2
   private static let allNodes: [UInt8] = [0xff, 0x02] + [UInt8](repeating: 0, count: 13) + [1]
 
-  let kind: Kind
+  let kind: MessageType
   /// The target link-layer address option if present, otherwise the frame's source MAC.
   let hardware: HardwareAddress
   let source: IPAddress
@@ -36,7 +37,7 @@ struct NDPFrame: Equatable {
       kind: .solicitation, hardware: hardware, source: .unspecified(.v6), target: address)
   }
 
-  init(kind: Kind, hardware: HardwareAddress, source: IPAddress, target: IPAddress) {
+  init(kind: MessageType, hardware: HardwareAddress, source: IPAddress, target: IPAddress) {
     self.kind = kind
     self.hardware = hardware
     self.source = source
@@ -62,7 +63,8 @@ struct NDPFrame: Equatable {
     let sum = InternetChecksum.ofSegment(
       message, protocolNumber: Self.icmp, source: source.bytes, destination: destination)
     message.replaceSubrange(2..<4, with: ByteOrder.network(sum))
-    // RFC 2464 §7: the Ethernet group of an IPv6 group.
+    // The destination MAC is 33:33 followed by the last four bytes of the IPv6 multicast address
+    // (RFC 2464 §7).
     return [0x33, 0x33] + destination[12...] + hardware.bytes + ByteOrder.network(Self.etherType)
       + [0x60, 0, 0, 0] + ByteOrder.network(UInt16(message.count)) + [Self.icmp, Self.hopLimit]
       + source.bytes + destination + message
@@ -72,7 +74,7 @@ struct NDPFrame: Equatable {
   init?(_ frame: [UInt8]) {
     guard frame.count >= Self.minByteCount,
       ByteOrder.network(frame[...], at: 12) == Self.etherType, frame[20] == Self.icmp,
-      frame[21] == Self.hopLimit, let kind = Kind(rawValue: frame[54]), frame[55] == 0,
+      frame[21] == Self.hopLimit, let kind = MessageType(rawValue: frame[54]), frame[55] == 0,
       let length = ByteOrder.network(frame[...], at: 18, as: UInt16.self), length >= 24,
       frame.count >= 54 + Int(length), let sender = HardwareAddress(bytes: frame[6..<12]),
       let source = IPAddress(bytes: frame[22..<38]), let target = IPAddress(bytes: frame[62..<78])

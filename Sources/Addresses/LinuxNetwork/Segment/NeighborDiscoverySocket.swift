@@ -15,7 +15,8 @@ package enum NeighborEvent: Hashable, Sendable {
 package final class NeighborDiscoverySocket {
   package let address: IPAddress
   package let interface: NetworkInterface
-  /// To poll(2) for POLLIN; `receive()` never blocks.
+  /// The socket's file descriptor. Poll it for POLLIN before calling `receive()`, which never
+  /// blocks.
   package let descriptor: Int32
 
   private let closeDescriptor: (Int32) -> Void
@@ -40,7 +41,8 @@ package final class NeighborDiscoverySocket {
       case .v4: ARPFrame.etherType
       case .v6: NDPFrame.etherType
       }
-    // linux/if_packet.h, struct sockaddr_ll: family, protocol, index, and what only sending needs.
+    // Build a `sockaddr_ll` (linux/if_packet.h): family, protocol and interface index. bind(2)
+    // ignores the remaining fields.
     let linkAddress =
       ByteOrder.host(UInt16(AF_PACKET)) + ByteOrder.network(etherType)
       + ByteOrder.host(interface.index) + [UInt8](repeating: 0, count: 12)

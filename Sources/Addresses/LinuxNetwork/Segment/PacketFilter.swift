@@ -1,10 +1,10 @@
 import Glibc
 import NetworkTypes
 
-/// A program that the kernel runs over every frame before a socket gets it (linux/filter.h,
-/// classic BPF), so that the traffic of the host costs the guard nothing.
+/// A classic BPF socket filter (linux/filter.h). The kernel drops unrelated frames before they
+/// reach the socket, so vipguard does not have to process the host's other traffic.
 struct PacketFilter: Equatable {
-  /// `struct sock_filter`.
+  /// One classic BPF instruction (`struct sock_filter`).
   struct Instruction: Equatable {
     let code: UInt16
     let ifTrue: UInt8
@@ -36,7 +36,7 @@ struct PacketFilter: Equatable {
       program.append(Self.accept)
       program += Self.test(Opcode.loadWord, at: 38, is: words[0], elseSkip: 1)
     case .v6:
-      // A failed test jumps to the last instruction, number 14.
+      // Each failed comparison jumps to the last instruction (index 14), which rejects the frame.
       program += Self.test(Opcode.loadByte, at: 20, is: 58, elseSkip: 12)
       program.append(.init(code: Opcode.loadByte, ifTrue: 0, ifFalse: 0, value: 54))
       program.append(.init(code: Opcode.jumpIfEqual, ifTrue: 1, ifFalse: 0, value: 135))

@@ -50,7 +50,8 @@ package final class InterfaceMonitor {
     try LinkState.all(by: socket).first { $0.index == index }
   }
 
-  /// To poll(2) for POLLIN; `events()` never blocks.
+  /// The netlink socket's file descriptor. Poll it for POLLIN before calling `events()`, which
+  /// never blocks.
   package var descriptor: Int32 { socket.descriptor }
 
   /// The events since the last call, oldest first. Quoin's own renewals are omitted.
@@ -71,8 +72,8 @@ package final class InterfaceMonitor {
     return events
   }
 
-  /// After an overrun the kernel silently drops events until the queue is drained
-  /// (netlink_overrun()), so re-read the state only then.
+  /// Re-reads the link state after a receive buffer overrun. Call it only once the socket is
+  /// drained, because until then the kernel keeps dropping events silently (netlink_overrun()).
   private func resynchronize() throws(NetworkError) -> NetworkEvent {
     hasOverrun = false
     let link = try Self.link(interface.index, by: queries)

@@ -2,7 +2,8 @@
 ///
 /// Claim and release hooks alternate, starting with `claim`. A rejected claim runs neither.
 package struct AddressClaimState: Sendable {
-  /// The assignment requested from vipguard and not yet released.
+  /// The number of the address assignment that this host is claiming or holding, or nil if there is
+  /// none.
   package private(set) var number: UInt64?
   private var isHeld = false
 

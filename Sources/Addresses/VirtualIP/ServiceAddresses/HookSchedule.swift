@@ -1,9 +1,10 @@
 package import ClientProtocol
 package import Determinism
 
-/// When the hook of one address runs again, and what its failures mean for this node's health.
+/// Schedules the retries and periodic verification of a service address's hook program, and derives
+/// this node's health from the hook's failures.
 package struct HookSchedule: Sendable {
-  /// The first argument of a hook.
+  /// The action passed to the hook program as its first command-line argument.
   package enum Action: String, Sendable {
     case claim, verify, release
   }
@@ -18,7 +19,8 @@ package struct HookSchedule: Sendable {
   private var assignment: UInt64?
   private var failures: UInt64 = 0
 
-  /// - Parameter firstRetry: doubles with each failure, five times at most.
+  /// - Parameter firstRetry: the delay before a failed hook is first retried. The delay doubles
+  ///   with each further failure, up to 32 times this value.
   package init(firstRetry: TimeSpan = .seconds(5)) { self.firstRetry = firstRetry }
 
   /// - Parameter setupFailure: why the hook cannot run at all on this host.
@@ -41,7 +43,7 @@ package struct HookSchedule: Sendable {
     }
   }
 
-  /// The host holds the address, and runs the claim hook.
+  /// Records that this host has acquired the address and is starting the claim hook.
   package mutating func claimed(_ assignment: UInt64) {
     self.assignment = assignment
     nextDeadline = .distantFuture
@@ -58,7 +60,8 @@ package struct HookSchedule: Sendable {
   /// Records that the address was released.
   package mutating func released(at now: Instant) {
     assignment = nil
-    // Only a new claim can show that the hook works again, so the failure must expire.
+    // Let a recorded hook failure expire after a delay. Otherwise this node would stay unhealthy,
+    // and would not get the new assignment that it needs to run the hook again.
     nextDeadline = failure == nil ? .distantFuture : now + backOff * 6
   }
 
@@ -74,7 +77,8 @@ package struct HookSchedule: Sendable {
   }
 
   private mutating func scheduleNext(at now: Instant) {
-    // Hooks written before feature level 4 expect one claim per assignment.
+    // Retry a failed hook with backoff only if `hookFailureCounts` is set. Hooks written before
+    // feature level 4 introduced that option expect a single `claim` call per assignment.
     let delay = failure != nil && options.hookFailureCounts ? backOff : options.verifyInterval
     nextDeadline = delay.map { now + $0 } ?? .distantFuture
   }

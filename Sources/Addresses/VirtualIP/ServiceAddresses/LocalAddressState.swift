@@ -1,6 +1,7 @@
 package import Determinism
 
-/// An operation on one service address. The numbers identify assignments.
+/// An operation that the host must perform on one service address. Each `UInt64` is the number of
+/// the address assignment.
 package enum AddressLeaseAction: Hashable, Sendable {
   /// Claim the address until the deadline. The result is `claimed` or `refused`.
   case claim(UInt64, until: Instant)
@@ -26,14 +27,15 @@ struct LocalAddressState: Hashable, Sendable {
   private var phase = Phase.free
   /// This node's assignment number in the address table, if any.
   private(set) var number: UInt64?
-  /// The end of the sublease.
+  /// When this node's lease on the address, granted by the leader, expires.
   private var lease = Instant(nanoseconds: 0)
   /// The lease deadline last sent to the host.
   private var lastSentDeadline = Instant(nanoseconds: 0)
   /// The earliest retry after a rejected claim.
   private var retryAt = Instant(nanoseconds: 0)
-  /// When the address left behind by an exited vipguard expires. The guard may have sent a release
-  /// notice, so this assignment is never claimed again.
+  /// If vipguard exited during this assignment, the time by which the kernel has expired the
+  /// address. The assignment is never claimed again, because vipguard may already have notified the
+  /// peers of its release.
   private var orphanedUntil: Instant?
   private var hasReportedEnd = false
   /// Ended assignments not yet collected by `takeEnded`.
@@ -48,7 +50,8 @@ struct LocalAddressState: Hashable, Sendable {
     case .free:
       guard number != nil else { return .distantFuture }
       if let orphanedUntil { return hasReportedEnd ? .distantFuture : orphanedUntil }
-      // Without a sublease, wait for the leader's response.
+      // Schedule a claim retry only if the lease will still be valid then. Otherwise the leader's
+      // next lease renewal triggers the claim.
       return now < retryAt && retryAt < lease ? retryAt : .distantFuture
     case .claiming, .holding: return lease
     case .releasing: return .distantFuture
@@ -103,7 +106,7 @@ struct LocalAddressState: Hashable, Sendable {
         phase = .releasing(assignment)
         return .release(assignment)
       }
-      // Update the kernel only when the lease has grown enough.
+      // Limit kernel updates by renewing only once the lease has grown by 1/16 of its duration.
       guard isHolding, lease >= lastSentDeadline + leaseDuration / 16 else { return nil }
       lastSentDeadline = lease
       return .renew(assignment, until: lease)
@@ -131,7 +134,8 @@ struct LocalAddressState: Hashable, Sendable {
   }
 
   private mutating func finish(_ assignment: UInt64) {
-    // An exited guard may have left the address active, so other nodes must wait for its expiry.
+    // Do not report the assignment as ended if vipguard exited: the address may still be active on
+    // this host, so other nodes must wait for the lease to expire.
     if orphanedUntil == nil { ended.append(assignment) }
   }
 

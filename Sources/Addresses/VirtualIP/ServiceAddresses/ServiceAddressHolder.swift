@@ -9,7 +9,8 @@ package struct ServiceAddressAction: Hashable, Sendable {
   package let action: AddressLeaseAction
 }
 
-/// An event for one service address on this host. The numbers identify assignments.
+/// An event for one service address on this host. Each `UInt64` is the number of the address
+/// assignment.
 package enum ServiceAddressEvent: Hashable, Sendable {
   case claimed(UInt64)
   /// The claim was rejected or the address was lost. No cleanup is needed.
@@ -37,8 +38,8 @@ package struct ServiceAddressHolder: Hashable, Sendable {
   private var health = SortedMap<IPAddress, ServiceHealth>()
   /// Ended assignments, kept until the address table reflects them.
   private var released: [UInt64] = []
-  /// How long after a sublease this host may still serve an address if its processes crash or
-  /// freeze.
+  /// How long this host may keep serving an address after its lease has expired, if kvnode and
+  /// vipguard crash or freeze.
   package var expiryMargin = TimeSpan.zero
   /// When the in-flight report was sent.
   private var reportSentAt: Instant?

@@ -35,7 +35,8 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
 
   package init(_ times: ServiceAddressTiming) { self.times = times }
 
-  /// Called in the step in which this node is elected, and in every later step of the term.
+  /// Resets the scheduler when this node becomes leader of a new term. Repeated calls for the same
+  /// term have no effect.
   package mutating func becomeLeader(_ term: Term, at now: Instant) {
     guard term > self.term else { return }
     self.term = term
@@ -87,8 +88,8 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
   /// Whether `decide` could return a new result even if the address table is unchanged.
   package func isDue(at now: Instant) -> Bool { hasChanges || now >= nextDeadline }
 
-  /// Delays retries while earlier proposals wait in the log. Retrying would only lengthen the
-  /// backlog, until a slow cluster commits nothing else.
+  /// Postpones retries of timed-out proposals while earlier proposals are still waiting in the log.
+  /// In a slow cluster, retries would lengthen the backlog and crowd out other writes.
   package mutating func postponeRetries(at now: Instant) {
     for (address, last) in proposals
     where last.until <= now && now < last.until + times.proposalTimeout {
@@ -104,7 +105,7 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     hasChanges = false
     guard !entries.isEmpty else { return [] }
     let candidates = candidates(drained, leader: leader, at: now)
-    var placement = AddressPlacement(
+    var placement = AddressPlacementPlanner(
       entries, candidates, holders: holders(entries, at: now), at: now)
     let decisions = placement.decisions()
     // Re-evaluate when a node's report times out.
@@ -119,14 +120,15 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
   }
 
   private mutating func makeOperation(
-    _ decision: AddressPlacement.Decision, _ entry: ServiceAddressEntry, at now: Instant
+    _ decision: AddressPlacementPlanner.Decision, _ entry: ServiceAddressEntry, at now: Instant
   ) -> ServiceAddressOperation? {
     let address = entry.service.address
     var next: ServiceAddressOperation.Assignment?
     switch decision {
     case .stay:
-      // Reassign a non-renewable assignment to the same node: its revocation was lost, or an
-      // earlier leader revoked it for a reason that no longer applies.
+      // The address should stay on its node, but if its assignment can no longer be renewed, the
+      // node needs a new one. This happens when a proposed revocation was lost, or when an earlier
+      // leader revoked the assignment for a reason that no longer applies.
       guard let assignment = entry.hold,
         assignment.isRecalled || subleases.isClosed(assignment.number),
         let report = reports[assignment.node.number]?.report
@@ -160,7 +162,8 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
       return propose(.pass(address, over: assignment.number, next: next), entry, at: now)
     }
     scheduleWakeup(at: end, after: now)
-    // An unreachable holder would miss the revocation, and may return before its sublease expires.
+    // Do not revoke the assignment of an unreachable holder: the holder would not see the
+    // revocation, and can keep the address if it reconnects before its lease expires.
     guard isHolderAlive(assignment, at: now) else { return nil }
     // Stop renewing, so that the holder loses the address even if it sees the revocation late.
     subleases.close(assignment.number)
@@ -171,7 +174,8 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
   /// Whether all candidates for an unassigned address have reported their health or timed out.
   private mutating func hasEnoughReports(_ entry: ServiceAddressEntry, at now: Instant) -> Bool {
     let service = entry.service
-    // Nodes send no reports while no address exists, so a silent node may be alive.
+    // Wait for configured nodes without a recent report too. Nodes send no reports until the first
+    // service address is defined, so such a node may well be alive.
     let isReportMissing = service.nodes.contains { node in
       guard let last = reports[node.number] else { return true }
       return now >= last.at + times.reportTimeout
@@ -258,7 +262,8 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     }
   }
 
-  /// The addresses that could not fail over, although other nodes are meant to take them.
+  /// Returns a warning for each address that cannot fail over because all of its standby nodes are
+  /// unavailable.
   package func withoutStandby(_ entries: [ServiceAddressEntry]) -> [String] {
     entries.compactMap { entry in
       let service = entry.service
@@ -268,7 +273,8 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
         let isStandby = node != holder && (service.nodes.isEmpty || service.nodes.contains(node))
         return isStandby ? received.report.health[service.address]?.state : nil
       }
-      // A check may fail on a standby by design, as that of a database's primary does.
+      // A standby that fails a configured health check still counts as available, because some
+      // checks pass on only one node by design, such as "is this the primary database?".
       let allUnavailable = others.allSatisfy {
         $0 == .unable || $0 == .failing && service.check == nil
       }
@@ -284,7 +290,8 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     at now: Instant
   ) -> ServiceAddressOverview {
     let present = candidates(drained, leader: leader, at: now)
-    let placement = AddressPlacement(entries, present, holders: holders(entries, at: now), at: now)
+    let placement = AddressPlacementPlanner(
+      entries, present, holders: holders(entries, at: now), at: now)
     let nodes = reports.keys.map { NodeID($0) } + drained.filter { reports[$0.number] == nil }
     return ServiceAddressOverview(
       lines: entries.map {

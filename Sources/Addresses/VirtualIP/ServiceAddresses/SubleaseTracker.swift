@@ -47,7 +47,8 @@ struct SubleaseTracker: Hashable, Sendable {
   mutating func release(_ number: UInt64) {
     guard !released.contains(number) else { return }
     released.append(number)
-    // A release notice may arrive before this node has applied the assignment's entry.
+    // Keep a bounded history of releases, including those of unknown assignments: a release notice
+    // may arrive before this node has applied the log entry that created the assignment.
     if released.count > Self.releaseHistorySize { released.removeFirst() }
   }
 
@@ -55,8 +56,9 @@ struct SubleaseTracker: Hashable, Sendable {
 
   func isReleased(_ number: UInt64) -> Bool { released.contains(number) }
 
-  /// When the assignment has certainly expired, even if its holder crashed.
-  /// - Parameter stopTimeout: how long its managed unit may outlast the address.
+  /// Returns the time by which the assignment has certainly expired, even if its holder crashed.
+  ///
+  /// - Parameter stopTimeout: the additional time that the address's systemd unit may need to stop.
   func end(of assignment: AddressAssignment, stopTimeout: TimeSpan = .zero) -> Instant {
     if released.contains(assignment.number) { return Instant(nanoseconds: 0) }
     return max(electedAt, renewedAt[assignment.number] ?? electedAt)

@@ -11,7 +11,8 @@ package struct InputFile: ~Copyable {
   let name: String
   private let monitor: any ProgressMonitor
 
-  /// - Parameter monitor: can interrupt a wait for input.
+  /// Opens `path` for reading.
+  /// - Parameter monitor: Polled while waiting for input, so that the user can interrupt the wait.
   package init(_ path: String, monitor: any ProgressMonitor) throws(CommandFailure) {
     self.monitor = monitor
     name = path == "-" ? "standard input" : path

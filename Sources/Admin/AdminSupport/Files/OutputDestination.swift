@@ -8,7 +8,7 @@ internal import SystemPackage
 package final class OutputDestination {
   /// The destination's name in messages.
   package let name: String
-  /// The regular file, which need not exist; nil for a stream.
+  /// The path of the output file, which may not exist yet. Nil if the destination is a stream.
   package let path: String?
   private let stream: FileDescriptor?
 
@@ -19,7 +19,8 @@ package final class OutputDestination {
     case special
   }
 
-  /// Opens a stream, which for a FIFO waits for a reader. Refuses a terminal.
+  /// Resolves the destination, and opens it if it is a stream. Opening a FIFO blocks until it has a
+  /// reader. Throws for a terminal, because the output is binary.
   package init(_ name: String) throws(CommandFailure) {
     self.name = name == "-" ? "standard output" : name
     let descriptor: CInt
@@ -41,7 +42,8 @@ package final class OutputDestination {
 
   deinit { try? stream?.close() }
 
-  /// The path to replace, for a file that is read again later and so cannot be a stream.
+  /// Resolves `name` to the path of a regular file, and throws if it is a stream. Used for output
+  /// that must be read back later.
   package static func regularFile(_ name: String) throws(CommandFailure) -> String {
     guard case .file(let path) = try kind(of: name) else {
       throw CommandFailure("\(name) is not a regular file: specify a regular file", status: .usage)
@@ -58,7 +60,7 @@ package final class OutputDestination {
     }
   }
 
-  /// Makes what the stream has received durable, if it is a file or a disk.
+  /// Flushes the stream with fsync(2). Does nothing if the stream cannot be synced, such as a pipe.
   package func sync() throws(CommandFailure) {
     guard let stream, fsync(stream.rawValue) != 0, errno != EINVAL, errno != EROFS else { return }
     throw Self.failure(name, Errno(rawValue: errno))

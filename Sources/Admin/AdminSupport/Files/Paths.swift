@@ -3,7 +3,7 @@ internal import SystemPackage
 
 /// Helpers for user-supplied paths.
 package enum Paths {
-  /// `path` relative to the working directory, normalized. Symbolic links are not resolved.
+  /// Returns `path` as a normalized absolute path. Symbolic links are not resolved.
   package static func absolute(_ path: String) throws(CommandFailure) -> String {
     guard !path.isEmpty else {
       throw CommandFailure(

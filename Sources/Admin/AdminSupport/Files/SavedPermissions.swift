@@ -6,7 +6,7 @@ package struct SavedPermissions: Equatable {
   private let group: UInt32
   private let mode: UInt32
 
-  /// Nil if nothing can be found at `path`.
+  /// Reads the owner, group and mode of `path`. Returns nil if stat(2) fails.
   package init?(of path: String) {
     var status = stat()
     guard stat(path, &status) == 0 else { return nil }

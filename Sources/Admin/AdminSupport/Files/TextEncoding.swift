@@ -43,7 +43,7 @@ package struct TextEncoding: Hashable, Sendable {
 }
 
 extension TextEncoding {
-  /// Nil unless iconv knows the name, or it is `bytes`.
+  /// Parses an encoding name. Returns nil unless the name is `bytes` or is supported by iconv(3).
   package init?(argument: String) {
     switch argument.lowercased() {
     case "utf-8", "utf8": self = .utf8

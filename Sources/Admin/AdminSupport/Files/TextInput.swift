@@ -39,7 +39,7 @@ package struct TextInput: ~Copyable {
     hasStarted = false
   }
 
-  /// The next chunk; empty at the end.
+  /// Returns the next chunk of text, or an empty array at the end of the input.
   package mutating func read() throws(CommandFailure) -> [UInt8] {
     while true {
       var chunk = try file.read()

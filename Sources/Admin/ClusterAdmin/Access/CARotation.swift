@@ -19,7 +19,7 @@ package struct CARotation {
   private let dialer: Dialer
   private static let timeout: Duration = .seconds(10)
 
-  /// - Parameter directory: holds the data of this machine's nodes.
+  /// - Parameter directory: The parent of the data directories of this machine's nodes.
   package init(in directory: String, monitor: any ProgressMonitor, dialer: Dialer)
     throws(CommandFailure)
   {
@@ -65,7 +65,8 @@ package struct CARotation {
     return CACertificate(next)
   }
 
-  /// Makes every member use only the CA that `begin` has made.
+  /// Completes the rotation: every member switches to the new CA, `next`, and stops trusting the
+  /// old one.
   package func finish(_ next: CertificateAuthority) async throws {
     guard try certificateDirectory.trustedCAs().contains(CACertificate(next)) else {
       try certificateDirectory.record(nil)
@@ -73,12 +74,13 @@ package struct CARotation {
         "the CA rotation started on this machine was interrupted or abandoned, so clients do "
           + "not have the new CA; start again with kvctl ca rotate; nothing was changed")
     }
-    // This node goes last: until all have switched, it can sign with a CA that all trust.
+    // Update the local node last. Update requests are signed with its current CA, which must remain
+    // one that every member trusts.
     let members = try await members().sorted {
       $0.id.number != localNode.id && $1.id.number == localNode.id
     }
     if try CACertificate(current()) != CACertificate(next) {
-      // Members that have joined since have only the old CA.
+      // Distribute both CAs again, because members that joined after `begin` trust only the old CA.
       try await update(members, trusting: oldAndNewCAs(next))
       try await update(members, trusting: oldAndNewCAs(next).reversed(), signingWith: next)
     }
@@ -140,22 +142,23 @@ package struct CARotation {
     }
   }
 
-  /// Installs the replacement for a compromised CA on another member's machine. The token pins the
-  /// new CA, so the old one is not trusted for this.
+  /// Fetches and installs the CA that replaces a compromised one. The server is verified by the new
+  /// CA's fingerprint in the token, not by the old CA.
   package func adoptReplacement(_ token: JoinToken) async throws {
     let isRepeated = try current().fingerprint == token.fingerprint
     try await install(isRepeated ? current() : NodeEnrollment.redeem(token, dialer: dialer).ca)
-    // The key of a planned rotation may have been stolen as well.
+    // Discard any pending planned rotation, because its new CA key may have been stolen too.
     if try certificateDirectory.rotation()?.isCompromised == false {
       try certificateDirectory.record(nil)
     }
   }
 
-  /// The nodes are restarted, because their open connections may be an attacker's.
+  /// Stops the local nodes, installs `ca`, and restarts them if systemd manages them. Stopping
+  /// closes any connections that an attacker opened using the compromised CA.
   private func install(_ ca: CertificateAuthority) async throws {
     let nodes = try LocalNode.all(in: directory)
-    let isManaged = localNode.isInstalled && ServiceManager.isPresent
-    if isManaged { try await ServiceManager.stop() }
+    let isManaged = localNode.isInstalled && SystemdController.isPresent
+    if isManaged { try await SystemdController.stop() }
     for node in nodes {
       guard let process = try NodeProcess.running(on: node.data) else { continue }
       try process.signal(SIGTERM)
@@ -166,14 +169,15 @@ package struct CARotation {
       }
     }
     for node in nodes { try node.certificateDirectory.replace(with: ca) }
-    guard !isManaged else { return try await ServiceManager.start(restarting: false) }
+    guard !isManaged else { return try await SystemdController.start(restarting: false) }
     monitor.warn("the nodes in \(directory) were stopped: start them again")
   }
 
   /// Gives root a new password and invalidates every login token.
   /// - Returns: the file with the password; nil if the cluster has no user root.
   package func finishCompromised() async throws -> String? {
-    // With the maximum number of users, revoking tokens takes ten large log entries.
+    // Use a longer timeout: with the maximum number of users, revoking login tokens takes ten large
+    // log entries.
     let cluster = try localNode.adminClient(within: Self.timeout * 6, dialer: dialer)
     let users = try await cluster.users()
     var file: String?

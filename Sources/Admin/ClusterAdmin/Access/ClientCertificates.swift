@@ -10,7 +10,7 @@ package final class ClientCertificates: Sendable {
   private let load: @Sendable (_ previous: ClientEncryption, Date) throws -> ClientEncryption
   private let latest: Mutex<ClientEncryption>
 
-  /// Settings that never change.
+  /// Uses fixed TLS settings that are never reloaded.
   package init(_ fixed: ClientEncryption) {
     latest = Mutex(fixed)
     load = { previous, _ in previous }
@@ -73,7 +73,8 @@ package final class ClientCertificates: Sendable {
     self.init(try Self.root(by: ca, trusting: trusted, at: Date()))
   }
 
-  /// While files are missing or only half replaced, the last usable ones stay in use.
+  /// Reloads and returns the TLS settings. If the files are missing or only partly replaced,
+  /// returns the last valid settings.
   func current(at now: Date = Date()) -> ClientEncryption {
     latest.withLock { latest in
       if let found = try? load(latest, now), found != latest,

@@ -7,20 +7,20 @@ internal import PosixStorage
 /// A named cluster saved by `kvctl login`: its endpoints and trusted CA.
 package struct ClusterContext: Sendable {
   /// The CA against which node certificates are verified.
-  package enum Trust: Equatable, Sendable {
+  package enum TrustAnchor: Equatable, Sendable {
     /// The system trust store. Also used for plaintext endpoints.
     case system
     /// The cluster's own CA, in PEM.
     case cluster(String)
-    /// The CAs of a file that the user has named, in PEM.
+    /// PEM-encoded CA certificates from a user-specified file.
     case custom(String)
   }
 
   package let name: String
   package let endpoints: [Endpoint]
-  package let trust: Trust
+  package let trust: TrustAnchor
 
-  package init(name: String, endpoints: [Endpoint], trust: Trust) throws(CommandFailure) {
+  package init(name: String, endpoints: [Endpoint], trust: TrustAnchor) throws(CommandFailure) {
     try Self.check(name)
     (self.name, self.endpoints, self.trust) = (name, endpoints, trust)
   }
@@ -39,8 +39,8 @@ package struct ClusterContext: Sendable {
           + "kvctl login URL", status: .usage)
     }
     let trust =
-      UserConfigDirectory.read(directory + "/cluster-ca.pem").map(Trust.cluster)
-      ?? UserConfigDirectory.read(directory + "/ca.pem").map(Trust.custom)
+      UserConfigDirectory.read(directory + "/cluster-ca.pem").map(TrustAnchor.cluster)
+      ?? UserConfigDirectory.read(directory + "/ca.pem").map(TrustAnchor.custom)
     try self.init(name: name, endpoints: endpoints, trust: trust ?? .system)
   }
 
@@ -95,7 +95,7 @@ package struct ClusterContext: Sendable {
     rmdir(directory)
   }
 
-  /// Makes `dialer` verify nodes as the context says.
+  /// Configures `dialer` with this context's trusted CA and the given client certificate.
   package func activate(certificate: String?, key: String?, dialer: Dialer) throws(CommandFailure) {
     guard endpoints.contains(where: \.isSecure) else { return }
     var base = ClientEncryption()
@@ -109,7 +109,7 @@ package struct ClusterContext: Sendable {
   }
 }
 
-extension ClusterContext.Trust {
+extension ClusterContext.TrustAnchor {
   /// Determines which CA signed the certificate of the node at `endpoint`.
   ///
   /// - Parameter confirm: throws unless the user trusts a CA with this fingerprint.

@@ -27,14 +27,15 @@ package final class Dialer: Sendable {
     encryption.withLock { $0 = certificates }
   }
 
-  /// For the benchmark, which opens its own connections.
+  /// A TLS connector with this dialer's settings, for the benchmark, which opens its own
+  /// connections.
   package var transport: TLSConnector { TLSConnector(following: { self.settings }) }
 
   var settings: ClientEncryption {
     encryption.withLock { $0 }?.current() ?? ClientEncryption()
   }
 
-  /// A client of one node.
+  /// Returns a client that connects only to `endpoint`.
   package func client(_ endpoint: Endpoint, within deadline: Duration) -> KeyValueClient {
     KeyValueClient(
       ClientConfiguration(
@@ -42,7 +43,7 @@ package final class Dialer: Sendable {
         dialer: self))
   }
 
-  /// The same endpoints, encrypted if this dialer encrypts.
+  /// Returns `endpoints`, marked as secure if this dialer uses TLS.
   package func secured(_ endpoints: [Endpoint]) -> [Endpoint] {
     guard isEncrypted else { return endpoints }
     return endpoints.map { endpoint in
@@ -72,13 +73,15 @@ package final class Dialer: Sendable {
   /// The sockets that a connection to `endpoint` reaches.
   static func sockets(_ all: [ListeningSocket], at endpoint: Endpoint) -> [ListeningSocket] {
     let candidates = all.filter { $0.port == endpoint.port }
-    // A name is looked up only if it could matter, and as a node looks up its listen address.
+    // Resolve a host name only if a socket listens on the port. Use the same resolver that kvnode
+    // uses for its listen address.
     guard !candidates.isEmpty,
       let address = IPAddress(endpoint.host)
         ?? (try? SocketAddress.makeAddressResolvingHost(endpoint.host, port: 0))?.ipAddress
         .flatMap({ IPAddress($0) })
     else { return [] }
-    // A wildcard serves only the addresses of this machine.
+    // A socket bound to a wildcard address matches only if the destination is an address of this
+    // machine.
     let isLocal = address.isLoopback || address.isUnspecified || HostInterface.isAssigned(address)
     return candidates.filter {
       $0.address == address || isLocal && $0.serves(address, endpoint.port)
@@ -107,7 +110,8 @@ package final class Dialer: Sendable {
 }
 
 extension ClientConfiguration {
-  /// Follows the dialer's certificates and credentials, including later changes to them.
+  /// Creates a configuration that uses the dialer's certificates and credentials, including later
+  /// changes to them.
   package init(
     toward endpoints: [Endpoint], deadline: Duration, replyTimeout: Duration = .seconds(2),
     dialer: Dialer

@@ -27,7 +27,7 @@ package enum LoginFile {
     }
   }
 
-  /// The token that is kept for the cluster at these endpoints.
+  /// Returns the saved login token for the cluster at `endpoints`, if any.
   package static func token(for endpoints: [Endpoint]) -> String? {
     lines().last { isUsable($0.cluster, at: endpoints) }?.token
   }

@@ -7,7 +7,7 @@ internal import NodeConfig
 
 /// The node.yaml of a machine that is being set up. Existing settings and comments are preserved.
 struct MachineConfiguration {
-  typealias Values = [(key: ConfigurationKey, value: String)]
+  typealias SettingValues = [(key: ConfigurationKey, value: String)]
 
   let path: String
   /// The file's contents before setup, or nil if it did not exist.
@@ -37,7 +37,7 @@ struct MachineConfiguration {
     }
   }
 
-  func revised(with values: Values) throws(CommandFailure) -> ConfigurationFile {
+  func revised(with values: SettingValues) throws(CommandFailure) -> ConfigurationFile {
     guard let file = base.merging(values) else {
       let key = values.first { base.merging([$0]) == nil } ?? values[0]
       throw CommandFailure(
@@ -49,13 +49,16 @@ struct MachineConfiguration {
 
   func write(_ file: ConfigurationFile, in transaction: SetupTransaction) throws(CommandFailure) {
     try transaction.write(file.text, to: path)
-    // The node's user must be able to read it, whatever the umask.
+    // Make a new configuration file readable by the user that kvnode runs as, regardless of the
+    // umask.
     if original == nil { chmod(path, 0o644) }
   }
 
-  /// Returns the settings for a VIP on the interface in its subnet. Empty if `text` is "none".
-  /// - Parameter text: comma-separated addresses, each with an optional prefix length.
-  static func virtualAddress(_ text: String, forHost host: String) throws(CommandFailure) -> Values
+  /// Returns the `vip` settings, using the network interface whose subnet contains the VIP. Empty
+  /// if `text` is "none".
+  /// - Parameter text: Comma-separated addresses, each with an optional prefix length.
+  static func virtualAddress(_ text: String, forHost host: String) throws(CommandFailure)
+    -> SettingValues
   {
     guard text != "none" else { return [] }
     let addresses = text.split(separator: ",").map { word in
@@ -77,13 +80,16 @@ struct MachineConfiguration {
     return [(.vipMode, "interface"), (.vipAddress, list), (.vipInterface, interface)]
   }
 
-  /// The `addresses` settings for a list of networks. Without one, a new installation allows its
-  /// own subnet, and programs from a directory that only root can fill.
-  func serviceNetworks(_ text: String?, forHost host: String) throws(CommandFailure) -> Values {
-    let programs: Values =
+  /// Returns the `addresses` settings for the comma-separated networks in `text`. If `text` is nil,
+  /// a new installation allows service addresses in the host's own subnet. The program directory
+  /// defaults to one that only root can write to.
+  func serviceNetworks(_ text: String?, forHost host: String) throws(CommandFailure)
+    -> SettingValues
+  {
+    let programs: SettingValues =
       base[.addressesPrograms] == nil ? [(.addressesPrograms, "/etc/quoin/programs")] : []
     guard let text else {
-      guard ServiceManager.isPresent, original == nil, let own = IPAddress(host),
+      guard SystemdController.isPresent, original == nil, let own = IPAddress(host),
         let network = HostInterface.subnet(of: own)?.network
       else { return [] }
       return [(.addressesNetworks, "\(network)")] + programs
@@ -98,17 +104,18 @@ struct MachineConfiguration {
     return [(.addressesNetworks, text)] + programs
   }
 
-  /// The settings that this machine inherits from a member. Its own `vip` and `backup` sections
-  /// take precedence.
-  /// - Parameter needsVIP: false for a machine that has been given one, or that never leads.
+  /// Returns the settings that this machine inherits from an existing member. Local `vip` and
+  /// `backup` sections take precedence.
+  /// - Parameter needsVIP: False if a VIP was specified explicitly, or if this node never becomes
+  ///   leader.
   func inherited(
     from shared: [String: String], forHost host: String, needsVIP: Bool
-  ) throws(CommandFailure) -> Values {
+  ) throws(CommandFailure) -> SettingValues {
     var skipped = ["vip", "backup"].filter(base.hasSection)
     let address = shared[ConfigurationKey.vipAddress.rawValue]
     let mode = shared[ConfigurationKey.vipMode.rawValue]
     if !needsVIP || address == nil { skipped.append("vip") }
-    var values: Values = ConfigurationKey.inherited.compactMap { key in
+    var values: SettingValues = ConfigurationKey.inherited.compactMap { key in
       skipped.contains(key.section) ? nil : shared[key.rawValue].map { (key, $0) }
     }
     guard !skipped.contains("vip"), let address else { return values }

@@ -19,8 +19,8 @@ extension MachineSetup {
     package let voters: Int
   }
 
-  /// Joins a cluster with TLS. The token is needed only once: its certificates stay when a later
-  /// step fails.
+  /// Joins a cluster that uses TLS. The certificates obtained with the single-use token are kept if
+  /// a later step fails, so the join can be retried.
   package func join(with token: JoinToken, as targetRole: MemberTargetRole) async throws
     -> JoinResult
   {
@@ -50,7 +50,8 @@ extension MachineSetup {
     return try await join(id, through: cluster, as: targetRole)
   }
 
-  /// Joins a cluster without TLS, or configures a node again that has its data and certificates.
+  /// Joins a cluster that does not use TLS, or reconfigures a node that already has data and
+  /// certificates.
   package func join(
     through member: () throws -> KeyValueClient, as targetRole: MemberTargetRole
   ) async throws -> JoinResult {
@@ -97,25 +98,26 @@ extension MachineSetup {
           + "move the other nodes' directories away, or choose another --data; nothing was changed"
           + (token == nil ? "" : ", and the token was not used"))
     }
-    if !ServiceManager.isPresent { try OfflineNodeOperations.checkIsIdle(existing.data) }
+    if !SystemdController.isPresent { try OfflineNodeOperations.checkIsIdle(existing.data) }
     // Redeem the token first, so that an already used one fails before anything changes.
     var enrollment: NodeEnrollment?
     if let token {
       enrollment = try await NodeEnrollment.redeem(token, dialer: dialer)
       transaction.note = "the token is used up: create another with kvctl member token"
     }
-    if ServiceManager.isPresent {
-      try await transaction.recordRunning(ServiceManager.unit)
-      try await ServiceManager.stop()
+    if SystemdController.isPresent {
+      try await transaction.recordRunning(SystemdController.unit)
+      try await SystemdController.stop()
     }
     try moveAside(existing)
     if let enrollment { try store(enrollment, as: enrollment.node) }
   }
 
-  /// Also false if the node cannot report epochs, as in earlier releases. The data is then kept.
+  /// Whether the server reports the recovery epoch as dismissed. Returns false if it cannot report
+  /// epochs, as in earlier releases, so that the local data is kept.
   private static func isDismissed(_ epoch: ClusterID, by client: KeyValueClient) async -> Bool {
     let report = try? await client.epochReport()
-    return report?.epochs.contains(EpochReport.Epoch(epoch, .dismissed)) == true
+    return report?.epochs.contains(EpochReport.DetectedEpoch(epoch, .dismissed)) == true
   }
 
   private func moveAside(_ existing: LocalNode) throws(CommandFailure) {
@@ -133,11 +135,14 @@ extension MachineSetup {
     monitor.warn("the old data is in \(aside); it may have writes that the joined cluster lacks")
   }
 
-  /// - Parameter others: directories that were there before this attempt.
+  /// Undoes `moveAside` by restoring the old data directory.
+  /// - Parameter others: Node directories that existed before this join attempt and must not be
+  ///   removed.
   private func moveBack(_ aside: String, to data: String, keeping others: [String])
     throws(CommandFailure)
   {
-    // Without data, a new directory has at most the certificates of this attempt.
+    // Remove the directories created by this join attempt. Without an identity file, they contain
+    // at most certificates.
     for path in try LocalCluster.dataDirectories(directory)
     where !others.contains(path) && access(path + "/identity", F_OK) != 0 {
       try SetupTransaction.emptyNode(path)
@@ -153,7 +158,8 @@ extension MachineSetup {
 
   private var timeout: Duration { .seconds(10) }
 
-  /// A member with this machine's address is this machine, or the one that it replaces.
+  /// Returns the ID of the member registered with this machine's peer address. That member is
+  /// either this machine or the one it replaces.
   private func ownID(in membership: MembershipResponse) -> UInt64? {
     membership.members.first { $0.peerAddress == "\(peer)" }?.id.number
   }
@@ -171,7 +177,8 @@ extension MachineSetup {
     let path = "\(directory)/n\(id)"
     try enrollment.write(for: file(id), in: path)
     dialer.encrypt(try ClientCertificates(of: CertificateDirectory(in: path), at: .now))
-    // The other directories contain at most the certificates of earlier attempts.
+    // Remove the other node directories, which contain at most certificates from earlier join
+    // attempts.
     for other in try LocalCluster.dataDirectories(directory) where other != path {
       try DirectoryRemoval.removeNode(other)
     }
@@ -204,9 +211,11 @@ extension MachineSetup {
     try await start(id, inherited: inherited(from: cluster, status, isVoter: goal == .voter))
     var waiter = MembershipChangeWaiter(node: node, goal: goal, monitor: monitor)
     do {
-      // A node with data responds only once it has a leader, which may need its new address first.
+      // Wait only for an empty node. A node with data responds only once it has a leader, and the
+      // leader may need the node's new address before it can connect.
       let found = existing == nil ? try await waitForResponse() : nil
-      // The leader notices by itself that a member has a new disk.
+      // Wait until the membership lists the node's new disk. No request is needed, because the
+      // leader detects a replaced disk automatically.
       waiter.disk = found?.disk
       if member == nil { try transaction.checkIsNotInterrupted() }
       if let found, member == nil {
@@ -219,7 +228,8 @@ extension MachineSetup {
       transaction.isCommitted = (error as? ClientError)?.outcome == .unknown
       throw error
     }
-    // The member may count toward the quorum from now on, so it stays unless the leader removes it.
+    // The member may now count toward the quorum, so do not roll the setup back unless the leader
+    // removes the member.
     transaction.isCommitted = true
     do throws(CommandFailure) {
       try await waiter.wait(cluster, until: .now + Limits.joinTimeout)
@@ -227,8 +237,8 @@ extension MachineSetup {
       transaction.isCommitted = (try? await cluster.members()).map(waiter.state) != .removed
       throw error
     }
-    // A learner is a member once the change is committed, which may be before the leader has
-    // contacted it.
+    // Wait until a new learner has a leader: the membership change can commit before the leader
+    // first contacts the learner.
     let end = ContinuousClock.now + timeout
     while goal == .learner, .now < end, try await waitForResponse().hasLeader == false {
       try await Task.sleep(for: .milliseconds(100))
@@ -240,7 +250,8 @@ extension MachineSetup {
       voters: latest.nodes.count { $0.standing == .voter })
   }
 
-  /// Setup neither promotes nor demotes an existing member.
+  /// Returns the member status that the node should reach. Setup never promotes or demotes an
+  /// existing member.
   static func goal(
     of node: NodeID, currently status: MemberStatus?, targetRole: MemberTargetRole
   ) throws(CommandFailure) -> MemberStatus {
@@ -252,8 +263,8 @@ extension MachineSetup {
     return targetRole == .learner || status == .learner ? .learner : .voter
   }
 
-  /// A cluster that has just been created, or has just lost the machine that is being replaced,
-  /// needs a moment for its election.
+  /// Polls the cluster status until there is a reachable leader. An election may be in progress if
+  /// the cluster is new or has just lost the machine being replaced.
   private func statusWithLeader(of cluster: KeyValueClient) async throws -> ClusterStatus {
     let end = ContinuousClock.now + timeout
     while true {
@@ -271,8 +282,9 @@ extension MachineSetup {
 
   private func inherited(
     from cluster: KeyValueClient, _ status: ClusterStatus, isVoter: Bool
-  ) async throws -> MachineConfiguration.Values {
-    // A configured node keeps what its operator has changed since.
+  ) async throws -> MachineConfiguration.SettingValues {
+    // An already configured node inherits no settings, so that the operator's later edits are
+    // preserved.
     guard existing == nil || configuration.original == nil else { return [] }
     var shared: [String: String] = [:]
     do throws(ClientError) { shared = try await cluster.sharedSettings() } catch {

@@ -8,8 +8,8 @@ package import NodeConfig
 internal import PosixStorage
 internal import SystemPackage
 
-/// Turns an installed package into a node: writes its configuration and data, and starts its
-/// service. It checks what it can first, records each change in a transaction, and may be repeated.
+/// Sets up this machine as a node: writes the configuration and data directory, and starts the
+/// systemd unit. Setup validates first, records each change for rollback, and is safe to repeat.
 package struct MachineSetup {
   /// The options of `kvctl setup`.
   package struct Options {
@@ -31,7 +31,7 @@ package struct MachineSetup {
 
   /// The absolute path of the parent of the node's data directory, `n<ID>`.
   package let directory: String
-  /// The node that has data here already.
+  /// The node whose data is already in `directory`, if any.
   package let existing: LocalNode?
   let client: HostPort
   let peer: HostPort
@@ -41,14 +41,15 @@ package struct MachineSetup {
   let dialer: Dialer
   let transaction: SetupTransaction
   private let hosting: ServiceAddressHostSetup
-  private let chosen: MachineConfiguration.Values
+  private let chosen: MachineConfiguration.SettingValues
 
-  /// Changes nothing, except to finish an interrupted creation.
+  /// Validates the options and the machine. Makes no changes, except to finish an interrupted
+  /// cluster creation.
   package init(
     client: HostPort, peer: HostPort, _ options: Options, in transaction: SetupTransaction,
     monitor: any ProgressMonitor, dialer: Dialer
   ) async throws(CommandFailure) {
-    guard !ServiceManager.isPresent || geteuid() == 0 else {
+    guard !SystemdController.isPresent || geteuid() == 0 else {
       throw CommandFailure("setup configures a system service: run it as root", status: .usage)
     }
     (self.client, self.peer, self.monitor) = (client, peer, monitor)
@@ -86,7 +87,8 @@ package struct MachineSetup {
     return file?.data.map { access($0 + "/identity", F_OK) == 0 } == true ? file : nil
   }
 
-  /// A node that an interrupted join has left running may be formatting its directory.
+  /// Waits up to 10 seconds for a node left running by an interrupted join to finish formatting its
+  /// data directory.
   private static func awaitFormatting(in directory: String) async {
     for _ in 0..<100 {
       guard case .occupied? = try? ClusterCreation.inspect(directory),
@@ -100,7 +102,7 @@ package struct MachineSetup {
 
   private static func checked(directory: String, _ flag: String) throws(CommandFailure) -> String {
     let path = try Paths.absolute(directory)
-    guard ServiceManager.isPresent else { return path }
+    guard SystemdController.isPresent else { return path }
     let hidden = ["/home", "/root", "/tmp", "/var/tmp"].first { (path + "/").hasPrefix($0 + "/") }
     guard hidden == nil, !path.contains(where: { $0.isWhitespace || "%\"'\\".contains($0) }) else {
       let problem =
@@ -122,7 +124,8 @@ package struct MachineSetup {
     }
     guard let existing else {
       try ClusterCreation(directory: directory, nodes: [file(1)]).checkIsFree()
-      // A node that an earlier attempt has left waiting is restarted.
+      // Skip the port check if a node from an earlier setup attempt is still running: setup will
+      // restart that node.
       guard try configured?.data.flatMap(NodeProcess.running) == nil else { return }
       return try await PortAvailabilityCheck.checkAreFree(
         [client, peer],
@@ -182,13 +185,14 @@ package struct MachineSetup {
       .sorted { ($0.element.key.section, $0.offset) < ($1.element.key.section, $1.offset) }
     let revised = try configuration.revised(with: file(id).values + values.map(\.element))
     let directories = [directory] + (revised[.backupTo].map { [$0] } ?? [])
-    if ServiceManager.isPresent { try await transaction.recordRunning(ServiceManager.unit) }
+    if SystemdController.isPresent { try await transaction.recordRunning(SystemdController.unit) }
     for path in directories { try prepare(path) }
     if existing == nil, !isNewCluster {
       transaction.recordNewNode(in: "\(directory)/n\(id)")
     }
     if isNewCluster, let backups = revised[.backupTo], Self.isEmpty(backups) {
-      // Backups of a cluster that was undone would be mistaken for those of the next one.
+      // On rollback, delete this cluster's backups, so that they are not mistaken for those of the
+      // next cluster created here.
       transaction.onUndo { try DirectoryRemoval.empty(backups) { $0 != "lost+found" } }
     }
     try configuration.write(revised, in: transaction)
@@ -196,25 +200,26 @@ package struct MachineSetup {
     if existing != nil, isChanged {
       monitor.warn("\(configuration.path) has changed; restarting the node")
     }
-    guard ServiceManager.isPresent else {
+    guard SystemdController.isPresent else {
       return monitor.warn(
         "systemd is not running: start the node manually with: kvnode --config "
           + "\(configuration.path)")
     }
-    try await ServiceManager.allow(directories, in: transaction)
+    try await SystemdController.allow(directories, in: transaction)
     try await hosting.apply(revised)
     try await startService(restarting: existing == nil || isChanged)
   }
 
   private func startService(restarting: Bool) async throws(CommandFailure) {
     try transaction.checkIsNotInterrupted()
-    // The node's unit starts the guard's.
-    for unit in [ServiceManager.guardUnit, ServiceManager.unit] {
+    // Record both systemd units for rollback, because starting kvnode's unit also starts
+    // vipguard's.
+    for unit in [SystemdController.guardUnit, SystemdController.unit] {
       try await transaction.recordStopped(unit)
     }
-    if restarting { transaction.onUndo { try await ServiceManager.stop() } }
-    try await ServiceManager.start(restarting: restarting, monitor: monitor)
-    try await transaction.enable(ServiceManager.unit)
+    if restarting { transaction.onUndo { try await SystemdController.stop() } }
+    try await SystemdController.start(restarting: restarting, monitor: monitor)
+    try await transaction.enable(SystemdController.unit)
     try transaction.checkIsNotInterrupted()
   }
 
@@ -232,15 +237,16 @@ package struct MachineSetup {
     do { try PosixFileSystem(root: path).makeRoot() } catch {
       throw CommandFailure("cannot create \(path): \(error)")
     }
-    // The service's user must be able to pass through them.
+    // Make the new parent directories traversable by the user that kvnode runs as.
     for parent in newParents { chmod(parent, 0o755) }
-    guard geteuid() == 0, let user = getpwnam(ServiceManager.user)?.pointee, Self.isEmpty(path)
+    guard geteuid() == 0, let user = getpwnam(SystemdController.user)?.pointee, Self.isEmpty(path)
     else { return }
     _ = chown(path, user.pw_uid, user.pw_gid)
     chmod(path, 0o750)
   }
 
-  /// Waits until the node responds, which without systemd is when the operator has started it.
+  /// Waits until the local node responds. Without systemd, the operator must start the node during
+  /// this wait.
   func waitForResponse() async throws(CommandFailure) -> NodeInfoResponse {
     let endpoint = Endpoint(self.client)
     let client = dialer.client(endpoint, within: .seconds(1))
@@ -252,7 +258,7 @@ package struct MachineSetup {
       guard ContinuousClock.now < end else {
         throw CommandFailure(
           "the node does not respond at \(endpoint); check journalctl -u "
-            + "\(ServiceManager.unit), and repeat the command", status: .unavailable)
+            + "\(SystemdController.unit), and repeat the command", status: .unavailable)
       }
       try? await Task.sleep(for: .milliseconds(100))
     }

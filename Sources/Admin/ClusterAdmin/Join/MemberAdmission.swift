@@ -27,7 +27,7 @@ package struct MemberAdmission {
     try await cluster.addMember(found, peerAddress: peer, clientAddress: client, as: targetRole)
   }
 
-  /// Requests the node's ID and disk from the node itself.
+  /// Queries the new node for its node ID and disk incarnation.
   package func identify(
     within timeout: Duration, dialer: Dialer
   ) async throws(CommandFailure) -> NodeInfoResponse {
@@ -44,7 +44,7 @@ package struct MemberAdmission {
     }
   }
 
-  /// Why the node that was found cannot become this member; nil when it can.
+  /// Returns the reason why the node `found` cannot join as member `wanted`, or nil if it can.
   package static func rejection(_ found: NodeInfoResponse, wanted: NodeID, in cluster: ClusterID)
     -> String?
   {

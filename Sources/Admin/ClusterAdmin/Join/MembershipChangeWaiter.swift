@@ -26,7 +26,8 @@ package struct MembershipChangeWaiter {
     self.goal = goal
   }
 
-  /// Interprets one response. It is final only if it names a leader and no change is in progress.
+  /// Derives the state of the change from a membership response. The change is in progress until
+  /// there is a leader and a committed, non-joint configuration.
   func state(_ membership: MembershipResponse) -> State {
     guard membership.leader != nil, membership.isCommitted, !membership.isJoint else {
       return .inProgress(lag: membership[node]?.lag)
@@ -36,7 +37,7 @@ package struct MembershipChangeWaiter {
       ? .completed : .inProgress(lag: member.lag)
   }
 
-  /// Polls until the member has reached its goal.
+  /// Polls the membership until the node has the status `goal`.
   package mutating func wait(
     _ client: KeyValueClient, until end: ContinuousClock.Instant
   ) async throws(CommandFailure) {
@@ -66,7 +67,7 @@ package struct MembershipChangeWaiter {
     }
   }
 
-  /// Describes the result.
+  /// Returns the message to print once `node` has reached the status `goal`.
   package static func message(_ node: NodeID, reached goal: MemberStatus) -> String {
     switch goal {
     case .voter: "node \(node.number) is now a voter"

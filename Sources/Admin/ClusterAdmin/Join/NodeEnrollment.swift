@@ -57,7 +57,8 @@ package struct NodeEnrollment {
 }
 
 extension NodeEnrollment {
-  /// Falls back on what an earlier attempt has stored in `directory`, if the token is used up.
+  /// Redeems the join token. If it was already used, returns the enrollment that an earlier attempt
+  /// stored in `directory`.
   static func redeem(_ token: JoinToken, orReuse directory: String, dialer: Dialer) async throws
     -> NodeEnrollment
   {

@@ -8,7 +8,7 @@ internal import WriteAheadLog
 
 /// Writes the root-owned files that control what service addresses may do on a systemd host.
 struct ServiceAddressHostSetup {
-  /// The units that the cluster may run here.
+  /// The systemd units that the cluster is allowed to start on this host.
   let units: [String]
   let enablesForwarding: Bool
   /// The path of vipguard.
@@ -19,26 +19,27 @@ struct ServiceAddressHostSetup {
   private static let systemd = "/etc/systemd/system"
   private static let notice = "# Written by kvctl setup.\n"
 
-  /// Throws unless every unit is installed.
+  /// Throws unless every systemd unit in `units` is installed.
   func check() async throws(CommandFailure) {
-    guard ServiceManager.isPresent || units.isEmpty && !enablesForwarding else {
+    guard SystemdController.isPresent || units.isEmpty && !enablesForwarding else {
       throw CommandFailure("--unit and --balancer require systemd", status: .usage)
     }
-    for unit in units where try await !ServiceManager.isInstalled(unit) {
+    for unit in units where try await !SystemdController.isInstalled(unit) {
       throw CommandFailure("--unit \(unit) is not installed; nothing was changed", status: .usage)
     }
   }
 
-  /// Gives the guard the configuration's networks, and allows the units.
+  /// Writes the allowed networks to the vipguard helper's options file, enables IP forwarding if
+  /// requested, and permits the cluster to run the systemd units in `units`.
   func apply(_ configuration: ConfigurationFile) async throws(CommandFailure) {
     let networks = configuration[.addressesNetworks]?.filter { !$0.isWhitespace }
     let options = Self.notice + (networks.map { "VIPGUARD_OPTIONS=--networks \($0)\n" } ?? "")
     if (try? TextInput.contents(of: Self.guardOptions)) ?? Self.notice != options {
       transaction.onUndo {
-        try await ServiceManager.control("try-restart", ServiceManager.guardUnit)
+        try await SystemdController.control("try-restart", SystemdController.guardUnit)
       }
       try transaction.write(options, to: Self.guardOptions)
-      try await ServiceManager.control("try-restart", ServiceManager.guardUnit)
+      try await SystemdController.control("try-restart", SystemdController.guardUnit)
     }
     if enablesForwarding { try enableForwarding(v6: networks?.contains(":") == true) }
     for unit in units { try await allow(unit) }
@@ -46,15 +47,15 @@ struct ServiceAddressHostSetup {
 
   private func allow(_ unit: String) async throws(CommandFailure) {
     let holder = "quoin-hold-" + String(unit.dropLast(8).map { $0 == "@" ? "_" : $0 })
-    let permit = ManagedUnitPaths.permit(of: unit)
+    let permit = SystemdUnitPaths.permit(of: unit)
     let files = [
       "\(holder).socket": """
       [Unit]
       Description=Quoin: lets the cluster run \(unit)
 
       [Socket]
-      ListenSequentialPacket=\(ManagedUnitPaths.path(of: unit))
-      SocketUser=\(ServiceManager.user)
+      ListenSequentialPacket=\(SystemdUnitPaths.path(of: unit))
+      SocketUser=\(SystemdController.user)
       SocketMode=0600
       Accept=yes
       MaxConnections=1
@@ -65,7 +66,7 @@ struct ServiceAddressHostSetup {
       "\(holder)@.service": """
       [Unit]
       Description=Quoin: runs \(unit) while this host holds its address
-      Before=\(ServiceManager.unit)
+      Before=\(SystemdController.unit)
       CollectMode=inactive-or-failed
 
       [Service]
@@ -83,7 +84,8 @@ struct ServiceAddressHostSetup {
       """,
       "\(unit).d/50-quoin.conf": "[Unit]\nConditionPathExists=\(permit)\nStartLimitIntervalSec=0",
     ]
-    // A node that takes control of the unit stops it.
+    // The node stops the systemd unit when it takes control of it, so record whether a rollback
+    // must restart the unit.
     if !unit.hasSuffix("@.service") { try await transaction.recordRunning(unit) }
     try await transaction.changeUnitFiles { () throws(CommandFailure) in
       for (name, text) in files {
@@ -92,16 +94,17 @@ struct ServiceAddressHostSetup {
     }
     let socket = "\(holder).socket"
     try await transaction.enable(socket)
-    guard try await ServiceManager.state(of: socket) == .inactive else { return }
+    guard try await SystemdController.state(of: socket) == .inactive else { return }
     transaction.onUndo {
-      try await ServiceManager.control("stop", socket, "\(holder)@*.service")
-      unlink(ManagedUnitPaths.path(of: unit))
+      try await SystemdController.control("stop", socket, "\(holder)@*.service")
+      unlink(SystemdUnitPaths.path(of: unit))
     }
-    try await ServiceManager.control("start", socket)
+    try await SystemdController.control("start", socket)
   }
 
-  /// Enables IP forwarding and `be_liberal`. Without the latter, a host that regains an address
-  /// drops packets of connections whose sequence numbers have advanced meanwhile.
+  /// Enables IP forwarding and the `nf_conntrack_tcp_be_liberal` sysctl. Without the latter, a host
+  /// that regains an address drops packets of TCP connections whose sequence numbers have advanced
+  /// meanwhile.
   private func enableForwarding(v6: Bool) throws(CommandFailure) {
     let keys =
       ["net/ipv4/ip_forward", "net/netfilter/nf_conntrack_tcp_be_liberal"]
@@ -109,7 +112,8 @@ struct ServiceAddressHostSetup {
     try transaction.write(Self.notice + "nf_conntrack\n", to: "/etc/modules-load.d/quoin.conf")
     try transaction.write(
       Self.notice + keys.map { "\($0) = 1\n" }.joined(), to: "/etc/sysctl.d/50-quoin.conf")
-    // The kernel overwrites these whenever a global switch changes, so they are restored after it.
+    // The kernel overwrites these sysctls whenever the global forwarding sysctl changes, so a
+    // rollback restores them after the global one.
     var dependents = ["net/ipv4/conf/all/accept_redirects"]
     for directory in ["net/ipv4/conf"] + (v6 ? ["net/ipv6/conf"] : []) {
       let files = PosixFileSystem(root: "/proc/sys/" + directory, access: .readOnly)
@@ -124,7 +128,8 @@ struct ServiceAddressHostSetup {
     }
     for key in keys {
       do throws(CommandFailure) { try Self.setSysctl(key, to: "1") } catch {
-        // The module that has be_liberal may be loaded only by the first balancer.
+        // Ignore a failure to set the netfilter sysctl: the nf_conntrack module may not be loaded
+        // until the first load balancer is created.
         guard key.contains("netfilter") else { throw error }
       }
     }

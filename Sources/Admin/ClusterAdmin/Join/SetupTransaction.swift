@@ -8,12 +8,14 @@ internal import SystemPackage
 /// The changes that one run of `kvctl setup` makes to a machine. Each is recorded with the action
 /// that reverts it, and a failure runs those actions in reverse order.
 package final class SetupTransaction {
-  /// True while undoing would harm the cluster, because it counts on this node.
+  /// Whether rollback is disabled, because the cluster may already count this node toward its
+  /// quorum.
   var isCommitted = false
   /// Describes a change that a rollback cannot revert. Appended to the rollback's message.
   var note: String?
   private var undoActions: [() async throws -> Void] = []
-  /// Whether more than directories were changed, so that the undo is worth reporting.
+  /// Whether setup changed anything other than directories. A successful rollback is reported only
+  /// in that case.
   private var hasChanges = false
   private let monitor: any ProgressMonitor
 
@@ -37,7 +39,9 @@ package final class SetupTransaction {
     }
   }
 
-  /// - Returns: the state in which the machine is left; nil if there is nothing to report.
+  /// Runs the undo actions in reverse order, unless the transaction is committed.
+  /// - Returns: A description of the machine's resulting state, or nil if there is nothing to
+  ///   report.
   private func rollBack() async -> String? {
     guard !isCommitted else { return hasChanges ? "this machine's setup was kept" : nil }
     var failures: [String] = []
@@ -101,8 +105,8 @@ package final class SetupTransaction {
     }
   }
 
-  /// Call it before a node without data is started in `path`. An undo keeps its certificates,
-  /// because the join token that they came from works only once.
+  /// Makes a rollback empty the node directory at `path`. Call before starting a new node there.
+  /// The certificates are kept, because the join token that provided them works only once.
   func recordNewNode(in path: String) {
     recordDirectory(path)
     undoActions.append { try Self.emptyNode(path, keeping: CertificateDirectory.name) }
@@ -125,34 +129,36 @@ package final class SetupTransaction {
   /// If the unit is running, makes a rollback start it again. Call before a change that may stop
   /// it.
   func recordRunning(_ unit: String) async throws(CommandFailure) {
-    switch try await ServiceManager.state(of: unit) {
-    case .active: onUndo { try await ServiceManager.control("start", unit) }
-    case .activating: onUndo { try await ServiceManager.control("start", "--no-block", unit) }
+    switch try await SystemdController.state(of: unit) {
+    case .active: onUndo { try await SystemdController.control("start", unit) }
+    case .activating: onUndo { try await SystemdController.control("start", "--no-block", unit) }
     case .inactive: break
     }
   }
 
   /// If the unit is stopped, makes a rollback stop it again. Call before starting it.
   func recordStopped(_ unit: String) async throws(CommandFailure) {
-    guard try await ServiceManager.state(of: unit) == .inactive else { return }
+    guard try await SystemdController.state(of: unit) == .inactive else { return }
     onUndo {
-      try await ServiceManager.control("stop", unit)
-      // This fails for a unit that systemd has unloaded, which has no failure to forget.
-      try? await ServiceManager.control("reset-failed", unit)
+      try await SystemdController.control("stop", unit)
+      // Ignore errors: `reset-failed` fails if systemd has already unloaded the unit, and then
+      // there is no failed state to clear.
+      try? await SystemdController.control("reset-failed", unit)
     }
   }
 
   /// Enables the unit to start at boot.
   func enable(_ unit: String) async throws(CommandFailure) {
-    let wasEnabled = try await ServiceManager.isEnabled(unit)
-    try await ServiceManager.control("enable", unit)
-    if !wasEnabled { onUndo { try await ServiceManager.control("disable", unit) } }
+    let wasEnabled = try await SystemdController.isEnabled(unit)
+    try await SystemdController.control("enable", unit)
+    if !wasEnabled { onUndo { try await SystemdController.control("disable", unit) } }
   }
 
-  /// Runs `change`, which edits unit files, and makes systemd read them: now, and after an undo.
+  /// Runs `change`, which edits systemd unit files, followed by `systemctl daemon-reload`. A
+  /// rollback reloads again.
   func changeUnitFiles(_ change: () throws(CommandFailure) -> Void) async throws(CommandFailure) {
-    onUndo { try await ServiceManager.control("daemon-reload") }
+    onUndo { try await SystemdController.control("daemon-reload") }
     try change()
-    try await ServiceManager.control("daemon-reload")
+    try await SystemdController.control("daemon-reload")
   }
 }

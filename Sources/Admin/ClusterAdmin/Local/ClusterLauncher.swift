@@ -7,22 +7,22 @@ internal import KeyValueClient
 internal import NodeConfig
 internal import RaftTypes
 
-/// Starts the kvnode processes of a local cluster, and waits until they serve. Another cluster that
-/// responds at their addresses does not count.
+/// Starts the kvnode processes of a local cluster and waits until they serve requests. Responses
+/// from a different cluster at the same addresses are ignored.
 package struct ClusterLauncher {
-  /// How long a cluster may take from its start to its first read: recovery of the log and an
-  /// election.
+  /// The maximum time from starting a cluster to its first successful read, including log recovery
+  /// and leader election.
   static let timeout: Duration = .seconds(60)
 
-  /// How long to wait for a responding node to find a leader. Every timing profile elects one
-  /// faster.
+  /// The maximum time to wait for a running node to find a leader. Longer than an election takes
+  /// with any `profile` setting.
   private static let electionTimeout: Duration = .seconds(6)
 
   private let cluster: LocalCluster
   private let kvnode: String
   private let monitor: any ProgressMonitor
   package let dialer: Dialer
-  /// The processes that were started here.
+  /// The kvnode processes that this launcher started.
   package private(set) var children: [(node: LocalCluster.Node, process: ChildProcess)] = []
 
   /// - Parameter kvnode: the path of the binary.
@@ -40,7 +40,8 @@ package struct ClusterLauncher {
   package mutating func launch(_ nodes: [LocalCluster.Node]) async throws(CommandFailure) {
     try await PortAvailabilityCheck.beforeStart(cluster, dialer: dialer)
     for node in nodes where try node.process() == nil {
-      // --kvnode is a path, not a name to look up.
+      // Prefix a bare file name with `./`, so that the `--kvnode` value is not searched for in
+      // PATH.
       let program = kvnode.contains("/") ? kvnode : "./" + kvnode
       let arguments = [program, "--config", node.configuration, "--node-data", node.data]
       do throws(SpawnError) {
@@ -52,7 +53,7 @@ package struct ClusterLauncher {
     }
   }
 
-  /// Stops the processes that were started here.
+  /// Stops the kvnode processes that this launcher started.
   package func undo() async {
     for (_, process) in children { process.signal(SIGTERM) }
     let end = ContinuousClock.now + ClusterShutdown.timeout
@@ -79,8 +80,8 @@ package struct ClusterLauncher {
     }
   }
 
-  /// Waits until `node` follows or leads, or has found no leader for a while.
-  /// - Returns: whether there is a leader. There is none while too few nodes are running.
+  /// Waits until `node` is a follower or the leader, or has had no leader for `electionTimeout`.
+  /// - Returns: Whether there is a leader. There is none while too few nodes are running.
   package func waitUntilJoined(_ node: LocalCluster.Node) async throws(CommandFailure) -> Bool {
     let endpoint = Endpoint(node.file.client)
     var hasLeader = false
@@ -115,7 +116,8 @@ package struct ClusterLauncher {
         if isOurs, await isReached(client) { return }
         foreign = isOurs ? nil : response
       }
-      // Authentication is enabled, and this process has no credentials.
+      // If authentication is enabled and kvctl has no credentials, the checks above cannot succeed.
+      // Accept the node's readiness instead.
       if await client.isReadyWithAuthEnabled() { return }
       guard !monitor.isInterrupted else { throw CommandFailure("interrupted") }
       guard ContinuousClock.now < end else { throw failure(goal, foreign) }

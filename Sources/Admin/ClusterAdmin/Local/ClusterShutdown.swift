@@ -4,15 +4,15 @@ internal import Glibc
 /// Stops the kvnodes of a cluster, however they were started. The process that has locked a data
 /// directory gets SIGTERM, and SIGKILL after a timeout.
 package struct ClusterShutdown {
-  /// How long a node may take to hand leadership over, finish its writes and close: several
-  /// elections, and the ten seconds that it gives its last backup.
+  /// The maximum time for a node to transfer leadership, finish its writes and exit. Allows for
+  /// several elections plus 10 seconds for the final backup.
   static let timeout: Duration = .seconds(15)
 
   private var running: [NodeProcess] = []
   /// A message for each process that could not be stopped.
   private var problems: [String] = []
 
-  /// Sends SIGTERM to every node on these directories.
+  /// Sends SIGTERM to every kvnode process that uses one of these data directories.
   package init(of directories: [String]) {
     for directory in directories {
       do throws(CommandFailure) {

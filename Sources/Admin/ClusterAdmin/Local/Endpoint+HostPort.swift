@@ -9,6 +9,6 @@ extension Endpoint {
 }
 
 extension LocalCluster {
-  /// The virtual IP, if there is one, and then the nodes.
+  /// The cluster's client endpoints: the virtual IP, if any, followed by each node's address.
   package var endpoints: [Endpoint] { addresses.map { Endpoint($0) } }
 }

@@ -9,7 +9,7 @@ package enum InstalledNode {
 
   static var isPackaged: Bool { access("/etc/quoin", F_OK) == 0 }
 
-  /// Nil if there is no readable configuration.
+  /// Returns the installed node's configuration, or nil if it is missing or unreadable.
   static func find() -> BasicNodeConfiguration? {
     (try? ConfigurationFile(path: configuration)).flatMap(BasicNodeConfiguration.init)
   }

@@ -22,7 +22,7 @@ package struct LocalNode {
 
   package var certificateDirectory: CertificateDirectory { CertificateDirectory(in: data) }
 
-  /// Every node with data in DIR/n1, DIR/n2, …
+  /// Returns every node that has data in a subdirectory `n<ID>` of `directory`.
   package static func all(in directory: String) throws(CommandFailure) -> [LocalNode] {
     let absolute = try Paths.absolute(directory)
     let known = try LocalCluster(directory: absolute).nodes
@@ -51,7 +51,8 @@ package struct LocalNode {
         client: (replica?.client ?? file?.client).map { Endpoint($0) },
         isInstalled: isInstalled)
     }
-    // Callers take an empty result for a machine without data.
+    // Throw instead of returning an empty list, which callers would interpret as a machine without
+    // data.
     if nodes.isEmpty, let unreadable { throw unreadable }
     return nodes
   }
@@ -68,7 +69,7 @@ package struct LocalNode {
     return dialer.client(client, within: deadline)
   }
 
-  /// A node that has the CA's key.
+  /// Returns a local node that stores the CA's private key. Throws if there is none.
   package static func withCA(in directory: String) throws(CommandFailure) -> LocalNode {
     let nodes = try all(in: directory)
     guard !nodes.isEmpty else {

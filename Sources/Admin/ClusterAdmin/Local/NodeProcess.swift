@@ -68,7 +68,7 @@ package final class NodeProcess {
 }
 
 extension LocalCluster.Node {
-  /// The kvnode that runs on the node's data.
+  /// Returns the kvnode process that uses this node's data directory, or nil if none is running.
   package func process() throws(CommandFailure) -> NodeProcess? {
     try NodeProcess.running(on: data)
   }

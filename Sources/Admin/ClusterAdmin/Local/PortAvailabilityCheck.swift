@@ -4,8 +4,8 @@ internal import KeyValueClient
 internal import NetworkTypes
 package import NodeConfig
 
-/// Checks that a local cluster's addresses are free. Another cluster that listens there would
-/// receive its writes.
+/// Checks that a local cluster's addresses are free. Otherwise, a different cluster listening there
+/// would receive writes meant for this one.
 package enum PortAvailabilityCheck {
   /// Throws if an address of a cluster that is about to be created is in use.
   package static func beforeCreation(_ files: [BasicNodeConfiguration], dialer: Dialer)

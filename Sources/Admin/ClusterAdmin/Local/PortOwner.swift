@@ -62,7 +62,8 @@ package struct PortOwner: Equatable {
       if let only, ProcessFile.lines("/proc/\(pid)/comm").first.map(String.init) != only {
         continue
       }
-      // Listeners and the lock are opened first; a busy node has thousands more.
+      // Scan descriptors lazily in ascending order: kvnode opens its listeners and lock file first,
+      // and a busy node has thousands of other descriptors.
       let files = Self.names(in: "/proc/\(pid)/fd").compactMap { Int($0) }.sorted().lazy.compactMap
       {
         Self.link("/proc/\(pid)/fd/\($0)")

@@ -5,8 +5,8 @@ internal import FoundationEssentials
 package import KeyValueClient
 internal import RaftTypes
 
-/// Enables TLS on the running nodes of this machine, which pick the change up from their
-/// directories.
+/// Enables TLS on this machine's running nodes by updating their certificate directories, which the
+/// nodes poll.
 package struct TLSRollout {
   /// How long nodes may take to apply a change; they check every two seconds.
   private static let timeout: Duration = .seconds(30)
@@ -31,7 +31,8 @@ package struct TLSRollout {
     try await wait { $0.modes.clients != .off && $0.modes.members != .off }
   }
 
-  /// Throws unless these members have this machine's CA: without it, `finish` would cut them off.
+  /// Throws unless every member presents a CA that this machine trusts. Requiring TLS would
+  /// disconnect a member that does not.
   package func checkAreReady(_ members: [MembershipResponse.Member]) async throws {
     guard let directory = nodes.first?.certificateDirectory, directory.hasCA else {
       throw CommandFailure(
@@ -55,7 +56,7 @@ package struct TLSRollout {
   /// Waits until TLS has replaced every plaintext connection between members.
   package func waitForPeerConnections() async throws { try await wait { $0.plain == 0 } }
 
-  /// Sets the final modes, and waits until the nodes apply them.
+  /// Sets the final TLS modes and waits until the nodes have applied them.
   package func finish(with modes: TLSModes) async throws {
     for node in nodes { try node.certificateDirectory.setDesiredModes(modes) }
     try await wait { $0.modes == modes }
@@ -79,7 +80,8 @@ package struct TLSRollout {
       ca = try .generate()
     }
     for node in missing {
-      // The node adds its other addresses itself.
+      // Include only the client host in the certificate. The node later reissues the certificate
+      // with its other addresses.
       try node.certificateDirectory.write(
         ca, for: .node(node.id, since: 0), hosts: node.client.map { [$0.host] } ?? [],
         at: Date())

@@ -6,22 +6,24 @@ internal import PosixStorage
 package import RaftTypes
 internal import WriteAheadLog
 
-/// Dismisses a recovery epoch on each member in turn. It needs no quorum: a superseded cluster has
-/// none.
+/// Instructs each member to ignore a recovery epoch that superseded its cluster, so that the
+/// cluster can resume. Members are contacted individually, because a superseded cluster has no
+/// quorum.
 package struct EpochDismissal {
-  /// The result of the dismissal on each member.
-  package struct Outcome {
+  /// Which members dismissed the recovery epoch, were skipped, or failed.
+  package struct MemberResults {
     package let epoch: ClusterID
     package var dismissed: [NodeID] = []
-    /// One sentence for each member that did not respond, or whose address another cluster has.
+    /// A message for each member that did not respond, or whose address is now used by another
+    /// cluster.
     package var skipped: [String] = []
-    /// One sentence for each member that responded with an error.
+    /// A message for each member that responded with an error.
     package var failed: [String] = []
-    /// Whether one of those members rejected a plaintext request.
+    /// Whether any member rejected the request because it was not sent over TLS.
     package var requiresTLS = false
   }
 
-  private enum Response: Sendable {
+  private enum EpochQueryResult: Sendable {
     case report(EpochReport)
     /// `cluster` is the responding node's cluster, or nil if it could not be identified.
     case failure(ClientError, cluster: ClusterID?)
@@ -30,14 +32,15 @@ package struct EpochDismissal {
   private let number: UInt64
   private let id: UInt64?
 
-  /// - Parameter id: the epoch ID. If nil, the nodes must know exactly one recovery with this
-  ///   number.
+  /// - Parameter id: Distinguishes independent recoveries with the same epoch number. If nil, the
+  ///   nodes must have seen exactly one such recovery.
   package init(epoch number: UInt64, id: UInt64?) { (self.number, self.id) = (number, id) }
 
-  /// Dismisses the epoch on the nodes at `endpoints`, and on the other members of their cluster.
+  /// Dismisses the recovery epoch on the nodes at `endpoints` and on the other members of their
+  /// cluster.
   package func run(
     at endpoints: [Endpoint], timeout: Duration, dialer: Dialer
-  ) async throws(CommandFailure) -> Outcome {
+  ) async throws(CommandFailure) -> MemberResults {
     var responses = await Self.query(endpoints, timeout, dialer: dialer)
     let addresses = Self.reports(in: responses).flatMap(\.report.members)
       .compactMap { Endpoint($0.client)?.secured(as: endpoints[0]) }
@@ -47,7 +50,7 @@ package struct EpochDismissal {
     guard !reports.isEmpty else { throw Self.failure(responses) }
     let (epoch, cluster) = try choose(reports.map { ($0.report.cluster, $0.report.epochs) })
     let targets = reports.filter { $0.report.cluster == cluster }
-    var outcome = Outcome(epoch: epoch)
+    var outcome = MemberResults(epoch: epoch)
     var handled: Set<NodeID> = []
     // Iterate in reverse to prefer a node's own address to the VIP, which may move meanwhile.
     for (endpoint, report) in targets.reversed() where handled.insert(report.node).inserted {
@@ -63,30 +66,30 @@ package struct EpochDismissal {
     for member in targets.flatMap(\.report.members) where handled.insert(member.id).inserted {
       let address = Endpoint(member.client)?.description
       let response = responses.first { $0.endpoint.description == address }?.response
-      Self.note(member, of: cluster, response, in: &outcome)
+      Self.recordMissingReport(member, of: cluster, response, in: &outcome)
     }
     return outcome
   }
 
-  /// Dismisses the epoch in the data directories of stopped nodes.
-  package func run(in directories: [String]) throws(CommandFailure) -> Outcome {
+  /// Marks the recovery epoch as dismissed in the data directories of stopped nodes.
+  package func run(in directories: [String]) throws(CommandFailure) -> MemberResults {
     var locks: [DirectoryLock] = []
     defer { withExtendedLifetime(locks) {} }
     var nodes: [(directory: String, id: NodeID, record: EpochRecord)] = []
     for directory in directories {
-      let id = try StagedRecovery.Directory(reading: directory).node
+      let id = try StagedRecovery.DataDirectoryState(reading: directory).node
       locks.append(try OfflineNodeOperations.lock(directory))
       nodes.append((directory, id, try Self.record(in: directory)))
     }
     let (epoch, _) = try choose(
       nodes.map { node in
         let superseding = node.record.supersessions.map {
-          EpochReport.Epoch($0.epoch, .superseding)
+          EpochReport.DetectedEpoch($0.epoch, .superseding)
         }
-        let dismissed = node.record.dismissed.map { EpochReport.Epoch($0, .dismissed) }
+        let dismissed = node.record.dismissed.map { EpochReport.DetectedEpoch($0, .dismissed) }
         return (node.record.cluster, superseding + dismissed)
       })
-    var outcome = Outcome(epoch: epoch)
+    var outcome = MemberResults(epoch: epoch)
     for var node in nodes {
       do {
         try node.record.dismiss(epoch)
@@ -99,7 +102,7 @@ package struct EpochDismissal {
     return outcome
   }
 
-  /// A warning if a later epoch has superseded the node in `directory`.
+  /// Returns a warning if a later recovery epoch has superseded the node in `directory`.
   package static func warningBeforeRecovery(of directory: String) -> String? {
     let first: SupersedingEpoch?
     do throws(CommandFailure) { first = try record(in: directory).supersessions.first } catch {
@@ -112,9 +115,10 @@ package struct EpochDismissal {
     }
   }
 
-  /// The epoch to dismiss, and the cluster on whose nodes to dismiss it.
+  /// Determines which recovery epoch to dismiss and which cluster to keep. Throws if either is
+  /// ambiguous.
   func choose(
-    _ nodes: [(cluster: ClusterID, epochs: [EpochReport.Epoch])]
+    _ nodes: [(cluster: ClusterID, epochs: [EpochReport.DetectedEpoch])]
   ) throws(CommandFailure) -> (epoch: ClusterID, on: ClusterID) {
     let known = nodes.flatMap(\.epochs).filter { $0.cluster.epoch == number }
     let open = known.filter { $0.state != .dismissed }
@@ -130,7 +134,8 @@ package struct EpochDismissal {
         "no node that was reached has seen recovery epoch \(number); see kvctl status, or "
           + "specify the epoch's ID with --id")
     }
-    // Dismissing a mistyped ID would report success and leave the cluster stopped.
+    // Reject an epoch ID that no node has seen: dismissing a mistyped ID would report success but
+    // leave the cluster stopped.
     if !known.contains(where: { $0.cluster.epochID == chosen }),
       let actual = open.first(where: { $0.state == .superseding })
     {
@@ -174,22 +179,22 @@ package struct EpochDismissal {
 
   private static func query(
     _ endpoints: [Endpoint], _ timeout: Duration, dialer: Dialer
-  ) async -> [(endpoint: Endpoint, response: Response)] {
-    let found = await withTaskGroup(of: (Int, Response).self) { group in
+  ) async -> [(endpoint: Endpoint, response: EpochQueryResult)] {
+    let found = await withTaskGroup(of: (Int, EpochQueryResult).self) { group in
       for (index, endpoint) in endpoints.enumerated() {
         group.addTask { (index, await query(endpoint, timeout, dialer: dialer)) }
       }
-      return await group.reduce(into: [(Int, Response)]()) { $0.append($1) }
+      return await group.reduce(into: [(Int, EpochQueryResult)]()) { $0.append($1) }
     }
     return found.sorted { $0.0 < $1.0 }.map { (endpoints[$0.0], $0.1) }
   }
 
   private static func query(_ endpoint: Endpoint, _ timeout: Duration, dialer: Dialer) async
-    -> Response
+    -> EpochQueryResult
   {
     let client = dialer.client(endpoint, within: timeout)
-    // A running node's credential check can time out too. The two requests run concurrently, so
-    // that a silent host costs one timeout.
+    // Also request the cluster ID, to recognize a running node whose credential check times out.
+    // Both requests run concurrently, so an unresponsive host costs only one timeout.
     let identity = client.identifyCluster()
     do throws(ClientError) { return .report(try await client.epochReport()) } catch {
       return .failure(error, cluster: try? await identity.get())
@@ -197,14 +202,14 @@ package struct EpochDismissal {
   }
 
   private static func reports(
-    in responses: [(endpoint: Endpoint, response: Response)]
+    in responses: [(endpoint: Endpoint, response: EpochQueryResult)]
   ) -> [(endpoint: Endpoint, report: EpochReport)] {
     responses.compactMap { endpoint, response in
       if case .report(let report) = response { (endpoint, report) } else { nil }
     }
   }
 
-  /// The next step after `error` from a node that is running.
+  /// Returns advice to append to the message of `error`, or an empty string if there is none.
   private static func advice(after error: ClientError) -> String {
     guard error.isSuperseded || error.isNoResponse else { return "" }
     return "; if a node cannot verify credentials, stop it and run this command with --data DIR"
@@ -212,7 +217,7 @@ package struct EpochDismissal {
 
   /// Builds the error for when no endpoint returned an epoch report.
   private static func failure(
-    _ responses: [(endpoint: Endpoint, response: Response)]
+    _ responses: [(endpoint: Endpoint, response: EpochQueryResult)]
   ) -> CommandFailure {
     for case (let endpoint, .failure(let error, let cluster)) in responses
     where cluster != nil || !error.isNoResponse {
@@ -227,10 +232,10 @@ package struct EpochDismissal {
       status: .unavailable)
   }
 
-  /// Records why a member has not reported.
-  private static func note(
-    _ member: EpochReport.MemberAddress, of cluster: ClusterID, _ response: Response?,
-    in outcome: inout Outcome
+  /// Records in `outcome` why a member returned no recovery epoch report for `cluster`.
+  private static func recordMissingReport(
+    _ member: EpochReport.MemberAddress, of cluster: ClusterID, _ response: EpochQueryResult?,
+    in outcome: inout MemberResults
   ) {
     let name = "node \(member.id.number) at \(member.client)"
     let responder: ClusterID? =

@@ -3,9 +3,10 @@ internal import Determinism
 internal import KeyValueClient
 package import RaftTypes
 
-/// Which members of a cluster are running, before a new recovery epoch replaces that cluster.
+/// The results of probing which members are still running, checked before a recovery or restore
+/// replaces their cluster.
 package struct MemberLivenessSurvey: Sendable {
-  /// The probe of one member.
+  /// The result of one member's liveness probe.
   struct Probe: Sendable, CustomStringConvertible {
     let member: MemberEndpoints
     let liveness: LivenessProbeResult
@@ -16,7 +17,7 @@ package struct MemberLivenessSurvey: Sendable {
   /// The probes, in ascending order of member ID.
   let probes: [Probe]
 
-  /// The status of each node that has reported one.
+  /// The node information from each member that responded with it.
   var nodes: [NodeInfoResponse] {
     probes.compactMap { if case .node(let node) = $0.liveness { node } else { nil } }
   }
@@ -35,10 +36,12 @@ package struct MemberLivenessSurvey: Sendable {
     }
   }
 
-  /// Throws unless all members are known to have stopped, and warns of what each probe has found.
+  /// Throws unless all members are known to have stopped, and reports each probe result as a
+  /// warning.
   /// - Parameters:
-  ///   - matches: whether a node of this cluster counts as a member.
-  ///   - advice: what to do about a running member; nil to proceed regardless.
+  ///   - matches: Whether a node with the given cluster ID counts as a member.
+  ///   - advice: Text for the error if a member is running. If nil, a running member only causes a
+  ///     warning.
   package func requireStopped(
     in matches: (ClusterID) -> Bool, advice: String?, monitor: any ProgressMonitor
   ) throws(CommandFailure) {
@@ -85,7 +88,8 @@ extension MemberLivenessSurvey {
     let (target, peer) = (client.configuration.endpoints[0], Endpoint(member.peerAddress))
     let retryTime = ContinuousClock.now + .seconds(1)
     let first = await client.probe(target, peer: peer)
-    // A starting node accepts connections before it can report its cluster.
+    // Retry once if the node is alive but unidentified: a starting node accepts connections before
+    // it can report its cluster ID.
     guard case .alive = first, .now < retryTime else { return first }
     try? await Task.sleep(until: retryTime)
     guard case .node(let node) = await client.probe(target, peer: peer) else { return first }

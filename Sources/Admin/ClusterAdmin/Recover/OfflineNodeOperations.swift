@@ -19,7 +19,8 @@ package enum OfflineNodeOperations {
     }
   }
 
-  /// Throws if a directory is in use, or an interrupted apply is about to change it.
+  /// Throws if the data directory is locked or contains staged data from an interrupted `kvctl
+  /// recover apply`.
   package static func checkIsIdle(_ directory: String) throws(CommandFailure) {
     if let holder = try LocalCluster.holder(of: directory) {
       throw CommandFailure("\(directory) is in use by \(holder): stop it first")
@@ -65,7 +66,7 @@ package enum OfflineNodeOperations {
   private static func node(
     of directory: String, in list: MemberList
   ) throws(CommandFailure) -> MemberList.Member {
-    let id = try StagedRecovery.Directory(reading: directory).node.number
+    let id = try StagedRecovery.DataDirectoryState(reading: directory).node.number
     guard let member = list.members.first(where: { $0.id == id }) else {
       throw CommandFailure(
         """

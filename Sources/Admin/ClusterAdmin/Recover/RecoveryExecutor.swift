@@ -7,13 +7,13 @@ internal import PosixStorage
 internal import RaftTypes
 internal import WriteAheadLog
 
-/// Writes a plan's recovered state into the survivors' directories, as the initial state of the
-/// next epoch.
+/// Writes the recovered state into the surviving nodes' data directories, as the initial state of
+/// the next recovery epoch.
 package struct RecoveryExecutor {
   package let plan: RecoveryPlan
   /// The initial state of the recovered nodes.
   package let state: Store
-  /// The copies whose nodes are the voters of the new epoch.
+  /// The surviving replicas that become the voters of the recovered cluster.
   package let survivors: [SurvivingReplica]
   /// The options for creating the new logs. Nodes later open them with their own options.
   var options = LogOptions()
@@ -52,7 +52,8 @@ package struct RecoveryExecutor {
       cluster: plan.nextCluster.with(epochID: random.next()), stateHash: state.stateHash)
   }
 
-  /// Prepares the new data of every survivor, and then exchanges it for the old. May be repeated.
+  /// Stages the recovered data in every surviving node's directory, then swaps it with the old
+  /// data. Safe to repeat.
   package func run() throws(CommandFailure) {
     try prepare()
     for copy in survivors { try Self.finish(copy.directory) }
@@ -64,7 +65,7 @@ package struct RecoveryExecutor {
     for copy in survivors { try prepare(copy, descriptor) }
   }
 
-  /// Stages the new data of one survivor.
+  /// Stages the recovered data in one surviving node's directory.
   func prepare(
     _ copy: SurvivingReplica, _ descriptor: SnapshotDescriptor
   ) throws(CommandFailure) {

@@ -19,13 +19,14 @@ extension RecoveryPlan {
     return await MemberLivenessSurvey(probing: members, dialer: dialer)
   }
 
-  /// Throws if a member may be running. The directories' locks do not show that: a directory may be
-  /// a copy, and a member that is believed lost may be serving.
-  /// - Parameter ignoresRunning: only warn of such a member.
+  /// Throws if a member may still be running. Locking the data directories is not enough: a
+  /// directory may be a copy, and a member believed lost may still be serving.
+  /// - Parameter ignoresRunning: If true, a running member only causes a warning.
   package func requireStoppedMembers(
     ignoresRunning: Bool, monitor: any ProgressMonitor, dialer: Dialer
   ) async throws(CommandFailure) {
-    // Without certificates a running node cannot be identified, but still counts as running.
+    // Load the nodes' certificates if possible. Without them, a TLS node cannot be identified, but
+    // the probe still counts it as running.
     for copy in copies { try? dialer.encrypt(asStartingNodeIn: copy.directory) }
     let advice =
       "recovering beside a running member would split the cluster: stop every node and pass its "

@@ -11,13 +11,14 @@ package import WriteAheadLog
 /// entries not known to be committed: keeping an unacknowledged write is allowed, but losing an
 /// acknowledged one is not.
 package struct RecoveryPlan: Equatable {
-  /// An intact snapshot, and the copy that has it.
+  /// The intact snapshot from which replay starts. `copy` is the index in `copies` of the replica
+  /// that stores it.
   package struct BaseSnapshot: Equatable {
     package let copy: Int
     package let file: SnapshotFile
   }
 
-  /// A corrupt entry of the best log that another copy has intact.
+  /// An entry that is corrupt in the most up-to-date log and is taken from another replica instead.
   package struct RepairedEntry: Equatable {
     package let position: LogPosition
     package let copy: Int
@@ -29,19 +30,22 @@ package struct RecoveryPlan: Equatable {
   package let best: Int
   /// The snapshot from which replay starts, or nil to start from an empty state at entry 1.
   package let start: BaseSnapshot?
-  /// The contiguous log entries from `start` through `kept`.
+  /// The contiguous log entries to replay, from the base snapshot through the last recovered entry.
   package let entries: [Entry]
   package let repairs: [RepairedEntry]
   /// The position of the last recovered entry.
   package let kept: LogPosition
-  /// The leader's timestamp at `kept`. The cluster accepted writes at least until then.
+  /// The leader's timestamp on the last recovered entry. The cluster accepted writes at least until
+  /// then.
   package let keptTime: LogTime
-  /// The first entry of the best log that is intact in no copy. It and all later entries are lost.
+  /// The first log entry that is intact on no surviving replica, if any. It and all later entries
+  /// are lost.
   package let firstLost: LogPosition?
   /// All entries up to this index are known to be committed, because some node's snapshot covers
   /// them.
   package let knownCommitted: LogIndex
-  /// The configurations in effect from `knownCommitted` through `kept`, newest last. Never empty.
+  /// The memberships in effect from `knownCommitted` through the last recovered entry, newest last.
+  /// Never empty.
   let configurations: [Membership]
 
   package var membership: Membership { configurations[configurations.count - 1] }
@@ -84,7 +88,7 @@ package struct RecoveryPlan: Equatable {
 }
 
 extension RecoveryPlan {
-  /// Throws, with instructions, if the copies are incompatible or no state can be recovered.
+  /// Computes the plan. Throws if the replicas are incompatible or no state can be recovered.
   package init(_ copies: [SurvivingReplica]) throws(CommandFailure) {
     let ranked = try Self.ranked(copies)
     guard let best = ranked.first else {
@@ -175,7 +179,8 @@ extension RecoveryPlan {
     }
   }
 
-  /// The newest intact snapshot, from any copy, that the log of `best` continues.
+  /// Returns the newest intact snapshot, from any replica, on top of which the log of `best` can be
+  /// replayed.
   private static func start(for best: SurvivingReplica, in copies: [SurvivingReplica])
     -> BaseSnapshot?
   {
@@ -209,8 +214,8 @@ extension RecoveryPlan {
   }
 }
 
-/// The entries of the best log after the base snapshot, with corrupt entries replaced from other
-/// copies.
+/// The entries of the most up-to-date log after the base snapshot, with corrupt entries replaced
+/// from other replicas.
 private struct RepairedLog {
   var entries: [Entry] = []
   var repairs: [RecoveryPlan.RepairedEntry] = []

@@ -5,7 +5,7 @@ internal import PosixStorage
 internal import Replica
 internal import WriteAheadLog
 
-/// The state that a plan leads to: its snapshot, with every later entry applied.
+/// The store obtained by loading a recovery plan's snapshot and applying all later log entries.
 package struct ReplayedState {
   package let store: Store
 

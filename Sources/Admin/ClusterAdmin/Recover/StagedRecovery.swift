@@ -10,8 +10,8 @@ internal import WriteAheadLog
 /// staged data yet, nothing has changed and the recovery can restart. If all have it, the recovery
 /// is committed and is finished as staged.
 package struct StagedRecovery {
-  /// One directory named on the command line.
-  package struct Directory: Equatable {
+  /// The active and staged data in one data directory passed to `kvctl recover apply`.
+  package struct DataDirectoryState: Equatable {
     let directory: String
     let node: NodeID
     /// The cluster of the active data, or nil while the data is being swapped.
@@ -20,16 +20,18 @@ package struct StagedRecovery {
     let prepared: SnapshotDescriptor?
   }
 
-  /// How an apply continues.
-  package enum Decision: Equatable {
-    /// Nothing has changed: plan, and prepare everything.
+  /// How an interrupted `kvctl recover apply` resumes.
+  package enum ResumeAction: Equatable {
+    /// No staged data has been activated yet, so the recovery starts over.
     case restart
     /// These directories still need their staged data activated.
     case finish([String])
   }
 
   /// Throws, with instructions, if the directories are inconsistent with each other.
-  package static func decide(_ directories: [Directory]) throws(CommandFailure) -> Decision {
+  package static func decide(_ directories: [DataDirectoryState]) throws(CommandFailure)
+    -> ResumeAction
+  {
     guard let decided = directories.compactMap(\.prepared).first else { return .restart }
     let staged = directories.filter { $0.prepared != nil }
     guard staged.allSatisfy({ $0.prepared == decided }) else {
@@ -64,7 +66,7 @@ package struct StagedRecovery {
   }
 }
 
-extension StagedRecovery.Directory {
+extension StagedRecovery.DataDirectoryState {
   /// Reads the identities of the active and staged data in `directory`.
   package init(reading directory: String) throws(CommandFailure) {
     let files = PosixFileSystem(root: directory)

@@ -64,8 +64,9 @@ extension SurvivingReplica {
     }
   }
 
-  /// `LogContents` reports a file that it cannot open as damage, and a recovery would then drop the
-  /// entries in it. That is right only if the disk has failed.
+  /// Throws if a file is unreadable for a reason other than disk failure, such as permissions.
+  /// `LogContents` would treat that file as corrupt, and the recovery would drop its intact
+  /// entries.
   private static func checkIsReadable(_ files: PosixFileSystem) throws(CommandFailure) {
     func attempt(_ read: () throws -> Void) throws(CommandFailure) {
       do { try read() } catch {

@@ -44,7 +44,7 @@ package struct RestoreID: Hashable {
 }
 
 extension RestoreID {
-  /// The ID in `text`, which must be fresh; a new one for nil.
+  /// Parses `text` and throws if the ID is invalid or expired. Generates a new ID if `text` is nil.
   package static func validOrNew(_ text: String?) throws(CommandFailure) -> RestoreID {
     let now = UInt32(clamping: time(nil))
     guard let text else {

@@ -14,15 +14,16 @@ package struct RestorePlan: Equatable {
   package let descriptor: SnapshotDescriptor
 
   /// How the restored cluster's ID is chosen.
-  package enum Identity: Equatable {
-    /// The snapshot's cluster ID in a later epoch, by default the next one.
+  package enum ClusterIDPolicy: Equatable {
+    /// Keeps the snapshot's cluster ID but uses a later recovery epoch, by default the next one.
     case later(epoch: UInt64?)
     /// A new cluster ID.
     case new
   }
 
   package init(
-    _ snapshot: SnapshotDescriptor, _ members: MemberList, _ id: RestoreID, as identity: Identity
+    _ snapshot: SnapshotDescriptor, _ members: MemberList, _ id: RestoreID,
+    as identity: ClusterIDPolicy
   ) throws(CommandFailure) {
     let old = snapshot.cluster
     var hasher = DeterministicHasher(id.number)
@@ -68,7 +69,7 @@ package struct RestorePlan: Equatable {
       membership: descriptor.membership, cluster: descriptor.cluster, stateHash: stateHash)
   }
 
-  /// The disk of node `id`; nil when it is not among the members.
+  /// Returns the disk identity of node `id`, or nil if that node is not a member.
   func disk(of id: UInt64) -> DiskIdentity? {
     descriptor.membership.members[NodeID(id)].map { member in
       DiskIdentity(

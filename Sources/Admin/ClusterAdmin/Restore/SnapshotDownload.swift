@@ -4,8 +4,8 @@ internal import ClientProtocol
 package import KeyValueClient
 internal import RaftTypes
 
-/// Downloads one snapshot. Its bytes are the same on every node, so the next node continues where
-/// one fails.
+/// Downloads a snapshot. The file is identical on every node, so a failed download resumes from
+/// another node.
 package struct SnapshotDownload {
   private let client: KeyValueClient
   private let request: SnapshotRequest
@@ -16,7 +16,7 @@ package struct SnapshotDownload {
   /// How long to keep retrying without receiving data.
   private let timeout: Duration
   private let monitor: any ProgressMonitor
-  private var reached: UInt64 = 0
+  private var receivedBytes: UInt64 = 0
   private var size: UInt64?
 
   private static let statusTimeout = Duration.seconds(3)
@@ -36,7 +36,7 @@ package struct SnapshotDownload {
     self.monitor = monitor
   }
 
-  /// Returns when the file is complete.
+  /// Downloads the whole snapshot into the staging file.
   package mutating func run() async throws {
     defer { monitor.clear() }
     if case .fromMemory(let index, let reason) = request {
@@ -44,32 +44,32 @@ package struct SnapshotDownload {
     }
     var attempt = 0
     var lastByte = ContinuousClock.now
-    while reached != size {
-      let before = reached
+    while receivedBytes != size {
+      let before = receivedBytes
       do {
         try await fetch(from: sources[attempt % sources.count])
-        guard reached > before else {
+        guard receivedBytes > before else {
           throw CommandFailure(
             "\(sources[attempt % sources.count]) sent no snapshot data; run kvctl snapshot "
               + "save again")
         }
       } catch let error as ClientError {
-        if reached > before { lastByte = .now }
-        // Every node is tried once, however long the first was silent.
+        if receivedBytes > before { lastByte = .now }
+        // Try every node at least once, even if the timeout has already elapsed.
         guard attempt + 1 < sources.count || .now - lastByte < timeout else { throw error }
         attempt += 1
-        // A lagging node has the snapshot a moment later.
+        // Pause before retrying, because a lagging node may not have written the snapshot yet.
         try await Task.sleep(for: .milliseconds(100))
       }
     }
   }
 
-  /// Downloads the state of the first node that has applied `index`. Each node's stream is
-  /// different, so no other node can continue it.
+  /// Streams the in-memory state of the first node that has applied `index`. Streams differ between
+  /// nodes, so a failed download cannot resume from another node.
   private mutating func stream(from index: LogIndex, because reason: String) async throws {
     monitor.warn("saving the snapshot from a node's memory, because \(reason)")
     var cause = "no reachable node has all acknowledged writes"
-    for source in sources where reached == 0 {
+    for source in sources where receivedBytes == 0 {
       do {
         var configuration = client.configuration
         (configuration.endpoints, configuration.deadline) = ([source], Self.statusTimeout)
@@ -80,9 +80,9 @@ package struct SnapshotDownload {
         guard let own, own.appliedIndex >= index else { continue }
         return try await client.streamSnapshot(at: source) { bytes in
           guard !monitor.isInterrupted else { throw CommandFailure("interrupted") }
-          try target.write(bytes, at: reached)
-          reached += UInt64(bytes.count)
-          monitor.update(share: nil, "\(NumberFormat.bytes(reached)) saved")
+          try target.write(bytes, at: receivedBytes)
+          receivedBytes += UInt64(bytes.count)
+          monitor.update(share: nil, "\(NumberFormat.bytes(receivedBytes)) saved")
         }
       } catch let error as ClientError {
         cause = error.message
@@ -92,7 +92,7 @@ package struct SnapshotDownload {
   }
 
   private mutating func fetch(from source: Endpoint) async throws {
-    try await client.downloadSnapshot(position, from: reached, at: source) { part in
+    try await client.downloadSnapshot(position, from: receivedBytes, at: source) { part in
       guard !monitor.isInterrupted else { throw CommandFailure("interrupted") }
       if case .newest(let index) = request, part.position.index < index {
         throw ClientError(
@@ -100,7 +100,8 @@ package struct SnapshotDownload {
           retryable: true)
       }
       let wanted = position ?? part.position
-      guard part.position == wanted, part.offset == reached, size.map({ $0 == part.size }) ?? true
+      guard part.position == wanted, part.offset == receivedBytes,
+        size.map({ $0 == part.size }) ?? true
       else {
         throw CommandFailure(
           "\(source) sent a file other than \(wanted); run kvctl snapshot save again")
@@ -108,9 +109,10 @@ package struct SnapshotDownload {
       position = wanted
       try target.write(part.bytes, at: part.offset)
       size = part.size
-      reached += UInt64(part.bytes.count)
+      receivedBytes += UInt64(part.bytes.count)
       monitor.update(
-        share: Double(reached) / Double(max(1, part.size)), "\(NumberFormat.bytes(reached)) saved")
+        share: Double(receivedBytes) / Double(max(1, part.size)),
+        "\(NumberFormat.bytes(receivedBytes)) saved")
     }
   }
 }

@@ -12,10 +12,10 @@ package enum SnapshotRequest: Equatable {
   /// has applied this entry.
   case fromMemory(from: LogIndex, reason: String)
 
-  /// Has the leader write a snapshot, and waits until it is on the leader's disk.
+  /// Requests a snapshot from the leader and waits until it is on the leader's disk.
   ///
-  /// A request times out after a minute, and a state of many gigabytes takes longer to write. Then
-  /// the leader's status shows when it is done.
+  /// The request times out after a minute, but writing many gigabytes takes longer. After a
+  /// timeout, the leader's status is polled until the snapshot appears.
   package static func prepare(
     by client: KeyValueClient, within timeout: Duration, monitor: any ProgressMonitor
   ) async throws -> (request: SnapshotRequest, bytes: UInt64?) {
@@ -53,8 +53,9 @@ package enum SnapshotRequest: Equatable {
         + "log, or raise --timeout", status: .unavailable)
   }
 
-  /// Names the disks that keep the leader from taking a snapshot; nil if there are none. It needs
-  /// its own disk, and a majority of the voters to store one log entry.
+  /// Describes the disk failures that prevent a snapshot, or returns nil if there are none. A
+  /// snapshot requires a working disk on the leader and, to commit one log entry, on a majority of
+  /// voters.
   private static func diskProblem(in status: ClusterStatus) -> String? {
     guard let leader = status.nodes.first(where: { $0.id == status.leader }), leader.reachable
     else { return nil }

@@ -31,7 +31,7 @@ package struct SnapshotRestorer {
     (self.plan, self.state, descriptor) = (plan, state, plan.descriptor(of: state.stateHash))
   }
 
-  /// A cluster of one node, from a backup directory or a snapshot file.
+  /// Prepares to restore a single-node cluster from a backup directory or a snapshot file.
   package init(_ source: BackedUpState, peer: Endpoint, client: Endpoint) throws(CommandFailure) {
     let id = try RestoreID.validOrNew(nil)
     let members = try MemberList("1=\(peer)/\(client)")
@@ -57,7 +57,8 @@ package struct SnapshotRestorer {
     try format(files, directory, node)
   }
 
-  /// Makes DIR/n<id> for every member, and their configurations, all or none.
+  /// Creates the data directory `n<ID>` and the configuration of every member. Either all are
+  /// created or none.
   package func makeAll(
     in directory: String, _ list: MemberList, virtualAddress: Endpoint?
   ) throws(CommandFailure) {

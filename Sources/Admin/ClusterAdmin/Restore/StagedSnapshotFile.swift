@@ -13,7 +13,7 @@ internal import WriteAheadLog
 /// staging file is FILE.partial, or a temporary file if the destination is a stream.
 package struct StagedSnapshotFile {
   /// A snapshot that was verified and delivered.
-  package struct Saved {
+  package struct SavedSnapshot {
     package let descriptor: SnapshotDescriptor
     package let revision: Revision
     package let size: Int
@@ -29,14 +29,14 @@ package struct StagedSnapshotFile {
   private let inode: UInt64?
   private let monitor: any ProgressMonitor
 
-  /// Makes an empty staging file, for `write`.
+  /// Creates an empty staging file, to be filled by calls to `write`.
   package init(_ destination: OutputDestination, monitor: any ProgressMonitor = SilentMonitor())
     throws(CommandFailure)
   {
     try self.init(destination, monitor) { files, name in try files.create(name) }
   }
 
-  /// Makes a staging file with this state.
+  /// Creates a staging file that contains a snapshot of `state`.
   package init(
     _ destination: OutputDestination, holding state: StoreView, _ descriptor: SnapshotDescriptor,
     monitor: any ProgressMonitor = SilentMonitor()
@@ -81,8 +81,8 @@ package struct StagedSnapshotFile {
     if isOwn { unlink(staging) }
   }
 
-  /// Checks every byte, decodes the state, and delivers the snapshot, durably.
-  package func finish() throws(CommandFailure) -> Saved {
+  /// Verifies and decodes the staged snapshot, then writes it durably to its destination.
+  package func finish() throws(CommandFailure) -> SavedSnapshot {
     defer { cancel() }
     let verified = Result { () throws(CommandFailure) in try verify() }
     guard isOwn else {
@@ -96,7 +96,7 @@ package struct StagedSnapshotFile {
     return saved
   }
 
-  private func verify() throws(CommandFailure) -> Saved {
+  private func verify() throws(CommandFailure) -> SavedSnapshot {
     let source: SnapshotSource
     do {
       source = try SnapshotSource(staging, monitor: monitor)
@@ -105,7 +105,7 @@ package struct StagedSnapshotFile {
     }
     do throws(LogError) {
       try source.check()
-      return Saved(
+      return SavedSnapshot(
         descriptor: source.descriptor, revision: try source.load().revision, size: source.size)
     } catch {
       let reason = if case .damaged(let damage) = error { damage.finding } else { "\(error)" }

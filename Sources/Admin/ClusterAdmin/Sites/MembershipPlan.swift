@@ -3,8 +3,8 @@ internal import ClientProtocol
 package import KeyValueClient
 package import RaftTypes
 
-/// A goal that takes several membership changes. Each step follows from the current membership, so
-/// an interrupted run is finished by repeating it.
+/// A target membership that takes several changes to reach. Each step is computed from the current
+/// membership, so an interrupted run can be resumed by repeating it.
 package enum MembershipPlan {
   /// These members become the voters, and all others learners.
   case voters([NodeID])
@@ -21,8 +21,9 @@ package enum MembershipPlan {
     case done
   }
 
-  /// Voters are added before any is taken away, and leadership moves before its holder is demoted.
-  /// Members that are `down` go first, so that the live ones stay a majority at every step.
+  /// Returns the next step. Promotions precede demotions, and leadership is transferred before the
+  /// leader is demoted. Members in `down` are demoted or removed first, so that live voters always
+  /// form a majority.
   func step(in view: MembershipResponse, down: [NodeID] = []) -> Step {
     let leaving = view.members.filter { !retains($0.id) }
     let order = leaving.filter { down.contains($0.id) } + leaving.reversed()
@@ -133,7 +134,8 @@ package enum MembershipPlan {
           guard error.code == .badRequest else { throw error }
         }
       }
-      // A leader that is demoted hands over to whichever voter remains.
+      // No transfer target was accepted, so demote the leader, which then transfers leadership to
+      // any remaining voter.
       guard let leader = try await cluster.members().leader, !wanted.contains(leader) else {
         return nil
       }

@@ -9,11 +9,11 @@ internal import PosixStorage
 package import RaftTypes
 internal import WriteAheadLog
 
-/// Makes this machine's node the only voter of a new epoch, after the voters' site was lost. The
-/// other survivors then join it.
+/// Fails over to a standby site after the site with the voters is lost. This machine's node becomes
+/// the only voter of a new recovery epoch, and the other surviving nodes then join it.
 package struct SitePromotion {
   /// The address and last log position of a running survivor.
-  struct Survivor: Equatable {
+  struct SurvivingNode: Equatable {
     let id: NodeID
     let address: String
     let last: LogPosition
@@ -23,10 +23,11 @@ package struct SitePromotion {
   private let node: LocalNode
   private let survivors: [NodeID]
   private let survey: MemberLivenessSurvey
-  private let others: [Survivor]
+  private let others: [SurvivingNode]
   private let dialer: Dialer
 
-  /// Examines the survivors, and throws unless this node is the one to promote. Changes nothing.
+  /// Probes the members, and throws unless promotion is safe and this node has the most up-to-date
+  /// log among the survivors. Changes nothing.
   package init(_ node: LocalNode, survivors: [NodeID], dialer: Dialer) async throws(CommandFailure)
   {
     (self.node, self.survivors) = (node, survivors)
@@ -47,7 +48,7 @@ package struct SitePromotion {
   /// Checks that a promotion is safe, and returns the other survivors.
   static func validate(
     _ survivors: [NodeID], _ survey: MemberLivenessSurvey, from own: NodeID, _ plan: RecoveryPlan
-  ) throws(CommandFailure) -> [Survivor] {
+  ) throws(CommandFailure) -> [SurvivingNode] {
     let membership = plan.membership
     for response in survey.nodes {
       let id = response.id
@@ -103,7 +104,7 @@ package struct SitePromotion {
             + "start it, or omit it and lose any writes that only that node has"
         )
       }
-      return Survivor(id: id, address: member.clientAddress, last: last)
+      return SurvivingNode(id: id, address: member.clientAddress, last: last)
     }
   }
 
@@ -131,16 +132,16 @@ package struct SitePromotion {
     ] + survey.probes.filter { lost.contains($0.member.id) }.map { "            \($0)" }
   }
 
-  /// Starts the new epoch.
-  /// - Returns: instructions for the operator.
+  /// Rewrites this node's data so that it is the only voter of a new recovery epoch.
+  /// - Returns: Instructions for the operator.
   package func run() async throws -> [String] {
-    let isService = node.isInstalled && ServiceManager.isPresent
-    if isService { try await ServiceManager.stop() }
+    let isService = node.isInstalled && SystemdController.isPresent
+    if isService { try await SystemdController.stop() }
     do { try rewrite() } catch {
-      if isService { try? await ServiceManager.start(restarting: false) }
+      if isService { try? await SystemdController.start(restarting: false) }
       throw error
     }
-    if isService { try await ServiceManager.start(restarting: false) }
+    if isService { try await SystemdController.start(restarting: false) }
     let address = plan.membership.members[NodeID(node.id)]?.clientAddress ?? ""
     var lines = ["node \(node.id) is the only voter in recovery epoch \(plan.nextCluster.epoch)"]
     if !isService { lines.append("restart the node") }

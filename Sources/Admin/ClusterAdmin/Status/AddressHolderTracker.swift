@@ -1,17 +1,17 @@
 package import Determinism
 package import NetworkTypes
 
-/// Infers who holds an IP address from the frames that claim it, which must be supplied in arrival
+/// Infers which host holds an IP address from ARP or NDP frames, which must be supplied in arrival
 /// order.
 ///
-/// A probe is sent every few milliseconds, so a holder is seen as often. A change of MAC address is
-/// either a move or two concurrent holders; after a move the old holder stays silent. Two holders
-/// are therefore reported if the previous MAC reappears within `minHoldTime`, or if two MACs
-/// respond to the same probe.
+/// The holder responds to a probe every few milliseconds. A change of MAC address means either a
+/// move or two concurrent holders; after a move, the old holder stops responding. Two holders are
+/// therefore reported if the previous MAC reappears within `minHoldTime`, or if two MACs respond to
+/// the same probe.
 package struct AddressHolderTracker: Equatable {
   /// A change in who holds the address, reported as soon as it is detected.
-  package enum Observation: Equatable {
-    /// The first holder was seen at this instant.
+  package enum HolderEvent: Equatable {
+    /// A host was seen holding the IP address for the first time.
     case held(by: HardwareAddress, at: Instant)
     /// The holder changed. `silence` is the time from the old holder's last frame to the new
     /// holder's first.
@@ -33,7 +33,7 @@ package struct AddressHolderTracker: Equatable {
   package private(set) var overlaps = 0
   /// When two concurrent holders were last detected.
   private var lastOverlap: Instant?
-  /// The duration of each period without a holder.
+  /// The duration of each period in which no host held the IP address.
   package private(set) var absences: [TimeSpan] = []
   /// The most recently seen holder. `previous` is the one before it.
   private var current: HolderSighting?
@@ -60,7 +60,7 @@ package struct AddressHolderTracker: Equatable {
   ///   broadcast.
   mutating func recordClaim(
     _ holder: HardwareAddress, isResponse: Bool, at now: Instant
-  ) -> [Observation] {
+  ) -> [HolderEvent] {
     frames += 1
     let missed = unanswered
     unanswered = 0
@@ -70,7 +70,7 @@ package struct AddressHolderTracker: Equatable {
       current = HolderSighting(holder: holder, end: now)
       return [.held(by: holder, at: now)]
     }
-    var observations: [Observation] = []
+    var observations: [HolderEvent] = []
     if missed > 2 {
       absences.append(now.since(last.end))
       observations.append(.noHolder(from: last.end, until: now))
@@ -103,7 +103,7 @@ package struct AddressHolderTracker: Equatable {
   }
 
   /// Ends the observation, and reports any ongoing period without a holder.
-  mutating func end(at now: Instant) -> [Observation] {
+  mutating func end(at now: Instant) -> [HolderEvent] {
     guard unanswered > 2, let last = current else { return [] }
     absences.append(now.since(last.end))
     unanswered = 0

@@ -19,17 +19,18 @@ package struct AddressObserver {
     }
   }
 
-  /// Observes until `deadline` or an interruption.
+  /// Probes the address and reports holder changes until `deadline` or an interruption.
   package mutating func run(
     until deadline: Instant, _ monitor: some ProgressMonitor,
-    report: (AddressHolderTracker.Observation) throws -> Void
+    report: (AddressHolderTracker.HolderEvent) throws -> Void
   ) throws {
     var next = BootClock.now()
     while !monitor.isInterrupted {
       let now = BootClock.now()
       guard now < deadline else { break }
       if now >= next {
-        // Missed probes are skipped, because each response is attributed to the latest probe.
+        // Schedule the next probe from now instead of sending overdue probes in a burst, because
+        // each response is attributed to the latest probe.
         next = now + Self.probeInterval
         record.recordProbe()
         try sendProbe()
@@ -48,13 +49,13 @@ package struct AddressObserver {
     }
   }
 
-  private mutating func receive() throws(CommandFailure) -> [AddressHolderTracker.Observation] {
+  private mutating func receive() throws(CommandFailure) -> [AddressHolderTracker.HolderEvent] {
     let events: [NeighborEvent]
     do throws(NetworkError) { events = try segment.receive() } catch {
       throw CommandFailure("cannot listen on \(segment.interface.name): \(error)")
     }
     let now = BootClock.now()
-    var observations: [AddressHolderTracker.Observation] = []
+    var observations: [AddressHolderTracker.HolderEvent] = []
     for event in events {
       switch event {
       case .claimed(let holder):

@@ -1,6 +1,7 @@
 internal import RaftTypes
 
 extension ClusterID {
-  /// Unlike `description`, this tells two recoveries of the same epoch apart.
+  /// The cluster ID and recovery epoch for display. Unlike `description`, it distinguishes
+  /// independent recoveries with the same epoch number.
   var fullName: String { "cluster \(String(number, radix: 16)) \(epochText)" }
 }

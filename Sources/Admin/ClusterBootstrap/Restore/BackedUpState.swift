@@ -6,17 +6,17 @@ package import KeyValueStore
 package import RaftTypes
 package import WriteAheadLog
 
-/// The state in a backup directory or a snapshot file.
+/// The key-value state loaded from a backup directory or a snapshot file.
 package struct BackedUpState: Sendable {
   package let store: Store
   package let descriptor: SnapshotDescriptor
-  /// The members at which the original cluster may still be running: those of this state and the
-  /// newest in the backups.
+  /// The addresses at which the original cluster may still be running, taken from the restored
+  /// membership and from the newest memberships in the backups.
   package let knownMembers: [MemberEndpoints]
 
   /// - Parameters:
-  ///   - time: nil for the newest state.
-  ///   - cluster: whose backups to read from a directory that has several clusters'.
+  ///   - time: The point in time to restore, or nil for the newest state.
+  ///   - cluster: Selects a cluster if the directory contains backups of several.
   package init(
     from path: String, at time: LogTime?, cluster: BackupSelector? = nil,
     monitor: any ProgressMonitor
@@ -55,14 +55,15 @@ package struct BackedUpState: Sendable {
       + "old nodes' settings: set \(keys) in a node's configuration (see BACKUPS.md)"
   }
 
-  /// The epoch for the restored cluster. It is based on the current time in milliseconds, because a
-  /// backup does not record which epochs followed it.
+  /// The recovery epoch of the restored cluster. It is based on the current time in milliseconds,
+  /// so that it exceeds any epoch started after the backup was made.
   package var nextEpoch: UInt64 {
     max(descriptor.cluster.epoch + 1, UInt64(Date().timeIntervalSince1970 * 1000))
   }
 
-  /// Formats the directory of `node` with this state, as the start of a new epoch. It is the only
-  /// voter until the other `founders` have caught up, because a node without a log cannot vote.
+  /// Formats the data directory of `node` with this state, starting a new recovery epoch. `node` is
+  /// the only voter until the other initial members have caught up, because a node without a log
+  /// cannot vote.
   package func format(
     _ files: some FileSystem, as node: Member, among founders: Membership
   ) throws(LogError) {

@@ -20,8 +20,8 @@ package struct BackupDirectory {
   private let monitor: any ProgressMonitor
 
   /// - Parameters:
-  ///   - at: nil for the newest state.
-  ///   - cluster: whose backups to read; nil for the only cluster that has data.
+  ///   - at: The point in time to restore, or nil for the newest state.
+  ///   - cluster: The cluster to restore, or nil to select the only one whose backups contain data.
   package init(
     _ directory: String, at: LogTime?, cluster: BackupSelector? = nil,
     monitor: any ProgressMonitor
@@ -32,8 +32,9 @@ package struct BackupDirectory {
     self.monitor = monitor
   }
 
-  /// The requested state; throws if the backups do not reach its time.
-  /// - Parameter overwritesKeys: the state replaces live keys, so its last second must be complete.
+  /// Rebuilds the state at the requested time. Throws if the backups do not cover that time.
+  /// - Parameter overwritesKeys: Whether the result will overwrite live keys. If so, the backups
+  ///   must cover the whole requested second.
   package func state(overwritesKeys: Bool) async throws -> State {
     let state = try await read(overwritesKeys: overwritesKeys)
     guard let known = state.completeUntil else { return state }
@@ -62,7 +63,8 @@ package struct BackupDirectory {
     return state
   }
 
-  /// The last known membership of each epoch of `cluster`, whichever time or epoch is restored.
+  /// Returns the last backed-up membership of each recovery epoch of `cluster`, regardless of the
+  /// time being restored.
   func newestMemberships(of cluster: ClusterID) throws -> [Membership] {
     try Reader(files).newestMemberships(of: cluster)
   }
@@ -94,9 +96,10 @@ package struct BackupDirectory {
     return store
   }
 
-  /// The cluster to restore. A cluster that started empty after a data loss, and wrote to the same
-  /// directory, must not keep the lost one from being restored.
-  /// - Parameter maySkip: false if a wrong guess would overwrite live keys.
+  /// Selects the cluster to restore, skipping clusters with nothing to restore. After a data loss,
+  /// a new empty cluster may have written backups to the same directory.
+  /// - Parameter maySkip: False to require an explicit choice, because a wrong guess would
+  ///   overwrite live keys.
   private func choose(maySkip: Bool) throws -> BackupSelector? {
     let matching = try Reader(files, only: cluster).histories
     guard matching.count > 1 else {
@@ -125,7 +128,7 @@ package struct BackupDirectory {
     return matching[chosen]
   }
 
-  /// Nil unless a cluster's backups prove that it has nothing to restore.
+  /// Returns why a cluster's backups contain nothing to restore, or nil if they may contain data.
   private func reasonToSkip(_ reader: Reader) -> String? {
     do throws(Reader.RestoreError) {
       let state = try reader.state(at: at, load: load)
@@ -137,14 +140,15 @@ package struct BackupDirectory {
     }
   }
 
-  /// Lists the directory. A node that runs has not written its last seconds yet; if those are
-  /// requested, waits for its next heartbeat.
+  /// Opens the backups. A running node backs up its log with a delay of several seconds, so for a
+  /// very recent restore time this waits for the node's next backup heartbeat.
   private func open(_ cluster: BackupSelector?) async throws -> Reader {
     var reader = try Reader(files, only: cluster)
     guard let at else { return reader }
     let deadline = min(time_t(clamping: at.second), time(nil)) + Backups.Limits.logSeconds + 3
     var isWaiting = false
-    // A node whose last heartbeat is long past is not going to write another.
+    // If the last backup heartbeat is over two minutes old, assume that the node has stopped, and
+    // do not wait.
     let lastHeartbeatTime = time_t(clamping: reader.lastHeartbeat?.second ?? 0)
     let isRunning = reader.lastHeartbeat == nil || time(nil) - lastHeartbeatTime < 120
     while isRunning, reader.lastHeartbeat?.second ?? 0 <= at.second, time(nil) < deadline {
@@ -180,7 +184,8 @@ package struct BackupDirectory {
 }
 
 extension Store {
-  /// Root does not count, because a secure cluster is created with it.
+  /// Whether the store has never held a key and has no service addresses, users or roles. The root
+  /// user and role are ignored, because a secure cluster is created with them.
   fileprivate var isUnused: Bool {
     let accounts = rights(for: .cluster)
     let names = accounts.users.map(\.name) + accounts.roles.map(\.name)

@@ -54,7 +54,7 @@ package struct SnapshotSource {
     }
   }
 
-  /// Throws instructions for importing the file if it is a snapshot of etcd.
+  /// If the file is an etcd snapshot, throws an error that explains how to import it.
   package static func rejectEtcdSnapshot(at path: String) throws(CommandFailure) {
     let absolute = FilePath(try Paths.absolute(path))
     guard FileKind.of(absolute.string) != .stream, let name = absolute.lastComponent?.string else {

@@ -3,7 +3,8 @@
 struct AdaptivePageSize {
   private(set) var keys = Limits.firstPageKeys
 
-  /// Aims at `Limits.pageBytes`, and at most doubles: larger values may follow small ones.
+  /// Adjusts the key count so that the next page is about `Limits.pageBytes` in size. The count at
+  /// most doubles per page, because later values may be much larger.
   mutating func received(keys count: Int, bytes: Int) {
     let fitting = Limits.pageBytes * count / max(1, bytes)
     keys = max(1, min(fitting, 2 * keys, Limits.pageKeys))

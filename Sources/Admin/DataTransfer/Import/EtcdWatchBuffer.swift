@@ -5,14 +5,14 @@ internal import KeyValueClient
 /// Reads ahead in an etcd watch and batches its changes. etcd sends one response per revision, and
 /// one transaction per response could not keep up with concurrent writers.
 actor EtcdWatchBuffer {
-  /// Consecutive changes.
-  struct Batch {
+  /// The key changes from one or more consecutive etcd watch responses.
+  struct ChangeBatch {
     var changes: [EtcdWatchStream.Change] = []
     /// With this batch, all changes up to this revision have been delivered.
     var revision: UInt64 = 0
   }
 
-  private var batch: Batch?
+  private var batch: ChangeBatch?
   private var bytes = 0
   private var failure: ClientError?
 
@@ -20,11 +20,11 @@ actor EtcdWatchBuffer {
   func fill(from watch: EtcdWatchStream) async throws {
     while failure == nil {
       while bytes >= Limits.pageBytes || batch?.changes.count ?? 0 >= Limits.pageKeys {
-        try await Task.sleep(for: Limits.changePoll)
+        try await Task.sleep(for: Limits.changePollInterval)
       }
       do throws(ClientError) {
         let response = try await watch.next()
-        var grown = batch.take() ?? Batch()
+        var grown = batch.take() ?? ChangeBatch()
         grown.changes += response.changes
         grown.revision = max(grown.revision, response.revision)
         batch = grown
@@ -37,16 +37,17 @@ actor EtcdWatchBuffer {
 
   /// Returns the changes received since the last call, or nil after a short wait. A watch error is
   /// thrown only after all earlier changes were returned.
-  func next() async throws -> Batch? {
-    if batch == nil, failure == nil { try await Task.sleep(for: Limits.changePoll) }
+  func next() async throws -> ChangeBatch? {
+    if batch == nil, failure == nil { try await Task.sleep(for: Limits.changePollInterval) }
     if batch == nil, let failure { throw failure }
     bytes = 0
     return batch.take()
   }
 
-  /// Runs `body` while the source's changes after `revision` are read.
+  /// Runs `body` with a buffer that a background task fills with etcd's changes after `revision`.
   static func reading(
-    _ source: EtcdSource, after revision: UInt64, _ body: (EtcdWatchBuffer) async throws -> Void
+    _ source: EtcdClusterReader, after revision: UInt64,
+    _ body: (EtcdWatchBuffer) async throws -> Void
   ) async throws {
     let (watch, buffer) = (try await source.changes(after: revision), EtcdWatchBuffer())
     let reader = Task { try await buffer.fill(from: watch) }

@@ -11,30 +11,31 @@ struct ImportWriter: Sendable {
   /// Whether the cluster's feature level allows preserving create revisions and versions.
   let keepsOrigins: Bool
 
-  /// Whether writing `item` over `present` would change nothing but the modification revision.
-  func matches(_ item: EtcdSource.Item, _ present: KeyValue?) -> Bool {
-    guard let present, present.value == item.value, present.lease == item.leaseID else {
+  /// Returns whether the destination's `existing` key already equals etcd's `item`, apart from its
+  /// modification revision.
+  func matches(_ item: EtcdClusterReader.KeyValuePair, _ existing: KeyValue?) -> Bool {
+    guard let existing, existing.value == item.value, existing.lease == item.leaseID else {
       return false
     }
     return origin(of: item).map {
-      $0.createRevision == present.createRevision && $0.version == present.version
+      $0.createRevision == existing.createRevision && $0.version == existing.version
     } ?? true
   }
 
-  /// Skips changes that exceed `SizeLimits`, and puts whose lease has ended in the source. The
-  /// source has since deleted or overwritten the key of such a put.
-  /// - Returns: the keys of the puts whose lease has ended.
+  /// Writes the changes in batched transactions. Skips changes that exceed `SizeLimits`. Also skips
+  /// puts whose lease has ended in etcd, because etcd has since deleted or overwritten those keys.
+  /// - Returns: the keys that were skipped because their lease has ended.
   @discardableResult
   func write(_ changes: [EtcdWatchStream.Change]) async throws -> [Bytes] {
-    var rest = changes.map(translate).filter { $0.rejection() == nil }[...]
+    var rest = changes.map(translate).filter { $0.sizeViolation() == nil }[...]
     var ended = try await leases.grantMissing(rest.compactMap(\.lease))
     var (skipped, failures) = ([Bytes](), 0)
     while !rest.isEmpty {
-      var (batch, next, passed) = (WriteBatch(), rest, [Bytes]())
+      var (batch, next, skippedInBatch) = (WriteBatch(), rest, [Bytes]())
       while let write = next.first, batch.hasRoom(for: write) {
         next.removeFirst()
         if write.lease.map(ended.contains) == true {
-          passed.append(write.key)
+          skippedInBatch.append(write.key)
         } else {
           batch.append(write)
         }
@@ -42,11 +43,11 @@ struct ImportWriter: Sendable {
       do throws(ClientError) {
         if !batch.isEmpty { try await client.transact(batch.transaction, ifUnknown: .sendAgain) }
         (rest, failures) = (next, 0)
-        skipped += passed
+        skipped += skippedInBatch
       } catch {
         guard error.code == .leaseNotFound else { throw error }
         failures += 1
-        guard failures < Limits.importAttempts else { throw Self.expiring(error) }
+        guard failures < Limits.importAttempts else { throw Self.leaseExpiryFailure(error) }
         try await leases.renewAll()
         ended = try await leases.grantMissing(rest.compactMap(\.lease))
       }
@@ -54,30 +55,30 @@ struct ImportWriter: Sendable {
     return skipped
   }
 
-  private static func expiring(_ error: ClientError) -> CommandFailure {
+  private static func leaseExpiryFailure(_ error: ClientError) -> CommandFailure {
     CommandFailure(
       "copied leases expire before their keys can be written (\(error.message)); check the "
         + "cluster's latency with kvctl status, and repeat the import", status: .unavailable)
   }
 
-  private func translate(_ change: EtcdWatchStream.Change) -> WriteBatch.Write {
+  private func translate(_ change: EtcdWatchStream.Change) -> WriteBatch.KeyWrite {
     switch change {
-    case .delete(let key): WriteBatch.Write(key: key, value: nil)
+    case .delete(let key): WriteBatch.KeyWrite(key: key, value: nil)
     case .put(let item):
-      WriteBatch.Write(
+      WriteBatch.KeyWrite(
         key: item.key, value: item.value, lease: item.leaseID, origin: origin(of: item))
     }
   }
 
-  private func origin(of item: EtcdSource.Item) -> KeyOrigin? {
+  private func origin(of item: EtcdClusterReader.KeyValuePair) -> KeyOrigin? {
     guard keepsOrigins, item.createRevision > 1, item.version > 0 else { return nil }
     return KeyOrigin(createRevision: Revision(item.createRevision), version: item.version)
   }
 }
 
-extension EtcdSource.Item {
+extension EtcdClusterReader.KeyValuePair {
   var leaseID: LeaseID? { lease == 0 ? nil : LeaseID(lease) }
 
   /// An error message if the item exceeds `SizeLimits`, or nil otherwise.
-  var rejection: String? { WriteBatch.Write(key: key, value: value).rejection() }
+  var sizeViolation: String? { WriteBatch.KeyWrite(key: key, value: value).sizeViolation() }
 }

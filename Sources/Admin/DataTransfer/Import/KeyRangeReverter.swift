@@ -4,14 +4,16 @@ package import ClientProtocol
 package import KeyValueClient
 internal import RaftTypes
 
-/// Compares old and current keys in order, and undoes each difference.
+/// Restores a key range to an earlier state by comparing the old and current keys in order and
+/// undoing each difference.
 package struct KeyRangeReverter {
   private let client: KeyValueClient
   private let isDryRun: Bool
   private var restored = 0
   private var deleted = 0
   private var leased = 0
-  /// Keys beyond `SizeLimits`, which release 0.2.0 let etcd's lock and election calls create.
+  /// The number of keys skipped for exceeding `SizeLimits`. In release 0.2.0, the etcd lock and
+  /// election APIs could create such keys.
   private var skipped = 0
   private var batch = WriteBatch()
   private let monitor: any ProgressMonitor
@@ -66,9 +68,9 @@ package struct KeyRangeReverter {
   private mutating func undo(
     _ key: Bytes, _ item: KeyValue?, _ oldItem: KeyValue?, _ preview: (Bytes, Bool) throws -> Void
   ) async throws {
-    let next = WriteBatch.Write(
-      key: key, value: oldItem?.value, expected: item?.modRevision ?? Revision(0))
-    if let rejection = next.rejection() {
+    let next = WriteBatch.KeyWrite(
+      key: key, value: oldItem?.value, expectedRevision: item?.modRevision ?? Revision(0))
+    if let rejection = next.sizeViolation() {
       skipped += 1
       return monitor.warn("skipped \(rejection)")
     }

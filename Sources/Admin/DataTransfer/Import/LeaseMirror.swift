@@ -10,15 +10,17 @@ internal import KeyValueClient
 actor LeaseMirror {
   private struct MirroredLease {
     let seconds: UInt64
-    /// Distinguishes successive copies with one ID.
+    /// Distinguishes this lease copy from an earlier one with the same ID, so that a late renewal
+    /// response for the earlier one is ignored.
     let generation: Int
-    var renewal: ContinuousClock.Instant
+    var nextRenewal: ContinuousClock.Instant
 
-    /// Two renewals in a row can fail before the lease expires.
-    var interval: Duration { min(.seconds(seconds) / 3, Limits.leaseRenewal) }
+    /// The time between renewals: at most a third of the TTL, which leaves time to retry before the
+    /// lease expires.
+    var renewalInterval: Duration { min(.seconds(seconds) / 3, Limits.leaseRenewalInterval) }
   }
 
-  private let source: EtcdSource
+  private let source: EtcdClusterReader
   private let client: KeyValueClient
   private let replacesConflicts: Bool
   private var copies: [LeaseID: MirroredLease] = [:]
@@ -27,8 +29,9 @@ actor LeaseMirror {
   /// still exist in the source.
   private(set) var losses = 0
 
-  /// - Parameter replacesConflicts: revokes a different lease that has the ID of a source lease.
-  init(_ source: EtcdSource, _ client: KeyValueClient, replacesConflicts: Bool) {
+  /// - Parameter replacesConflicts: whether to revoke, instead of failing on, an unrelated
+  ///   destination lease that has the same ID as a source lease.
+  init(_ source: EtcdClusterReader, _ client: KeyValueClient, replacesConflicts: Bool) {
     self.source = source
     self.client = client
     self.replacesConflicts = replacesConflicts
@@ -36,10 +39,10 @@ actor LeaseMirror {
 
   var count: Int { copies.count }
 
-  /// Grants the leases that the source has gained, and revokes those that have ended there. etcd
-  /// has no events for leases, so they must be polled.
-  /// - Parameter comparingTTLs: also finds IDs that were granted again with another TTL, at the
-  ///   cost of a request for every lease.
+  /// Grants copies of etcd's new leases, and revokes the copies of leases that have ended in etcd.
+  /// etcd has no lease events, so this must be called periodically.
+  /// - Parameter comparingTTLs: whether to also detect lease IDs that were reused with another TTL,
+  ///   which costs one request per lease.
   func synchronize(comparingTTLs: Bool = false) async throws {
     let listed = Set(try await source.leases().map { LeaseID($0) })
     let ids = comparingTTLs ? listed.union(copies.keys) : listed.symmetricDifference(copies.keys)
@@ -59,7 +62,9 @@ actor LeaseMirror {
     let seconds = try await source.timeToLive(of: id.number).map { min($0, Limits.leaseSeconds) }
     if let copy = copies[id] {
       if copy.seconds == seconds { return true }
-      // A TTL cannot be changed, so the lease is revoked and its keys are copied again.
+      // The source lease has ended, or its ID was reused with another TTL. A TTL cannot be changed,
+      // so revoke the copy either way. Counting a reuse as a loss makes the import copy the lease's
+      // keys again.
       if seconds != nil { losses += 1 }
       try await revoke(id)
     }
@@ -89,8 +94,8 @@ actor LeaseMirror {
         guard try await client.renewLeases([id]).isEmpty else { continue }
       }
       generations += 1
-      var copy = MirroredLease(seconds: seconds, generation: generations, renewal: start)
-      copy.renewal += copy.interval
+      var copy = MirroredLease(seconds: seconds, generation: generations, nextRenewal: start)
+      copy.nextRenewal += copy.renewalInterval
       copies[id] = copy
       return
     }
@@ -106,13 +111,14 @@ actor LeaseMirror {
         + "expire, and repeat the import; --prune also replaces it")
   }
 
-  /// Whether an earlier import granted the lease. Two Quoin clusters often use the same IDs.
+  /// Returns whether an existing destination lease is a copy made by an earlier import. A matching
+  /// ID is no proof: the source may be another Quoin cluster, which often generates the same IDs.
   private func isCopy(_ lease: LeaseView, seconds: UInt64) async throws -> Bool {
     guard lease.duration == .seconds(seconds) else { return false }
     for key in lease.keys.prefix(Limits.comparedLeaseKeys) {
       if try await source.item(key)?.lease == lease.id.number { return true }
-      // The source may have deleted all keys since. An imported key is still recognizable, because
-      // its create revision is far below its modification revision.
+      // The source may have deleted the lease's keys since the earlier import. An imported key is
+      // still recognizable, because its create revision is far below its modification revision.
       if let item = try await client.get(key),
         item.modRevision.number >= item.createRevision.number + Limits.revisionGap
       {
@@ -122,18 +128,19 @@ actor LeaseMirror {
     return lease.keys.isEmpty
   }
 
-  /// Renews the copies until the task is cancelled, because their holders still renew them only in
-  /// the source.
+  /// Renews the copied leases until the task is canceled, because their holders still renew only
+  /// the originals in etcd.
   func renewContinuously(monitor: any ProgressMonitor) async throws {
     var isFailing = false
     while true {
-      try await Task.sleep(for: Limits.leaseScan)
+      try await Task.sleep(for: Limits.leaseScanInterval)
       let now = ContinuousClock.now
       do throws(ClientError) {
-        try await renew(copies.compactMap { $0.value.renewal <= now ? $0.key : nil })
+        try await renew(copies.compactMap { $0.value.nextRenewal <= now ? $0.key : nil })
         isFailing = false
       } catch {
-        // A copy that expires meanwhile is counted as lost by the next successful renewal.
+        // Only warn and keep retrying. If a copied lease expires in the meantime, the next
+        // successful renewal request detects the loss.
         if !isFailing, !Task.isCancelled {
           monitor.warn("retrying lease renewal: \(error.message)")
         }
@@ -142,12 +149,12 @@ actor LeaseMirror {
     }
   }
 
-  /// Restarts the TTL of every copy, and thereby finds all that are lost.
+  /// Renews every copied lease now, and adds those that have already expired to `losses`.
   func renewAll() async throws(ClientError) { try await renew(Array(copies.keys)) }
 
   private func renew(_ ids: [LeaseID]) async throws(ClientError) {
-    for first in stride(from: 0, to: ids.count, by: Limits.renewedLeases) {
-      let sent = ids[first...].prefix(Limits.renewedLeases).compactMap { id in
+    for first in stride(from: 0, to: ids.count, by: Limits.leasesPerRenewal) {
+      let sent = ids[first...].prefix(Limits.leasesPerRenewal).compactMap { id in
         copies[id].map { (id: id, copy: $0) }
       }
       guard !sent.isEmpty else { continue }
@@ -158,7 +165,7 @@ actor LeaseMirror {
           copies[id] = nil
           losses += 1
         } else {
-          copies[id]?.renewal = start + copy.interval
+          copies[id]?.nextRenewal = start + copy.renewalInterval
         }
       }
     }

@@ -3,8 +3,8 @@ internal import BinaryCodec
 internal import ClientProtocol
 internal import KeyValueClient
 
-/// One pass that compares the source's keys at a revision with the destination's, and writes those
-/// that differ. An import copies, repairs and verifies with it.
+/// Compares all of etcd's keys at one revision with the destination's, and writes those that
+/// differ. An import uses it for the initial copy, for repairs and for verification.
 struct ReconciliationPass {
   /// Counts keys, and keeps the first few for a message.
   struct KeySample {
@@ -13,22 +13,23 @@ struct ReconciliationPass {
 
     mutating func add(_ key: Bytes) {
       count += 1
-      if names.count < Limits.shownKeys { names.append(WriteBatch.Write.quoted(key)) }
+      if names.count < Limits.shownKeys { names.append(WriteBatch.KeyWrite.quoted(key)) }
     }
 
     var text: String { names.joined(separator: ", ") + (count > names.count ? ", …" : "") }
   }
 
-  /// Keys of the source that are now in the destination.
+  /// The number of source keys that are now up to date in the destination.
   private(set) var copied = 0
-  /// Keys that the destination lacked or had in another state.
+  /// The keys that were missing or different in the destination.
   private(set) var different = KeySample()
-  /// Keys that only the destination has or, when pruning, had.
+  /// The keys found in the destination but not in the source. They are deleted if pruning is
+  /// enabled.
   private(set) var extra = KeySample()
-  /// Keys that exceed `SizeLimits`.
+  /// The number of source keys skipped for exceeding `SizeLimits`.
   private(set) var oversized = 0
 
-  private let source: EtcdSource
+  private let source: EtcdClusterReader
   private let writer: ImportWriter
   private let revision: UInt64
   private let prunes: Bool
@@ -37,7 +38,7 @@ struct ReconciliationPass {
 
   /// - Parameter isVerifying: the keys were copied before, so few differences are expected.
   init(
-    _ source: EtcdSource, at revision: UInt64, to writer: ImportWriter, prunes: Bool,
+    _ source: EtcdClusterReader, at revision: UInt64, to writer: ImportWriter, prunes: Bool,
     isVerifying: Bool, monitor: any ProgressMonitor
   ) {
     self.source = source
@@ -66,7 +67,7 @@ struct ReconciliationPass {
 
   private func page(
     from start: Bytes, _ size: inout AdaptivePageSize
-  ) async throws(ClientError) -> EtcdSource.Page {
+  ) async throws(ClientError) -> EtcdClusterReader.Page {
     while true {
       do throws(ClientError) {
         let page = try await source.page(from: start, at: revision, limit: size.keys)
@@ -74,7 +75,8 @@ struct ReconciliationPass {
         size.received(keys: page.items.count, bytes: bytes)
         return page
       } catch {
-        // A page that is far too large may also time out, or make the server close the connection.
+        // Retry with a smaller page. Besides `tooLarge`, an oversized page can also cause a timeout
+        // or a closed connection.
         guard [.tooLarge, .timeout, .connectionLost].contains(error.code), size.shrink() else {
           throw error
         }
@@ -86,14 +88,16 @@ struct ReconciliationPass {
   /// extra keys.
   /// - Parameter items: All source keys from `start` up to `end`, which is unbounded if nil.
   private mutating func differences(
-    _ items: [EtcdSource.Item], from start: Bytes, to end: Bytes?
-  ) async throws -> [EtcdSource.Item] {
-    // An oversized source key produces an oversized bound. Truncating it selects the same
-    // destination keys.
+    _ items: [EtcdClusterReader.KeyValuePair], from start: Bytes, to end: Bytes?
+  ) async throws -> [EtcdClusterReader.KeyValuePair] {
+    // The range bounds come from source keys, which may be longer than the destination accepts.
+    // Truncating them selects the same keys, because no destination key is that long.
     let (start, end) = (start.prefix(SizeLimits.boundBytes), end?.prefix(SizeLimits.boundBytes))
     guard start != end else { return items }
     let range = KeyRange(start: start, end: end.map { .before($0) } ?? .unbounded)
-    var (rest, differing, deletions) = (items[...], [EtcdSource.Item](), [EtcdWatchStream.Change]())
+    var (rest, differing, deletions) = (
+      items[...], [EtcdClusterReader.KeyValuePair](), [EtcdWatchStream.Change]()
+    )
     var destination = writer.client.range(RangeQuery(range: range)).makeAsyncIterator()
     while let present = try await destination.next() {
       while let item = rest.first, item.key.lexicographicallyPrecedes(present.key) {
@@ -118,11 +122,11 @@ struct ReconciliationPass {
   /// Writes the differing items. Leases are not versioned, so a key's lease may have ended or had
   /// its ID reused since `revision`. The key may still exist under another lease, so its current
   /// version is read from the source.
-  private mutating func reconcile(_ differing: [EtcdSource.Item]) async throws {
+  private mutating func reconcile(_ differing: [EtcdClusterReader.KeyValuePair]) async throws {
     let items = differing.filter { checkSize($0) }
     let ended = try await writer.leases.grantMissing(items.compactMap(\.leaseID))
     let (source, isVerifying) = (source, isVerifying)
-    let current = try await items.concurrentMap { item -> EtcdSource.Item? in
+    let current = try await items.concurrentMap { item -> EtcdClusterReader.KeyValuePair? in
       guard let lease = item.leaseID, isVerifying || ended.contains(lease) else { return item }
       return try await source.item(item.key)
     }
@@ -144,8 +148,8 @@ struct ReconciliationPass {
     }
   }
 
-  private mutating func checkSize(_ item: EtcdSource.Item) -> Bool {
-    guard let rejection = item.rejection else { return true }
+  private mutating func checkSize(_ item: EtcdClusterReader.KeyValuePair) -> Bool {
+    guard let rejection = item.sizeViolation else { return true }
     monitor.warn("skipped \(rejection)")
     oversized += 1
     return false

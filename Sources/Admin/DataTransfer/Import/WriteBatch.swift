@@ -2,11 +2,11 @@ internal import AdminSupport
 internal import BinaryCodec
 internal import ClientProtocol
 
-/// Collects puts and deletions of single keys into a transaction that a node accepts: bounded by
-/// operations and by bytes, and with each key once.
+/// Collects single-key puts and deletions into one transaction that stays within the server's
+/// operation and size limits and writes each key at most once.
 struct WriteBatch {
   /// A put or deletion of one key.
-  struct Write {
+  struct KeyWrite {
     let key: Bytes
     /// The new value, or nil to delete the key.
     let value: Bytes?
@@ -14,13 +14,13 @@ struct WriteBatch {
     var origin: KeyOrigin?
     /// The required modification revision: 0 if the key must not exist, or nil for an unconditional
     /// write.
-    var expected: Revision?
+    var expectedRevision: Revision?
 
-    fileprivate var operations: Int { expected == nil ? 1 : 2 }
+    fileprivate var operations: Int { expectedRevision == nil ? 1 : 2 }
     fileprivate var bytes: Int { operations * key.count + (value?.count ?? 0) }
 
     /// Returns an error message naming the key if the write exceeds `SizeLimits`, or nil otherwise.
-    func rejection() -> String? {
+    func sizeViolation() -> String? {
       do throws(ClientError) {
         try SizeLimits.check(key: key, value: value ?? [])
         return nil
@@ -42,20 +42,22 @@ struct WriteBatch {
 
   var isEmpty: Bool { keys.isEmpty }
 
-  /// An empty batch has room for any write.
-  func hasRoom(for write: Write) -> Bool {
+  /// Returns whether `write` fits within the limits and its key is not yet in the batch. Always
+  /// true for an empty batch.
+  func hasRoom(for write: KeyWrite) -> Bool {
     let operations = transaction.compare.count + transaction.success.count + write.operations
     return isEmpty
       || operations <= SizeLimits.transactionOperations && bytes + write.bytes <= Limits.batchBytes
         && !keys.contains(write.key)
   }
 
-  mutating func append(_ write: Write) {
+  mutating func append(_ write: KeyWrite) {
     keys.insert(write.key)
     bytes += write.bytes
-    if let expected = write.expected {
+    if let expectedRevision = write.expectedRevision {
       transaction.compare.append(
-        Comparison(range: .key(write.key), relation: .equal, target: .modRevision(expected)))
+        Comparison(range: .key(write.key), relation: .equal, target: .modRevision(expectedRevision))
+      )
     }
     guard let value = write.value else {
       return transaction.success.append(.delete(Delete(range: .key(write.key))))

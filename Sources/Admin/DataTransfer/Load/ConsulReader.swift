@@ -4,7 +4,7 @@ internal import BinaryCodec
 /// Reads `ConsulRecord`s from JSON arrays or from a sequence of objects, in any layout. It holds
 /// one record at a time, so an export can have any size.
 struct ConsulReader: RecordReader {
-  /// Where the reader is, relative to the array around the records.
+  /// The parser's position relative to the JSON array that encloses the records.
   private enum ParserState { case outside, afterOpening, afterRecord, afterComma }
 
   let openLines = 0
@@ -16,7 +16,8 @@ struct ConsulReader: RecordReader {
   private var isEscaped = false
   private var scope: [String]?
 
-  /// - Parameter chunk: has a closing brace only as its last byte.
+  /// - Parameter chunk: the next piece of input. It may contain `}` only as its last byte, so that
+  ///   at most one record ends in it.
   mutating func read(
     _ chunk: Bytes, end: LineReader.LineEnding
   ) throws(RecordParseError) -> (key: Bytes, value: Bytes)? {
@@ -41,7 +42,7 @@ struct ConsulReader: RecordReader {
     scope = record.scope
     if warning == nil, let flags = record.flags, flags != 0 {
       warning =
-        "\(WriteBatch.Write.quoted(record.key)) has the Consul flags \(flags); Quoin has no flags, "
+        "\(WriteBatch.KeyWrite.quoted(record.key)) has the Consul flags \(flags); Quoin has no flags, "
         + "so those of all keys are dropped"
     }
     return (record.key, record.value)

@@ -6,7 +6,7 @@ internal import JSONText
 struct ConsulRecord {
   let key: Bytes
   let value: Bytes
-  /// Nil if the field is missing.
+  /// Consul's opaque per-key `flags` number, or nil if the record has none.
   let flags: UInt64?
   /// Consul Enterprise's partition and namespace, within which a key is unique.
   let scope: [String]
@@ -52,7 +52,7 @@ struct ConsulRecord {
     guard let encoded else { throw RecordParseError(#"missing field "value""#) }
     guard let value = Base64.decode(encoded) else {
       throw RecordParseError(
-        "the value of \(WriteBatch.Write.quoted(key)) is not base64, as in a Consul export; to "
+        "the value of \(WriteBatch.KeyWrite.quoted(key)) is not base64, as in a Consul export; to "
           + "store values as they are, put each record on one line and pass --format ndjson")
     }
     self.key = key
@@ -62,14 +62,16 @@ struct ConsulRecord {
     self.hasOtherFields = hasOtherFields
   }
 
-  /// Whether Consul could have written the object.
+  /// Returns whether the JSON object looks like a Consul record: it has `flags`, a base64 value and
+  /// no fields unknown to Consul.
   static func matches(_ object: Bytes) -> Bool {
     guard let record = try? ConsulRecord(object) else { return false }
     return record.flags != nil && !record.hasOtherFields
   }
 
-  /// Whether an input begins with an empty array, or with one whose first object has only Consul's
-  /// fields. The object may be cut off after `flags`.
+  /// Returns whether the start of an input looks like a Consul export: an empty JSON array, or an
+  /// array whose first object has only Consul's fields. `start` may be truncated anywhere after
+  /// that object's `flags` field.
   static func beginsExport(_ start: Bytes) -> Bool {
     var (scanner, hasFlags) = (JSONScanner(start), false)
     do throws(JSONError) {

@@ -77,8 +77,11 @@ struct LineReader: ~Copyable {
     }
   }
 
-  /// The input through the next `delimiter`, or less if that is not buffered yet; nil at its end.
-  /// For formats whose lines can have any length. `lines` becomes the line where the chunk ends.
+  /// Returns the buffered input up to and including the next `delimiter`, or all of it if there is
+  /// no delimiter. Returns nil at the end of the input.
+  ///
+  /// Used for formats with unbounded line lengths. Sets `lines` to the number of the line on which
+  /// the chunk ends.
   mutating func nextChunk(through delimiter: UInt8) throws(CommandFailure) -> Bytes? {
     let buffered = try peek()
     guard !buffered.isEmpty else { return nil }

@@ -16,7 +16,8 @@ package struct LoadCheckpoint: Equatable {
   var cluster: ClusterID
   var prefix: InputPosition
 
-  /// Nil when there is no such file.
+  /// Reads the checkpoint file at `path`. Returns nil if the file does not exist or cannot be
+  /// opened.
   package static func read(_ path: String) throws(CommandFailure) -> LoadCheckpoint? {
     guard (try? FileDescriptor.open(FilePath(path), .readOnly).close()) != nil else { return nil }
     let text = try InputFile(path, monitor: SilentMonitor()).readAll(limit: 4096)

@@ -45,7 +45,8 @@ struct NDJSONReader: RecordReader {
     } catch {
       throw RecordParseError(error.description + Self.hint(line, error))
     }
-    // An empty value is the same in both formats.
+    // Detect Consul records, whose values would need base64 decoding. Empty values are exempt,
+    // because decoding would not change them.
     if hasFlags, value?.isEmpty != true, ConsulRecord.matches(line) {
       guard isDeclared, key != nil else { throw RecordParseError(ConsulRecord.ambiguity) }
       warning =

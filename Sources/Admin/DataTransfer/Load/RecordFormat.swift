@@ -5,8 +5,8 @@ package enum RecordFormat: String, CaseIterable, Sendable {
   case ndjson
   case consul
 
-  /// Infers the format from the file extension. Returns nil for `.tsv` and `.txt` too, because
-  /// spreadsheets write CSV quoting in those files.
+  /// Infers the format from the file extension, or returns nil. Even `.tsv` and `.txt` give nil,
+  /// because spreadsheets write such files with CSV quoting, so the content must decide.
   init?(fileName: String) {
     let name = fileName.lowercased()
     if [".ndjson", ".jsonl", ".json"].contains(where: name.hasSuffix) {
@@ -27,7 +27,7 @@ package struct RecordParsingOptions: Sendable {
   var separator: CSVSeparator?
   /// Whether the first row names the columns.
   var hasHeader: Bool?
-  /// Whether an input without `format` is JSON, whatever its name.
+  /// Whether to assume JSON regardless of the file name when `format` is nil.
   var expectsJSON: Bool
 
   package init(

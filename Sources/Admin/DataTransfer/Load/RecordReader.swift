@@ -16,7 +16,7 @@ protocol RecordReader {
   /// A warning for the user about the records read so far.
   var warning: String? { get }
 
-  /// Throws if the input must not end here.
+  /// Called at the end of the input. Throws if the input is truncated.
   func finish() throws(RecordParseError)
 }
 

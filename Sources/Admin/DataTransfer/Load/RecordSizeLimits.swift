@@ -8,7 +8,8 @@ package struct RecordSizeLimits: Sendable {
   var keyBytes: UInt64?
   var valueBytes: UInt64?
 
-  /// The cluster's limits. If it does not report them, it rejects oversized records itself.
+  /// Fetches the cluster's size limits. If the cluster does not report them, both are nil, and
+  /// oversized records are rejected only when they are written.
   package static func of(_ client: KeyValueClient) async throws(ClientError) -> RecordSizeLimits {
     do throws(ClientError) {
       let (key, value) = try await client.recordSizeLimits()

@@ -7,7 +7,7 @@ package struct RecordSource: ~Copyable {
   private enum InputFormat: Equatable {
     case tsv(TSVReader.FormatConfidence)
     /// CSV. If the separator is nil, it is detected from the first rows.
-    case table(CSVSeparator?)
+    case csv(CSVSeparator?)
     case ndjson(isDeclared: Bool)
     case consul
   }
@@ -15,7 +15,7 @@ package struct RecordSource: ~Copyable {
   private var lines: LineReader
   private let hasHeader: Bool?
   private var format: InputFormat
-  /// Nil before the first line.
+  /// The parser for the input's format, created when the first record is requested.
   private var reader: (any RecordReader)?
   private var records = 0
   private var hasWarned = false
@@ -39,7 +39,7 @@ package struct RecordSource: ~Copyable {
       case .consul: .consul
       case .tsv: .tsv(.declared)
       case nil where options.separator == nil: .tsv(.none)
-      case .csv, nil: .table(options.separator)
+      case .csv, nil: .csv(options.separator)
       }
   }
 
@@ -49,7 +49,7 @@ package struct RecordSource: ~Copyable {
   private var isJSON: Bool {
     switch format {
     case .ndjson, .consul: true
-    case .tsv, .table: false
+    case .tsv, .csv: false
     }
   }
 
@@ -77,7 +77,8 @@ package struct RecordSource: ~Copyable {
     return nil
   }
 
-  /// The next piece of input in which at most one record ends.
+  /// Returns the next line or, for a Consul export, the input through the next `}`. At most one
+  /// record ends in the returned bytes.
   private mutating func nextInput() throws(CommandFailure) -> Bytes? {
     guard format == .consul else { return try lines.next() }
     return try lines.nextChunk(through: UInt8(ascii: "}"))
@@ -91,11 +92,12 @@ package struct RecordSource: ~Copyable {
         + "--no-header if it is data")
   }
 
-  /// Nil when no record ends with this line.
+  /// Parses one line and returns the record that ends on it, or nil if no record does.
   private mutating func record(
     on line: Bytes
   ) throws(RecordParseError) -> (key: Bytes, value: Bytes)? {
-    // A chunk can end inside a character or a string; the JSON scanner checks whole records.
+    // Skip the UTF-8 and blank-line checks for Consul input, whose chunks can end inside a
+    // character or string. The JSON scanner validates each complete record instead.
     guard format != .consul else { return try reader?.read(line, end: .none) }
     guard !lines.needsUTF8Validation || UTF8Text.isWellFormed(line) else {
       throw .invalidUTF8(line)
@@ -136,7 +138,7 @@ package struct RecordSource: ~Copyable {
     case .tsv(let confidence):
       return TSVReader(
         confidence, hasHeader: hasHeader == true, allowsMultilineCells: lines.isRewindable)
-    case .table(let declared):
+    case .csv(let declared):
       let found = try findSeparator(declared)
       return CSVReader(found, hasHeader: hasHeader)
     case .ndjson(let isDeclared): return NDJSONReader(isDeclared: isDeclared)
@@ -190,7 +192,7 @@ extension RecordSource {
   private mutating func resolveTSVAmbiguity(
     _ problem: CommandFailure, _ sizes: RecordSizeLimits
   ) throws(CommandFailure) -> Bool {
-    format = .table(.tab)
+    format = .csv(.tab)
     try rewind()
     if (try? validateAll(sizes)) != nil {
       guard (reader as? CSVReader)?.hasBackslash == false else { throw problem }

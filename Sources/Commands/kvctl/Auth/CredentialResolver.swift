@@ -48,7 +48,7 @@ enum CredentialResolver {
     return String(decoding: bytes.prefix { $0 != UInt8(ascii: "\n") }, as: UTF8.self)
   }
 
-  /// A new password: from a file, or typed twice.
+  /// Reads a new password from `file`, or prompts for it. On a terminal, it must be typed twice.
   static func newPassword(of user: String, _ file: String?) throws(CommandFailure) -> String {
     if let file { return try read(file) }
     let first = try Terminal.readSecret("New password for \(user): ")

@@ -101,11 +101,12 @@ struct LoginCommand: AsyncParsableCommand {
       return nil
     }
     let name = connection.access.context ?? first.host
-    var trust = ClusterContext.Trust.system
+    var trust = ClusterContext.TrustAnchor.system
     if let file = connection.access.authorityFile {
       trust = .custom(try TextInput.contents(of: file))
     } else if first.isSecure {
-      trust = try await ClusterContext.Trust(at: first, fingerprint: fingerprint, confirm: confirm)
+      trust = try await ClusterContext.TrustAnchor(
+        at: first, fingerprint: fingerprint, confirm: confirm)
     }
     return try ClusterContext(name: name, endpoints: endpoints, trust: trust)
   }

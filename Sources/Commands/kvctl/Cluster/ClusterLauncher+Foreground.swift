@@ -8,7 +8,7 @@ extension ClusterLauncher {
     self.init(cluster, kvnode: kvnode, monitor: TerminalMonitor(), dialer: dialer)
   }
 
-  /// Starts the nodes, and from now on uses TLS if they do.
+  /// Starts the nodes, and enables TLS on the dialer if the nodes are configured for it.
   mutating func start(_ nodes: [LocalCluster.Node]) async throws(CommandFailure) {
     if let first = nodes.first { try dialer.encrypt(asStartingNodeIn: first.data) }
     try await launch(nodes)

@@ -45,8 +45,8 @@ struct ClusterSecureCommand: AsyncParsableCommand {
     do { members = try await self.members(nodes, dialer: dialer) } catch let error as ClientError
       where error.code == .unauthenticated && !finish && !dialer.isEncrypted
     {
-      // Write access to the data directory replaces a password: once TLS is set up, the CA's key
-      // grants root access.
+      // No credentials were given. Set up TLS first, which needs only write access to the data
+      // directory, then retry with a root client certificate issued by the CA.
       try await rollout.begin(token: token)
       members = try await self.members(nodes, dialer: dialer)
     }

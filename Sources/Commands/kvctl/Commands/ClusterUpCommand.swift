@@ -53,7 +53,7 @@ struct ClusterUpCommand: AsyncParsableCommand {
 
   func run() async throws {
     let dialer = Dialer()
-    let program = try kvnode ?? Executable.find("kvnode")
+    let program = try kvnode ?? ProgramLocator.find("kvnode")
     InterruptSignal.watch()
     // Ignore SIGHUP, so that closing the terminal does not stop the cluster.
     process_ignore_reload_signals()

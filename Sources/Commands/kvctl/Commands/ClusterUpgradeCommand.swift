@@ -30,8 +30,8 @@ struct ClusterUpgradeCommand: AsyncParsableCommand {
         ? #"{"level":\#(level.number)}"# : "the cluster is at feature level \(level.number)")
   }
 
-  /// Warns about unreachable members: the leader knows only their last version, and they may have
-  /// been rolled back since.
+  /// Warns and prompts if members are unreachable, because they may have been downgraded since they
+  /// last reported their version to the leader.
   private func confirm(_ status: ClusterStatus) throws(CommandFailure) {
     let unreachable = status.nodes.filter { !$0.reachable }
     guard status.level < .newest, !unreachable.isEmpty else { return }

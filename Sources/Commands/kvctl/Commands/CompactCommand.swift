@@ -51,7 +51,8 @@ struct CompactCommand: AsyncParsableCommand {
   private static func compact(
     _ client: KeyValueClient, keeping count: UInt64
   ) async throws(ClientError) -> Revision {
-    // Unlike a read, this needs no permission for any key.
+    // Get the current revision from an empty transaction, which, unlike a read, requires no key
+    // permissions.
     let newest = try await client.transact(
       Transaction(compare: [], success: [], failure: []), ifUnknown: .sendAgain
     ).revision

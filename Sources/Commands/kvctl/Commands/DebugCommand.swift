@@ -25,7 +25,7 @@ struct DebugCommand: AsyncParsableCommand {
   func run() async throws {
     let dialer = Dialer()
     let timeout = min(connection.timeout.duration, .seconds(2))
-    let view = try await ClusterView.gather(
+    let view = try await MergedClusterStatus.gather(
       connection.resolved(dialer: dialer), timeout: timeout, dialer: dialer)
     var printer = Printer()
     try printer.line("kvctl \(String(cString: build_version()))\n")

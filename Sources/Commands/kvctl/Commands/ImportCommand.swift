@@ -91,14 +91,15 @@ struct ImportCommand: AsyncParsableCommand {
       certificate: try etcdCert.map(TextInput.contents),
       key: try etcdKey.map(TextInput.contents))
     let login = try etcdUser.map { text in
-      // Never from $QUOIN_PASSWORD_FILE, which holds the password of another cluster.
+      // Do not read the etcd password from $QUOIN_PASSWORD_FILE, which holds the password for the
+      // destination Quoin cluster.
       let (user, password) =
         try text.contains(":")
         ? CredentialResolver.nameAndPassword(text)
         : (text, Terminal.readSecret("etcd password for \(text): "))
-      return EtcdSource.Login(user: user, password: password)
+      return EtcdClusterReader.UserCredentials(user: user, password: password)
     }
-    var importer = try await EtcdImport(
+    var importer = try await EtcdImporter(
       from: source, encryption: encryption, login: login, to: client, prunes: prune,
       monitor: TerminalMonitor())
     InterruptSignal.watch()

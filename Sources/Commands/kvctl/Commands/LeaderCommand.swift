@@ -23,7 +23,7 @@ struct LeaderCommand: AsyncParsableCommand {
 
     func run() async throws {
       let dialer = Dialer()
-      let view = try await ClusterView.gather(
+      let view = try await MergedClusterStatus.gather(
         connection.resolved(dialer: dialer),
         timeout: min(connection.timeout.duration, .milliseconds(1500)), dialer: dialer)
       let status = view.status
@@ -62,7 +62,7 @@ struct LeaderCommand: AsyncParsableCommand {
     @OptionGroup var connection: ConnectionOptions
     @OptionGroup var output: OutputOptions
 
-    /// Nil lets the leader choose.
+    /// The node to transfer leadership to, or nil to let the current leader choose.
     var target: NodeID? { (id ?? to).map { NodeID($0.number) } }
 
     func validate() throws {
@@ -73,9 +73,10 @@ struct LeaderCommand: AsyncParsableCommand {
 
     func run() async throws {
       let dialer = Dialer()
-      // Avoid the VIP: the transfer moves it, which would lose the response.
+      // Connect to the nodes' own addresses: a leadership transfer moves the VIP, which would drop
+      // the connection before the response arrives.
       let timeout = min(connection.timeout.duration, .milliseconds(1500))
-      let view = try await ClusterView.gather(
+      let view = try await MergedClusterStatus.gather(
         connection.resolved(dialer: dialer), timeout: timeout, dialer: dialer)
       var configuration = try connection.configuration(dialer: dialer)
       configuration.endpoints = await view.endpoints(within: timeout, dialer: dialer)

@@ -72,7 +72,8 @@ struct LoadCommand: AsyncParsableCommand {
 
   func run() async throws { try await run(expectsJSON: false, dialer: Dialer()) }
 
-  /// - Parameter expectsJSON: without --format, the input is JSON whatever its name.
+  /// - Parameter expectsJSON: Whether to parse the input as JSON when `--format` is omitted,
+  ///   regardless of the file name.
   func run(expectsJSON: Bool, dialer: Dialer) async throws {
     let client = KeyValueClient(
       ClientConfiguration(

@@ -20,7 +20,7 @@ struct MemberAddressCommand: AsyncParsableCommand {
   @OptionGroup var connection: ConnectionOptions
   @OptionGroup var output: OutputOptions
 
-  /// How long the members are given to reach the one that has moved.
+  /// The maximum time to wait for the member to become reachable at its new address.
   private static let timeout: Duration = .seconds(5)
 
   func run() async throws {
@@ -41,8 +41,8 @@ struct MemberAddressCommand: AsyncParsableCommand {
           + "listen.peer and listen.client to the new addresses and start the node")
   }
 
-  /// Throws if a different node responds at the new address, which suggests a typo. No response is
-  /// acceptable, because the member may not have moved yet.
+  /// Throws if a different node responds at the new address, which suggests a typo. Succeeds if
+  /// nothing responds, because the member may not have moved yet.
   private func checkNodeIdentity(_ client: KeyValueClient, dialer: Dialer) async throws {
     guard let endpoint = Endpoint(addresses.client), Endpoint(addresses.peer) != nil else {
       throw CommandFailure("--peer and --client must be host:port", status: .usage)

@@ -102,7 +102,8 @@ struct MemberCommand: AsyncParsableCommand {
       var configuration = try connection.configuration(dialer: Dialer())
       let remaining = try await KeyValueClient(configuration).removeMember(NodeID(id.number))
         .members
-      // The removed node, which may be the only endpoint given, does not learn how the change ends.
+      // Poll the remaining members first. The removed node may be the only configured endpoint, and
+      // it may never see its removal commit.
       let isSecure = configuration.endpoints.contains(where: \.isSecure)
       let others = remaining.filter { $0.id.number != id.number }.compactMap { member in
         var endpoint = Endpoint(member.clientAddress)

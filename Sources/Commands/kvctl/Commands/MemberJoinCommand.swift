@@ -46,7 +46,7 @@ struct MemberJoinCommand: AsyncParsableCommand {
 
   func run() async throws {
     let dialer = Dialer()
-    let program = try kvnode ?? Executable.find("kvnode")
+    let program = try kvnode ?? ProgramLocator.find("kvnode")
     guard let token = JoinToken(token), let issuer = Endpoint(token.endpoint) else {
       throw CommandFailure(
         "the token is invalid; paste the entire token that kvctl member token printed",

@@ -91,10 +91,10 @@ struct RecoverCommand: ParsableCommand {
     var ignoreRunning = false
 
     func run() async throws {
-      let kept = try NodeList.parse(keepNode, option: "--keep-node")
+      let kept = try NodeIDListParser.parse(keepNode, option: "--keep-node")
       let locks = try subject.directories.map(OfflineNodeOperations.lock)
       defer { withExtendedLifetime(locks) {} }
-      let states = try subject.directories.map(StagedRecovery.Directory.init(reading:))
+      let states = try subject.directories.map(StagedRecovery.DataDirectoryState.init(reading:))
       var printer = Printer()
       switch try StagedRecovery.decide(states) {
       case .finish(let directories):
@@ -138,7 +138,7 @@ struct RecoverCommand: ParsableCommand {
 }
 
 extension Terminal {
-  /// Throws unless the operator confirms the start of an epoch.
+  /// Prompts the operator to confirm starting a new recovery epoch, and throws if they do not.
   static func confirm(epoch: UInt64, _ prompt: String? = nil) throws(CommandFailure) {
     guard isInteractive else {
       throw CommandFailure(

@@ -33,7 +33,7 @@ struct RecoverDismissCommand: AsyncParsableCommand {
   func run() async throws {
     let dialer = Dialer()
     let dismissal = EpochDismissal(epoch: epoch, id: id)
-    let outcome: EpochDismissal.Outcome
+    let outcome: EpochDismissal.MemberResults
     if data.isEmpty {
       outcome = try await dismissal.run(
         at: connection.resolved(dialer: dialer), timeout: connection.timeout.duration,

@@ -84,8 +84,8 @@ struct RestoreCommand: AsyncParsableCommand {
     if !dryRun { try Printer.print(lines) }
   }
 
-  /// This is a separate function so that the state is freed before verification decodes the file
-  /// again.
+  /// Writes the restored state to a staging file. This is a separate function so that the state's
+  /// memory is freed before verification loads the file again.
   private func write(to destination: OutputDestination) async throws -> (StagedSnapshotFile, String)
   {
     let state = try await completeState()

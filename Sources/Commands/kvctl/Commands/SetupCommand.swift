@@ -118,7 +118,7 @@ struct SetupCommand: AsyncParsableCommand {
         """
       ),
       (
-        unit.allSatisfy { ManagedUnit.fullName($0) != nil },
+        unit.allSatisfy { ManagedSystemdUnit.fullName($0) != nil },
         "--unit must be a name such as haproxy.service."
       ),
       (at == nil || restore != nil, "--at needs --restore."),
@@ -132,7 +132,8 @@ struct SetupCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
-    // On a machine that is set up, its addresses need not be repeated.
+    // If this machine is already set up, take the host, ports and data directory from its
+    // configuration.
     if host == nil, let known = MachineSetup.configuredNode(in: config), let node = known.data {
       var repeated = self
       (repeated.host, repeated.data) = (known.client.host, try Paths.absolute(node + "/.."))
@@ -186,14 +187,16 @@ struct SetupCommand: AsyncParsableCommand {
       config, data, vip, backup
     )
     (options.isWitness, options.networks, options.enablesForwarding) = (witness, networks, balancer)
-    options.units = unit.compactMap(ManagedUnit.fullName)
-    if !unit.isEmpty { options.guardProgram = try Executable.find("vipguard") }
+    options.units = unit.compactMap(ManagedSystemdUnit.fullName)
+    if !unit.isEmpty { options.guardProgram = try ProgramLocator.find("vipguard") }
     return try await MachineSetup(
       client: HostPort(host: host, port: clientPort), peer: HostPort(host: host, port: peerPort),
       options, in: transaction, monitor: TerminalMonitor(), dialer: dialer)
   }
 
-  /// - Returns: the lines to print.
+  /// Creates or restores a cluster with this machine as node 1, or updates an existing node's
+  /// settings.
+  /// - Returns: The lines to print.
   private func create(on host: String, _ transaction: SetupTransaction, dialer: Dialer) async throws
     -> [String]
   {
@@ -238,7 +241,8 @@ struct SetupCommand: AsyncParsableCommand {
     return lines
   }
 
-  /// The state that `--restore` names, unless the cluster that it comes from may be running.
+  /// Loads the backup given by `--restore`, or returns nil without that option. Throws if the
+  /// original cluster may still be running.
   private func makeRestorer(on host: String, dialer: Dialer) async throws -> SnapshotRestorer? {
     guard let restore else { return nil }
     let source = try await BackedUpState(

@@ -15,7 +15,7 @@ struct SiteCommand: AsyncParsableCommand {
     subcommands: [Switch.self, Promote.self])
 
   fileprivate static func nodes(_ text: String) throws -> [NodeID] {
-    try (NodeList.parse(text, option: "kvctl site") ?? []).map { NodeID($0) }
+    try (NodeIDListParser.parse(text, option: "kvctl site") ?? []).map { NodeID($0) }
   }
 
   struct Switch: AsyncParsableCommand {

@@ -22,7 +22,7 @@ struct StatusCommand: AsyncParsableCommand {
 
   func run() async throws {
     let dialer = Dialer()
-    let view = try await ClusterView.gather(
+    let view = try await MergedClusterStatus.gather(
       connection.resolvedWithoutVIPCheck(dialer: dialer),
       timeout: min(connection.timeout.duration, .milliseconds(1500)), dialer: dialer)
     for warning in view.warnings { Terminal.printError(warning) }

@@ -31,7 +31,8 @@ struct TopCommand: AsyncParsableCommand {
     while !InterruptSignal.isRequested {
       var lines: [String]
       do throws(CommandFailure) {
-        let view = try await ClusterView.gather(endpoints, timeout: .seconds(1), dialer: dialer)
+        let view = try await MergedClusterStatus.gather(
+          endpoints, timeout: .seconds(1), dialer: dialer)
         let status = view.status
         let now = ContinuousClock.now
         let revision = status.revision.number

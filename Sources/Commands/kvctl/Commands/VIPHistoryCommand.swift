@@ -23,7 +23,7 @@ struct VIPHistoryCommand: AsyncParsableCommand {
   func run() async throws {
     let dialer = Dialer()
     let timeout = min(connection.timeout.duration, .milliseconds(1500))
-    let view = try await ClusterView.gather(
+    let view = try await MergedClusterStatus.gather(
       connection.resolved(dialer: dialer), timeout: timeout, dialer: dialer)
     guard let leader = view.status.leader,
       let endpoint = await view.endpoint(of: leader, within: timeout, dialer: dialer)

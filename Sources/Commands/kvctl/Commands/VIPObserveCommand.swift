@@ -76,7 +76,7 @@ struct VIPObserveCommand: AsyncParsableCommand {
       }
       return address
     }
-    let view = try await ClusterView.gather(
+    let view = try await MergedClusterStatus.gather(
       connection.resolved(dialer: dialer),
       timeout: min(connection.timeout.duration, .milliseconds(1500)), dialer: dialer)
     let host = view.status.vip.flatMap { IPAddress.host(of: $0.address) }

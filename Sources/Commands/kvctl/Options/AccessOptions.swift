@@ -49,7 +49,7 @@ struct AccessOptions: ParsableArguments {
     return try ClusterContext(named: name)
   }
 
-  /// Where to ask; from now on `dialer` encrypts as they need it.
+  /// Returns the endpoints to connect to, and configures TLS on `dialer` for them.
   func resolveEndpoints(_ endpoints: String?, dialer: Dialer) throws(CommandFailure) -> [Endpoint] {
     let saved = try savedContext(explicitEndpoints: endpoints)
     if let saved, authorityFile == nil { ExitHandler.context.withLock { $0 = saved } }
@@ -59,12 +59,14 @@ struct AccessOptions: ParsableArguments {
   func resolveEndpoints(
     _ endpoints: String?, in saved: ClusterContext?, dialer: Dialer
   ) throws(CommandFailure) -> [Endpoint] {
-    // A command that creates or joins a cluster has chosen that cluster's CA by now.
+    // Keep the dialer's existing TLS settings unless flags override them: commands that create or
+    // join a cluster have already selected its CA.
     let hasFlag = (authorityFile ?? certificateFile ?? keyFile) != nil
     if !dialer.isEncrypted || hasFlag {
       let environment = Environment.current
       let certificate = certificateFile ?? environment["QUOIN_CERT"]
-      // Scripts pass --cacert to keep kvctl from taking a watch's QUOIN_KEY for a file.
+      // With `--cacert` but no client certificate, ignore $QUOIN_KEY. In scripts run by `kvctl
+      // watch`, it holds the changed key rather than a TLS key file.
       let inheritsKey = !hasFlag || certificate != nil
       let key = keyFile ?? (inheritsKey ? environment.keyFile : nil)
       if let saved, authorityFile == nil {
@@ -79,13 +81,14 @@ struct AccessOptions: ParsableArguments {
       endpoints ?? saved?.urls.joined(separator: ","), dialer: dialer)
   }
 
-  /// The endpoints to use. Also selects the credentials of `dialer`.
+  /// Returns the endpoints to connect to, and configures TLS and credentials on `dialer`.
   func resolve(_ endpoints: String?, dialer: Dialer) throws(CommandFailure) -> [Endpoint] {
     try checkingVIP(
       resolveWithoutVIPCheck(endpoints, dialer: dialer), given: endpoints, dialer: dialer)
   }
 
-  /// The result of the VIP check, which a command may need several times.
+  /// Caches the results of `checkingVIP`, because one command may resolve its endpoints several
+  /// times.
   private static let checked = Mutex<[[Endpoint]: [Endpoint]]>([:])
 
   /// Removes from `found` any VIP that another cluster may hold, unless the user chose the
@@ -97,7 +100,7 @@ struct AccessOptions: ParsableArguments {
       try ConnectionOptions.parseEndpoints(given ?? Environment.current["QUOIN_ENDPOINTS"]) == nil
     else { return found }
     if let known = Self.checked.withLock({ $0[found] }) { return known }
-    let usable = try VIPCheck(found, sockets: ListeningSocket.all()).run(dialer: dialer) {
+    let usable = try VIPHolderCheck(found, sockets: ListeningSocket.all()).run(dialer: dialer) {
       Terminal.printError($0)
     }
     Self.checked.withLock { $0[found] = usable }

@@ -32,20 +32,23 @@ struct ConnectionOptions: ParsableArguments {
     try access.resolve(endpoints, dialer: dialer)
   }
 
-  /// Includes a VIP that another cluster holds, for commands that report on that.
+  /// Returns the endpoints even if the VIP is held by another cluster, so that commands such as
+  /// `status` can report the conflict.
   func resolvedWithoutVIPCheck(dialer: Dialer) throws(CommandFailure) -> [Endpoint] {
     try access.resolveWithoutVIPCheck(endpoints, dialer: dialer)
   }
 
-  /// The endpoints given, or found in the environment, or those of this machine.
+  /// Returns the endpoints from `endpoints` or $QUOIN_ENDPOINTS, falling back to this machine's
+  /// cluster.
   static func resolveEndpoints(_ endpoints: String?, dialer: Dialer) throws(CommandFailure)
     -> [Endpoint]
   {
     let sockets = ListeningSocket.all()
     let explicit = try parseEndpoints(endpoints ?? Environment.current["QUOIN_ENDPOINTS"])
     let found = explicit ?? Self.defaultEndpoints(sockets)
-    // Another cluster, with another CA, may hold the VIP.
-    let nodes = explicit ?? VIPCheck(found, sockets: sockets).nodes
+    // Select certificates by the nodes' own addresses, because the VIP may be held by another
+    // cluster with a different CA.
+    let nodes = explicit ?? VIPHolderCheck(found, sockets: sockets).nodes
     dialer.encrypt(asNodesAt: nodes.isEmpty ? found : nodes, sockets)
     if explicit == nil, !dialer.isEncrypted, InstalledNode.isAccessDenied {
       ExitHandler.hint.withLock { $0 = "on a member, run kvctl as root, or use kvctl login URL" }
@@ -71,8 +74,8 @@ struct ConnectionOptions: ParsableArguments {
     return found
   }
 
-  /// The endpoints of this machine's cluster, used when none are specified. The list never mixes
-  /// two clusters: while the first had no leader, a write would go to the second.
+  /// Returns the endpoints of this machine's cluster, used when none are specified. The list never
+  /// mixes two clusters, because a write could then fail over to the wrong cluster.
   static func defaultEndpoints(_ sockets: [ListeningSocket]) -> [Endpoint] {
     let isLocal = Endpoint.localCluster.contains { endpoint in
       sockets.contains { socket in

@@ -12,7 +12,7 @@ struct Environment: Sendable {
 
   subscript(name: String) -> String? { lookUp(name).flatMap { $0.isEmpty ? nil : $0 } }
 
-  /// The private key of the client certificate.
+  /// The path of the client certificate's private key file.
   var keyFile: String? {
     guard let key = self["QUOIN_KEY"], key != self["QUOIN_WATCH_KEY"] else {
       return self["QUOIN_CERT_KEY"]

@@ -12,7 +12,7 @@ struct PointInTime: CustomStringConvertible, Sendable {
     try PointInTime(text, now: Glibc.time(nil))
   }
 
-  /// - Parameter now: in seconds since 1970.
+  /// - Parameter now: The current Unix time, in seconds.
   init(_ text: String, now: time_t) throws(ValidationError) {
     let plain = text.split(separator: " ").joined(separator: " ")
     guard let seconds = Self.ago(plain).map({ now - $0 }) ?? Self.date(plain, now: now),

@@ -16,7 +16,8 @@ enum ExitHandler {
   /// The saved context whose CA this command trusts, if any.
   static let context = Mutex<ClusterContext?>(nil)
 
-  /// With a saved context, an untrusted certificate is fixed by saving the context again.
+  /// If a saved context is in use, replaces the generic untrusted-certificate advice in `message`
+  /// with the `kvctl login` command that updates the context's CA.
   static func advice(_ message: String, in context: ClusterContext?) -> String {
     guard let context, let url = context.urls.first else { return message }
     return message.replacing(
@@ -36,21 +37,21 @@ enum ExitHandler {
     case let failure as CommandFailure:
       printError(failure.message, cause: failure.cause)
       exit(failure.status.rawValue)
-    case let certificateError as CertificateManagementError:
-      Terminal.printError(certificateError.description)
+    case let outputError as CertificateManagementError:
+      Terminal.printError(outputError.description)
       exit(Status.failed.rawValue)
     case let error as ClientError:
       printError("\(error.code.rawValue): \(error.message)", cause: error.cause)
       exit(Status(error).rawValue)
-    case let failure as ExchangeError:
+    case let failure as HTTPTransportError:
       printError("\(failure); check that the cluster is running (kvctl status)")
       exit(Status.unavailable.rawValue)
-    case let certificateError as OutputError:
+    case let outputError as OutputError:
       // A reader that closes the pipe is not an error.
-      guard certificateError.code != EPIPE else { exit(Status.done.rawValue) }
+      guard outputError.code != EPIPE else { exit(Status.done.rawValue) }
       Terminal.printError(
         "cannot write the output, so it is incomplete: "
-          + String(cString: strerror(certificateError.code)))
+          + String(cString: strerror(outputError.code)))
       exit(Status.failed.rawValue)
     default:
       terminate(parserError: error)

@@ -66,7 +66,7 @@ struct Printer {
 
   private mutating func append(data bytes: some Collection<UInt8>) {
     if isTerminal {
-      pending += ControlCharacters.escape(bytes, keepingLayout: true)
+      pending += ControlCharacterEscaper.escape(bytes, keepingLayout: true)
     } else {
       pending += bytes
     }

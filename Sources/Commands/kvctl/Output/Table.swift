@@ -7,7 +7,8 @@ internal import LineOutput
 struct Table {
   enum Alignment { case left, right }
 
-  /// Text columns up to this width are neither moved nor wrapped: it holds an IPv4 endpoint.
+  /// The maximum width of a text column that is never wrapped or moved below its row. It fits an
+  /// IPv4 address and port.
   private static let narrow = 21
 
   private var alignments: [Alignment]
@@ -23,7 +24,7 @@ struct Table {
   mutating func add(_ cells: [String]) {
     precondition(
       cells.count == alignments.count, "Table: \(cells.count) cells, \(alignments.count) columns")
-    rows.append(cells.map { ControlCharacters.escape($0) })
+    rows.append(cells.map { ControlCharacterEscaper.escape($0) })
   }
 
   /// The table without the columns that have these headings.
@@ -37,7 +38,8 @@ struct Table {
 
   /// The headings and the rows, without line ends, fitted to the terminal if there is one.
   var lines: [String] {
-    // A full line would lose its last character when `top` clears the rest of the line.
+    // Leave the terminal's last column free: `kvctl top` erases to the end of each line, which
+    // would delete a character in that column.
     lines(width: Terminal.columns(of: .output).map { $0 - 1 })
   }
 
@@ -77,14 +79,15 @@ struct Table {
     return parts
   }
 
-  /// Widths count scalars: keys are printed escaped, so nearly all of them are one column wide.
+  /// The width of each column in Unicode scalars, which approximates the display width of escaped
+  /// text.
   private var widths: [Int] {
     alignments.indices.map { column in rows.map { $0[column].unicodeScalars.count }.max() ?? 0 }
   }
 
   private var lastColumnOffset: Int { widths.dropLast().reduce(0) { $0 + $1 + 2 } }
 
-  /// The width with the last column wrapped.
+  /// The table's minimum width, reached by wrapping its last column.
   private var minWidth: Int { lastColumnOffset + min(widths.last ?? 0, Self.narrow) }
 
   private var widestInnerText: Int? {
@@ -110,7 +113,8 @@ struct Table {
     }
   }
 
-  /// Each row, followed by the rows in which its last cell continues.
+  /// Wraps each row's last cell to fit `width`, and returns each row together with its continuation
+  /// rows.
   private func wrappedRows(_ width: Int) -> [[[String]]] {
     let (last, maxWidth) = (alignments.count - 1, width - lastColumnOffset)
     guard maxWidth >= 4, alignments[last] == .left else { return rows.map { [$0] } }

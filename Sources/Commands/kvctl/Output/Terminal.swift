@@ -27,25 +27,30 @@ enum Terminal {
   /// forge it.
   private static let styleMarker = "\u{1b}\(UInt64.random(in: 1 << 63 ... .max))"
 
-  /// `text` as one line in a style, for `write` or a `Printer`. Styles do not nest.
+  /// Escapes `text` and marks it with an ANSI style that is applied when it is printed. Styles do
+  /// not nest.
   static func styled(_ text: String, _ style: Style, hasColor: Bool = hasColor) -> String {
-    let line = ControlCharacters.escape(text)
+    let line = ControlCharacterEscaper.escape(text)
     return hasColor ? "\(styleMarker)[\(style.rawValue)m\(line)\(styleMarker)[0m" : line
   }
 
-  /// The bytes to write for `text`. The only controls left are line feeds, tabs and `styled`'s.
+  /// Returns `text` with control characters escaped, except for line feeds, tabs and the ANSI
+  /// sequences added by `styled`.
   static func rendered(_ text: String) -> [UInt8] {
     let escape: UInt8 = 0x1b
     guard text.utf8.contains(escape) else {
-      return ControlCharacters.escape(text.utf8, keepingLayout: true)
+      return ControlCharacterEscaper.escape(text.utf8, keepingLayout: true)
     }
     let parts = Array(text.utf8).split(
       separator: Array(styleMarker.utf8), omittingEmptySubsequences: false)
     return Array(
-      parts.map { ControlCharacters.escape($0, keepingLayout: true) }.joined(separator: [escape]))
+      parts.map { ControlCharacterEscaper.escape($0, keepingLayout: true) }.joined(separator: [
+        escape
+      ]))
   }
 
-  /// Writes all of `bytes`, or returns the error number. The caller has made them safe.
+  /// Writes all of `bytes`, and returns the errno on failure. The caller is responsible for
+  /// escaping control characters.
   @discardableResult
   static func write(unescaped bytes: [UInt8], to stream: Stream) -> CInt? {
     var rest = bytes[...]
@@ -65,15 +70,15 @@ enum Terminal {
     write(unescaped: rendered(text), to: stream)
   }
 
-  /// Replaces the line that the cursor of a terminal is in.
+  /// Overwrites the terminal's current line with `text`.
   static func replaceLine(with text: String, on stream: Stream) {
-    write(unescaped: Array("\r\u{1b}[K\(ControlCharacters.escape(text))".utf8), to: stream)
+    write(unescaped: Array("\r\u{1b}[K\(ControlCharacterEscaper.escape(text))".utf8), to: stream)
   }
 
   /// Prints one line to standard error. Newlines in the message become spaces.
   static func printError(_ message: String) {
     let line = String(message.map { $0.isNewline ? " " : $0 })
-    write("kvctl: \(ControlCharacters.escape(line))\n", to: .error)
+    write("kvctl: \(ControlCharacterEscaper.escape(line))\n", to: .error)
   }
 
   /// Whether standard input is a terminal, so that the user can be prompted.

@@ -6,6 +6,7 @@ struct WidthOption: ParsableArguments {
   @Flag(help: "Also show the columns that are hidden by default on a terminal.")
   private var wide = false
 
-  /// Scripts may read columns by position, so a pipe always gets all of them.
+  /// Whether to show all columns. Always true when output is not a terminal, because scripts may
+  /// read columns by position.
   var isWide: Bool { wide || !Terminal.Stream.output.isTerminal }
 }

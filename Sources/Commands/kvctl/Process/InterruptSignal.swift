@@ -8,10 +8,11 @@ enum InterruptSignal {
   /// Installs signal handlers that only set the flag.
   /// - Parameter includingHangup: also handle SIGHUP, unless it is ignored, as under nohup(1).
   static func watch(includingHangup: Bool = false) {
-    // The flag must exist before a signal handler touches it.
+    // Initialize the lazy static flag now, because doing so in a signal handler is not
+    // async-signal-safe.
     received.store(false, ordering: .relaxed)
     var numbers = [SIGINT, SIGTERM]
-    // SIG_DFL is the null pointer.
+    // Handle SIGHUP only if its previous disposition was SIG_DFL, which `signal` returns as nil.
     if includingHangup, signal(SIGHUP, SIG_IGN) == nil { numbers.append(SIGHUP) }
     for number in numbers {
       signal(number) { _ in InterruptSignal.received.store(true, ordering: .relaxed) }

@@ -14,7 +14,7 @@ extension KeyRangeReverter {
     self.init(client, isDryRun: isDryRun, monitor: TerminalMonitor())
   }
 
-  /// Prints the changes of a dry run.
+  /// Reverts the keys in `range`. In a dry run, prints the changes instead.
   mutating func run(_ range: KeyRange, to before: () async throws -> KeyValue?) async throws {
     var printer = Printer()
     try await run(range, to: before) { key, isDeletion in

@@ -1,5 +1,4 @@
-/// One line on standard error that is redrawn while something runs; silent unless that is a
-/// terminal.
+/// A single-line progress bar on standard error, shown only if standard error is a terminal.
 struct ProgressBar {
   private let isShown = Terminal.Stream.error.isTerminal
   private let start = ContinuousClock.now

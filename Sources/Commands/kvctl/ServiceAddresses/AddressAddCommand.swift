@@ -33,7 +33,7 @@ struct AddressAddCommand: AsyncParsableCommand {
   @OptionGroup var connection: ConnectionOptions
 
   func run() async throws {
-    var definition = AddressDefinition()
+    var definition = ServiceAddressDocument()
     definition.set("address", address)
     try options.apply(to: &definition)
     try await definition.add(connection, isConfirmed: yes, dialer: Dialer())
@@ -59,32 +59,33 @@ struct AddressSetCommand: AsyncParsableCommand {
 
   func run() async throws {
     let client = try connection.client(dialer: Dialer())
-    let wanted = try AddressDefinition.address(address)
+    let wanted = try ServiceAddressDocument.address(address)
     guard
       let old = try await client.serviceAddresses().addresses.first(where: { $0.address == wanted })
     else {
       throw CommandFailure(
         "\(wanted) is not a service address: see kvctl address ls", status: .negative)
     }
-    var definition = try AddressDefinition(old)
+    var definition = try ServiceAddressDocument(old)
     for option in clear?.split(separator: ",") ?? [] { try definition.clear(String(option)) }
     try options.apply(to: &definition)
     try await definition.storeAndWarn(in: client)
   }
 }
 
-extension AddressDefinition {
+extension ServiceAddressDocument {
   /// Stores the definition and reports the settings that it replaces. On a terminal it prompts
   /// first; otherwise it rejects a definition that would destroy another service.
   func add(_ connection: ConnectionOptions, isConfirmed: Bool, dialer: Dialer) async throws {
     let client = try connection.client(dialer: dialer)
     let address = try Self.address(self["address"] ?? "")
-    var old: AddressDefinition?
+    var old: ServiceAddressDocument?
     var destroyed: String?
-    // A removed address is listed as moving until its holder has released it.
+    // Wait while a conflicting address is listed as moving: a deleted address stays in that state
+    // until its node has released it.
     _ = try await ServiceAddressPoller(client, connection.timeout).until { list in
       let entry = list.addresses.first { $0.address == address }
-      old = entry.flatMap { try? AddressDefinition($0) }
+      old = entry.flatMap { try? ServiceAddressDocument($0) }
       destroyed = isConfirmed || Terminal.isInteractive ? nil : old?.serviceDestroyed(by: self)
       return destroyed == nil || entry?.isMoving == false
     }

@@ -65,7 +65,7 @@ struct AddressCommand: AsyncParsableCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
-      let address = try AddressDefinition.address(address)
+      let address = try ServiceAddressDocument.address(address)
       try await connection.client(dialer: Dialer()).removeServiceAddress(
         address, ifUnknown: .sendAgain)
     }
@@ -87,7 +87,7 @@ struct AddressCommand: AsyncParsableCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
-      let address = try AddressDefinition.address(address)
+      let address = try ServiceAddressDocument.address(address)
       let client = try connection.client(dialer: Dialer())
       try await client.moveServiceAddress(address, to: NodeID(to.number), ifUnknown: .sendAgain)
       var found: ServiceAddressList.Address?
@@ -101,7 +101,8 @@ struct AddressCommand: AsyncParsableCommand {
             + "or a node without addresses.networks, holds no address")
       }
       guard found?.hook != nil || found?.definition["unit"] != nil else { return }
-      // Hooks and units start only after the move, and their failure moves the address away again.
+      // Check again after a second: the hook or systemd unit starts only after the move, and if it
+      // fails, the address moves away again.
       try await Task.sleep(for: .seconds(1))
       guard hasMoved(try await client.serviceAddresses()) else {
         throw CommandFailure(

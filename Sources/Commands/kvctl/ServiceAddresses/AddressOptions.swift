@@ -64,7 +64,7 @@ struct AddressOptions: ParsableArguments {
   @Option(help: ArgumentHelp("Addresses that always move with this one.", valueName: "address,…"))
   var group: String?
 
-  func apply(to definition: inout AddressDefinition) throws {
+  func apply(to definition: inout ServiceAddressDocument) throws {
     let texts = [
       "name": name, "policy": policy, "interface": interface, "check": check, "interval": interval,
       "timeout": checkTimeout, "hook": hook, "failback": failback, "apart": apart,
@@ -74,7 +74,7 @@ struct AddressOptions: ParsableArguments {
     for (name, text) in texts { definition.set(name, text) }
     definition.set("rise", rise)
     definition.set("fall", fall)
-    definition.set("nodes", try NodeList.parse(nodes, option: "--nodes"))
+    definition.set("nodes", try NodeIDListParser.parse(nodes, option: "--nodes"))
     definition.set("group", group?.split(separator: ",").map(String.init))
   }
 }

@@ -37,13 +37,14 @@ struct BalancerCommand: AsyncParsableCommand {
     var backendCheck: String?
 
     func validate() throws {
-      for text in backends?.split(separator: ",") ?? [] where Balancer.Backend(text) == nil {
+      for text in backends?.split(separator: ",") ?? []
+      where LoadBalancerConfig.Backend(text) == nil {
         throw ValidationError(
           "--backends: '\(text)' is not IP:PORT, or IP:PORT=WEIGHT with a weight from 0 to 32")
       }
     }
 
-    func apply(to definition: inout AddressDefinition) {
+    func apply(to definition: inout ServiceAddressDocument) {
       definition.set("backends", backends?.split(separator: ",").map(String.init))
       definition.set("backend_prefix", backendPrefix)
       definition.set("backend_check", backendCheck)
@@ -53,7 +54,7 @@ struct BalancerCommand: AsyncParsableCommand {
   /// Applies `edit` to every balancer with this name or address.
   fileprivate static func change(
     _ name: String, _ connection: ConnectionOptions, dialer: Dialer,
-    _ edit: (inout AddressDefinition) throws -> Void
+    _ edit: (inout ServiceAddressDocument) throws -> Void
   ) async throws {
     let client = try connection.client(dialer: dialer)
     let found = try await client.serviceAddresses().addresses
@@ -62,7 +63,7 @@ struct BalancerCommand: AsyncParsableCommand {
       throw CommandFailure("balancer \(name) not found; see kvctl balancer ls", status: .negative)
     }
     for address in found {
-      var definition = try AddressDefinition(address)
+      var definition = try ServiceAddressDocument(address)
       try edit(&definition)
       try await definition.storeAndWarn(in: client)
     }
@@ -94,7 +95,7 @@ struct BalancerCommand: AsyncParsableCommand {
         throw CommandFailure(
           "'\(endpoint)' needs an address and a port, as in 10.0.0.101:80", status: .usage)
       }
-      var definition = AddressDefinition()
+      var definition = ServiceAddressDocument()
       definition.set("address", listenAddress.host)
       definition.set("name", name)
       definition.set("port", UInt64(listenAddress.port))
@@ -139,8 +140,8 @@ struct BalancerCommand: AsyncParsableCommand {
     func run() async throws {
       try await BalancerCommand.change(name, connection, dialer: Dialer()) { definition in
         let all = (definition["backends"] ?? "").split(separator: ",").compactMap(
-          Balancer.Backend.init)
-        guard let wanted = Balancer.Backend(backend)?.endpoint,
+          LoadBalancerConfig.Backend.init)
+        guard let wanted = LoadBalancerConfig.Backend(backend)?.endpoint,
           all.contains(where: { $0.endpoint == wanted })
         else {
           throw CommandFailure(
@@ -167,7 +168,7 @@ struct BalancerCommand: AsyncParsableCommand {
     func run() async throws {
       let list = try await connection.client(dialer: Dialer()).serviceAddresses()
       for address in list.addresses where address.definition["port"] != nil {
-        let definition = try AddressDefinition(address)
+        let definition = try ServiceAddressDocument(address)
         let health = list.nodes.first { $0.id == address.holder }?.health
           .first { $0.address == address.address }
         let lines: [(String, String?)] = [

@@ -27,7 +27,8 @@ extension ServiceAddressList {
           healthy.isEmpty ? "none" : healthy.joined(separator: ","),
         ])
     }
-    return table.lines + (notes.isEmpty ? [] : [""] + notes.map { ControlCharacters.escape($0) })
+    return table.lines
+      + (notes.isEmpty ? [] : [""] + notes.map { ControlCharacterEscaper.escape($0) })
   }
 
   /// The output of `kvctl address ls --wide`: one line for each address.
@@ -87,7 +88,8 @@ extension ServiceAddressList {
     return table.omitting([isWide ? "FOR" : "UNTIL"])
   }
 
-  /// The two times may come from different clocks.
+  /// Formats the time from `start` to `end`, clamped at zero because they may come from different
+  /// clocks.
   private static func age(from start: LogTime, to end: LogTime) -> String {
     NumberFormat.age(milliseconds: end.milliseconds - min(start, end).milliseconds)
   }

@@ -108,7 +108,8 @@ struct SnapshotRestoreCommand: AsyncParsableCommand {
     try printer.line(
       "revision   new writes continue after revision \(restorer.state.revision.number)")
     try printer.flush()
-    // Warn only on the first member's restore. On later ones, that member may already be running.
+    // Warn only when restoring the first member. Later, that restored member may already be running
+    // and would cause a false warning.
     if restoreId == nil {
       if !newCluster { try await warnOfRunningMembers(of: source.descriptor, dialer: Dialer()) }
       if let warning = BackedUpState.offSiteWarning(directory: nil, command: nil) {
@@ -122,7 +123,8 @@ struct SnapshotRestoreCommand: AsyncParsableCommand {
         + "kvctl cluster secure --data \(parent)")
   }
 
-  /// Only a warning, because this command starts no node and replaces no data.
+  /// Warns if members of the original cluster are still running. This is not an error, because this
+  /// command starts no node and replaces no data.
   private func warnOfRunningMembers(of snapshot: SnapshotDescriptor, dialer: Dialer) async throws {
     try await MemberLivenessSurvey(probing: snapshot.membership, dialer: dialer).requireStopped(
       in: { $0.number == snapshot.cluster.number }, advice: nil, monitor: TerminalMonitor())

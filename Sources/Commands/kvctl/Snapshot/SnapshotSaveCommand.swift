@@ -55,17 +55,21 @@ struct SnapshotSaveCommand: AsyncParsableCommand {
   private func save(to target: StagedSnapshotFile?, from endpoints: [Endpoint], dialer: Dialer)
     async throws
   {
-    // Covers the node's maximum request timeout, plus a margin for the response.
-    let reply = min(timeout.duration, .seconds(100))
+    // The 100-second limit covers the server's maximum request timeout plus a margin for the
+    // response.
+    let replyTimeout = min(timeout.duration, .seconds(100))
     let client = KeyValueClient(
-      ClientConfiguration(toward: endpoints, deadline: reply, replyTimeout: reply, dialer: dialer))
+      ClientConfiguration(
+        toward: endpoints, deadline: replyTimeout, replyTimeout: replyTimeout, dialer: dialer))
     let (request, bytes) = try await SnapshotRequest.prepare(
       by: client, within: timeout.duration, monitor: TerminalMonitor())
     guard let target else { return try printResult(request, bytes) }
-    // All nodes have the snapshot, or will in a moment.
+    // Any reachable node can serve the download, because every node writes the same snapshot.
     let probeTimeout = min(timeout.duration, .milliseconds(1500))
-    let sources = try await ClusterView.gather(endpoints, timeout: probeTimeout, dialer: dialer)
-      .endpoints(within: probeTimeout, dialer: dialer)
+    let sources = try await MergedClusterStatus.gather(
+      endpoints, timeout: probeTimeout, dialer: dialer
+    )
+    .endpoints(within: probeTimeout, dialer: dialer)
     let start = ContinuousClock.now
     var download = SnapshotDownload(
       client, request, from: sources, to: target, timeout: min(timeout.duration, .seconds(60)),
@@ -102,7 +106,7 @@ struct SnapshotSaveCommand: AsyncParsableCommand {
     try printer.flush()
   }
 
-  private func summary(of saved: StagedSnapshotFile.Saved, seconds: Double) -> String {
+  private func summary(of saved: StagedSnapshotFile.SavedSnapshot, seconds: Double) -> String {
     let position = saved.descriptor.position
     switch output.format {
     case .simple, .table:
@@ -115,7 +119,7 @@ struct SnapshotSaveCommand: AsyncParsableCommand {
     }
   }
 
-  private static func document(_ saved: StagedSnapshotFile.Saved) -> [UInt8] {
+  private static func document(_ saved: StagedSnapshotFile.SavedSnapshot) -> [UInt8] {
     var json = JSONWriter()
     json.beginObject()
     json.member("term", saved.descriptor.position.term.number)

@@ -42,8 +42,9 @@ struct StatusScreen {
     return Terminal.styled(tolerance, style) + "   \(quorum)"
   }
 
-  /// Explains a failure tolerance lower than the number of reachable voters suggests. Omitted
-  /// during joint consensus, where the new configuration also limits it.
+  /// A note that voters are lagging, shown if the cluster tolerates fewer failures than the number
+  /// of reachable voters suggests. Omitted during joint consensus, which can also lower the
+  /// tolerance.
   private var laggingNote: String {
     guard status.leader != nil, !voters.contains(where: { $0.standing == .leaving }) else {
       return ""
@@ -111,12 +112,12 @@ struct StatusScreen {
   /// The upgrade status. Empty if the cluster is at the newest feature level.
   private var levelLines: [String] {
     guard status.level < status.newestLevel else { return [] }
-    let behind = status.behindNewest.map { "\($0)" }.joined(separator: ", ")
+    let outdatedNodes = status.behindNewest.map { "\($0)" }.joined(separator: ", ")
     return [
-      behind.isEmpty
+      outdatedNodes.isEmpty
         ? "upgrade  all nodes support feature level \(status.newestLevel.number); run kvctl "
           + "cluster upgrade"
-        : "upgrade  in progress: \(behind) not yet seen running the new binary"
+        : "upgrade  in progress: \(outdatedNodes) not yet seen running the new binary"
     ]
   }
 

@@ -3,7 +3,7 @@ internal import Determinism
 internal import JSONText
 internal import NetworkTypes
 
-extension AddressHolderTracker.Observation {
+extension AddressHolderTracker.HolderEvent {
   /// A human-readable line, with times relative to `start`.
   func line(since start: Instant) -> String {
     func at(_ instant: Instant) -> String { "+" + Self.seconds(instant.since(start)) }

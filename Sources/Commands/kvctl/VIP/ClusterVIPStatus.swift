@@ -7,7 +7,7 @@ internal import RaftTypes
 /// The combined VIP reports of all nodes in a cluster.
 struct ClusterVIPStatus {
   /// One node's VIP report.
-  struct Response {
+  struct NodeVIPReport {
     let id: NodeID
     /// The endpoint at which this machine reaches the node, if any.
     let endpoint: Endpoint?
@@ -17,31 +17,31 @@ struct ClusterVIPStatus {
   }
 
   /// The responses, in ascending order of node ID.
-  let responses: [Response]
+  let responses: [NodeVIPReport]
 
   /// Queries all of the cluster's nodes concurrently.
   static func gather(_ connection: ConnectionOptions, dialer: Dialer) async throws
     -> ClusterVIPStatus
   {
     let timeout = min(connection.timeout.duration, .milliseconds(1500))
-    let cluster = try await ClusterView.gather(
+    let cluster = try await MergedClusterStatus.gather(
       connection.resolved(dialer: dialer), timeout: timeout, dialer: dialer)
-    let responses = await withTaskGroup(of: Response?.self) { group in
+    let responses = await withTaskGroup(of: NodeVIPReport?.self) { group in
       for node in cluster.status.nodes {
         let id = node.id
         group.addTask {
           guard let endpoint = await cluster.endpoint(of: id, within: timeout, dialer: dialer)
           else {
-            return Response(id: id, endpoint: nil, report: nil, document: [])
+            return NodeVIPReport(id: id, endpoint: nil, report: nil, document: [])
           }
           let client = dialer.client(endpoint, within: timeout)
           defer { client.close() }
           let response = try? await client.addressDocument()
-          return Response(
+          return NodeVIPReport(
             id: id, endpoint: endpoint, report: response?.0, document: response?.1 ?? [])
         }
       }
-      var found: [Response] = []
+      var found: [NodeVIPReport] = []
       for await response in group { if let response { found.append(response) } }
       return found.sorted { $0.id < $1.id }
     }
@@ -50,7 +50,7 @@ struct ClusterVIPStatus {
 
   /// The nodes that report holding the VIP. There can be several, because the responses are not
   /// simultaneous.
-  var holders: [Response] { responses.filter { $0.report?.heldTerm != nil } }
+  var holders: [NodeVIPReport] { responses.filter { $0.report?.heldTerm != nil } }
 
   /// The human-readable output.
   func lines(isWide: Bool) -> [String] {
@@ -76,7 +76,7 @@ struct ClusterVIPStatus {
     return lines
   }
 
-  private static func cells(_ response: Response) -> [String] {
+  private static func cells(_ response: NodeVIPReport) -> [String] {
     guard let report = response.report else {
       return ["\(response.id)", "unreachable", "-", "-", "-", "-", "-", "-", "-"]
     }

@@ -31,7 +31,7 @@ extension HostReport {
   }
 }
 
-extension HostReport.Tier {
+extension HostReport.FencingSupport {
   fileprivate var name: String {
     switch self {
     case .fenceAndLifetime: "gate"

@@ -11,7 +11,7 @@ struct VIPHistoryTable {
       case released
       /// No release was recorded: the process or host failed, or was partitioned.
       case holderLost
-      /// The claim was followed by another one before the address was taken.
+      /// A later claim replaced this one before the node acquired the VIP.
       case neverHeld
     }
 
@@ -28,7 +28,7 @@ struct VIPHistoryTable {
 
   let rows: [Row]
 
-  /// - Parameter claims: ascending by term, as the log has them.
+  /// - Parameter claims: The VIP claims from the Raft log, in ascending order of term.
   init(_ claims: [VIPClaimHistory.Entry]) {
     var rows: [Row] = []
     for (index, claim) in claims.enumerated() {

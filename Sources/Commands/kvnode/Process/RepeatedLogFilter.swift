@@ -1,17 +1,18 @@
 /// Limits how often one message is logged, so that a failure that recurs cannot fill the disk or
 /// bury other messages.
 struct RepeatedLogFilter {
-  private struct Entry {
+  private struct MessageCount {
     let since: ContinuousClock.Instant
     var count = 1
   }
 
   private static let window = Duration.seconds(60)
   private static let perWindow = 10
-  /// Messages beyond this many different ones in a window are not limited.
+  /// The maximum number of distinct messages tracked at a time. Additional messages are not
+  /// rate-limited.
   private static let capacity = 1000
 
-  private var entries: [String: Entry] = [:]
+  private var entries: [String: MessageCount] = [:]
 
   /// - Returns: nil if the message is to be dropped; otherwise how many copies of it were dropped
   ///   since the last one that was logged.
@@ -25,7 +26,7 @@ struct RepeatedLogFilter {
     if entries.count >= Self.capacity {
       entries = entries.filter { now - $0.value.since < Self.window }
     }
-    if entries.count < Self.capacity { entries[message] = Entry(since: now) }
+    if entries.count < Self.capacity { entries[message] = MessageCount(since: now) }
     return max(0, (previous?.count ?? 0) - Self.perWindow)
   }
 }

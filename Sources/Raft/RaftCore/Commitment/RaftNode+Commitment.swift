@@ -1,12 +1,12 @@
 internal import Determinism
 internal import RaftTypes
 
-// When an entry is committed (§5.3, §5.4.2).
+// Advances the commit index and delivers committed entries (§5.3, §5.4.2).
 extension RaftNode {
-  /// An entry is committed when a quorum holds it durably and it is of this leader's own term; the
-  /// ones before it follow. Never by counting an older term's entry (Figure 8, pitfall 1). The
-  /// leader counts itself only as far as its own disk has answered (pitfall 12), and not at all
-  /// when it is no voter (pitfall 11).
+  /// Commits the highest entry that a quorum has stored durably, provided that it is from the
+  /// current term. Entries of older terms are only committed indirectly (Figure 8, pitfall 1). The
+  /// leader's own copy counts only once it is synced (pitfall 12), and only if the leader is a
+  /// voter (pitfall 11).
   mutating func advanceCommitByCounting() {
     guard case .leader(let leadership) = role, let membership else { return }
     let reached = Quorum.reached(in: membership) { voter in
@@ -23,11 +23,12 @@ extension RaftNode {
     noteCommitted(commit)
   }
 
-  /// Gives newly committed entries to the state machine, in order, up to the first slot without its
-  /// body.
+  /// Delivers newly committed entries to the state machine in order, stopping at the first entry
+  /// whose body is not in memory.
   mutating func deliverCommitted() {
     guard handedOut < commit, stateIsSound, !holdsBackEntries else { return }
-    // Stops at the first entry that is not in memory. By then it has been requested from storage.
+    // The loop ends at the first entry that is not in memory. If the entry was evicted,
+    // `readBackEntriesToApply` requests it from disk.
     while handedOut < commit, deliver(entriesToApply()) || deliver(readBackEntriesToApply()) {}
   }
 
@@ -42,8 +43,8 @@ extension RaftNode {
     handedOut = last.index
     effects.committed.append(contentsOf: entries)
     if role.leadership != nil {
-      let own = entries.reduce(0) { $1.term == term ? $0 + $1.weight : $0 }
-      role.leadership?.uncommittedBytes -= own
+      let currentTermBytes = entries.reduce(0) { $1.term == term ? $0 + $1.weight : $0 }
+      role.leadership?.uncommittedBytes -= currentTermBytes
     }
     return true
   }

@@ -1,8 +1,8 @@
 internal import Determinism
 internal import RaftTypes
 
-// How a node becomes leader (§5.2). It asks for pre-votes first, so that a node that was cut off
-// does not raise the others' terms (§9.6).
+// Leader election (§5.2). A node collects pre-votes first, so that a partitioned node does not
+// force the others into a higher term (§9.6).
 extension RaftNode {
   /// Requests pre-votes to check whether an election could be won.
   mutating func startPreVote() {
@@ -12,10 +12,12 @@ extension RaftNode {
       return
     }
     var campaign = Campaign(
-      candidacy: term.next, isTransfer: false, isEarly: isEarly, lastLeaderContact: leaderContact,
-      deadline: isEarly ? earlyRetry : isStarting ? startRetry : nextElectionDeadline())
-    // Early and startup pre-votes repeat every few milliseconds, so keep the grants already
-    // received for this term.
+      candidacy: term.next, isTransfer: false, isEarly: isEarlyElection,
+      lastLeaderContact: leaderContact,
+      deadline: isEarlyElection
+        ? earlyPreVoteRetryTime : isStarting ? startupPreVoteRetryTime : nextElectionDeadline())
+    // At startup and after losing the leader's connection, pre-votes are retried every few
+    // milliseconds. Keep the pre-votes already granted for this term across retries.
     if case .preCandidate(let former) = role, former.isEarly || isStarting,
       former.candidacy == term.next
     {
@@ -31,11 +33,11 @@ extension RaftNode {
   mutating func campaign(isTransfer: Bool) {
     if isLeader { stepDown() }
     rejectForwardedReads()
-    let isEarly = isEarly
+    let isEarly = isEarlyElection
     setHardState(term.next, vote: id)
     let campaign = Campaign(
       candidacy: term, isTransfer: isTransfer, isEarly: isEarly, lastLeaderContact: leaderContact,
-      deadline: isEarly || isStarting ? earlyTimeout() : nextElectionDeadline())
+      deadline: isEarly || isStarting ? shortElectionDeadline() : nextElectionDeadline())
     role = .candidate(campaign)
     requestVotes(campaign) { .voteRequest($0) }
   }
@@ -87,9 +89,10 @@ extension RaftNode {
     case (.pending, _), (_, .follower), (_, .leader): break
     case (.won, .preCandidate): self.campaign(isTransfer: false)
     case (.won, .candidate(let winner)): becomeLeader(lastLeaderContact: winner.lastLeaderContact)
-    case (.lost, .preCandidate) where isEarly || isStarting: break  // retried shortly
+    case (.lost, .preCandidate) where isEarlyElection || isStarting: break  // pre-vote is retried soon
     case (.lost, .preCandidate), (.lost, .candidate):
-      let deadline = isEarly || isStarting ? earlyTimeout() : nextElectionDeadline()
+      let deadline =
+        isEarlyElection || isStarting ? shortElectionDeadline() : nextElectionDeadline()
       role = .follower(Follower(leader: nil, deadline: deadline))
     }
   }

@@ -11,17 +11,19 @@ internal import RaftTypes
 // (`LeaderState.lastLeaderContact`) and uses its own lease only after all earlier leases have
 // expired. Nodes with lease reads enabled do not use this path.
 extension RaftNode {
-  /// The connection from `peer` has ended, after all its messages were delivered.
+  /// Schedules an early election if the closed connection was the leader's. Called after all
+  /// messages on that connection were delivered.
   mutating func handleConnectionLoss(to peer: NodeID) {
     guard !settings.leaseReads, case .follower(let follower) = role, follower.leader == peer
     else { return }
     role.follower?.lostLeaderConnection = true
-    let first = now + campaignDelay(after: peer)
-    role.follower?.deadline = min(follower.deadline, first)
+    let campaignTime = now + campaignDelay(after: peer)
+    role.follower?.deadline = min(follower.deadline, campaignTime)
   }
 
-  /// Whether this node campaigns because a connection broke, and not because the leader was silent.
-  var isEarly: Bool {
+  /// Whether the election was triggered by losing the leader's connection, before the election
+  /// timeout expired.
+  var isEarlyElection: Bool {
     switch role {
     case .follower(let follower):
       follower.lostLeaderConnection && now < leaderContact + settings.electionLeast
@@ -31,21 +33,22 @@ extension RaftNode {
     }
   }
 
-  /// Staggers campaigns so that the first voter wins before the second starts. Each gets a fifth of
-  /// a heartbeat interval, enough for a round trip and a sync.
+  /// The delay before this node campaigns after losing the leader. Voters start in ID order, a
+  /// fifth of a heartbeat interval apart (a round trip plus a disk sync), so that the first can win
+  /// before the second starts.
   private func campaignDelay(after leader: NodeID) -> TimeSpan {
     let others = membership?.voters.filter { $0 != leader } ?? []
     let rank = UInt64(others.firstIndex(of: id) ?? 0)
     return settings.heartbeat * rank / 5
   }
 
-  /// When to ask for early pre-votes again: another voter may notice the broken connection a moment
-  /// later.
-  var earlyRetry: Instant { now + settings.heartbeat / 10 }
+  /// When to retry the pre-vote after losing the leader's connection. The delay is short, because
+  /// other voters may detect the loss only a moment later.
+  var earlyPreVoteRetryTime: Instant { now + settings.heartbeat / 10 }
 
-  /// How long an early candidate waits for votes. It is short, because a collision would otherwise
-  /// cost the election timeout that this path saves.
-  mutating func earlyTimeout() -> Instant {
+  /// Returns a random election deadline one to two heartbeat intervals away, so that a split vote
+  /// in an early election does not cost a full election timeout.
+  mutating func shortElectionDeadline() -> Instant {
     now + random.span(from: settings.heartbeat, to: settings.heartbeat * 2)
   }
 }

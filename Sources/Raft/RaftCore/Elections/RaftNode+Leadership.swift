@@ -1,7 +1,7 @@
 internal import Determinism
 internal import RaftTypes
 
-// How a leader's term begins and ends.
+// Becoming leader and stepping down.
 extension RaftNode {
   /// Becomes leader. The first entry of the term makes all earlier entries committable (§5.4.2,
   /// §8).
@@ -33,7 +33,7 @@ extension RaftNode {
     // Drop queued snapshot sends, which would otherwise go out in a term that this node does not
     // lead.
     effects.snapshotSends = []
-    // This node's own leadership counts as leader contact.
+    // This node was the leader until now, so record now as the last time that a leader was active.
     leaderContact = now
     for origin in leadership.reads.all { reject(origin, .notLeader) }
     rejectPendingChange(.notLeader)

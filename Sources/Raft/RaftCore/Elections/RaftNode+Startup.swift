@@ -1,10 +1,10 @@
 internal import Determinism
 internal import RaftTypes
 
-// The first election after a full cluster restart. There was no leader while the nodes loaded their
-// state, so they need not wait another election timeout. A voter may have made a vote promise
-// before it restarted; that wait counts from process start (`earliestVoteTime`) and has usually
-// elapsed once the state is loaded.
+// Speeds up the first election after a full cluster restart. There was no leader while the nodes
+// loaded their state, so they need not wait another election timeout. A node may have promised a
+// leader not to vote before it restarted, so it still waits until `earliestVoteTime`, which counts
+// from process start and has usually passed once the state is loaded.
 //
 // Only pre-votes are sent more often. They are non-binding, and are rejected while a leader is
 // active.
@@ -14,12 +14,13 @@ extension RaftNode {
   var isStarting: Bool { now < startingUntil && leaderContact == startTime }
 
   /// When to retry a pre-vote at startup: after a few round trips, without a noticeable delay.
-  var startRetry: Instant { now + settings.heartbeat / 4 }
+  var startupPreVoteRetryTime: Instant { now + settings.heartbeat / 4 }
 
-  /// Avoids a split vote between two nodes that start together: the lower ID continues. Its request
-  /// was sent before its reply, so the other node yields before it can count that reply.
-  mutating func yieldStart(to candidate: NodeID) {
+  /// Abandons this node's startup pre-vote in favor of a candidate with a lower ID, to avoid a
+  /// split vote when both start together. Messages arrive in order, so this node sees the
+  /// candidate's request, and withdraws, before it could win with the candidate's pre-vote.
+  mutating func yieldStartupElection(to candidate: NodeID) {
     guard isStarting, candidate < id, case .preCandidate = role else { return }
-    role = .follower(Follower(leader: nil, deadline: earlyTimeout()))
+    role = .follower(Follower(leader: nil, deadline: shortElectionDeadline()))
   }
 }

@@ -3,9 +3,9 @@ internal import RaftTypes
 
 // How a vote is granted (§5.2, §5.4.1, §9.6).
 extension RaftNode {
-  /// Whether a leader is known to be active, in which case votes are withheld. A follower needs
-  /// recent contact over an unbroken connection. A leader measures from the send time of the last
-  /// round that a quorum acknowledged.
+  /// Whether a leader is known to be active, in which case this node grants no votes. On a
+  /// follower, this requires recent leader contact over an unbroken connection. On the leader, a
+  /// quorum must have acknowledged a heartbeat sent within the minimum election timeout.
   var hasActiveLeader: Bool {
     switch role {
     case .leader(let leadership):
@@ -17,8 +17,8 @@ extension RaftNode {
     }
   }
 
-  /// Whether to ignore a request for a vote, its term included.
-  func shouldIgnore(to request: VoteRequest) -> Bool {
+  /// Whether to drop a vote request without adopting its higher term.
+  func shouldIgnore(voteRequest request: VoteRequest) -> Bool {
     now < earliestVoteTime || ((hasActiveLeader || hasVotePromise) && !request.isTransfer)
   }
 
@@ -28,15 +28,15 @@ extension RaftNode {
       && request.candidacy > term
       && isUpToDate(request.lastLog)
     send(.preVoteReply(reply(to: request, granted: granted)), to: candidate)
-    if granted { yieldStart(to: candidate) }
+    if granted { yieldStartupElection(to: candidate) }
   }
 
   mutating func handleVote(_ request: VoteRequest, from candidate: NodeID) {
-    let isFree = ballot.vote == nil && leader == nil
+    let canCastVote = ballot.vote == nil && leader == nil
     let granted =
       mayVote && now >= earliestVoteTime && (!hasVotePromise || request.isTransfer)
       && request.candidacy == term
-      && (isFree || ballot.vote == candidate) && isUpToDate(request.lastLog)
+      && (canCastVote || ballot.vote == candidate) && isUpToDate(request.lastLog)
     if granted {
       if ballot.vote == nil { setHardState(term, vote: candidate) }
       if case .follower = role {

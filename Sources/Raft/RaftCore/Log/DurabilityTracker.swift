@@ -6,7 +6,7 @@ internal import RaftTypes
 struct DurabilityTracker: Hashable, Sendable {
   private struct PendingWrite: Hashable, Sendable {
     let sequence: UInt64
-    /// Where an append ended; nil for other changes, which the sequence identifies.
+    /// The position of the last appended entry, or nil if the write is not an append.
     let position: LogPosition?
     /// The last stored index once this write completes.
     var end: LogIndex
@@ -16,7 +16,7 @@ struct DurabilityTracker: Hashable, Sendable {
 
   /// All slots up to this index are on disk, though some bodies may be corrupt.
   private(set) var stored: LogIndex
-  // Oldest first.
+  // Log writes that storage has not completed yet, oldest first.
   private var pendingWrites: [PendingWrite] = []
   private var nextSequence: UInt64 = 1
 
@@ -25,7 +25,7 @@ struct DurabilityTracker: Hashable, Sendable {
   var isWriting: Bool { !pendingWrites.isEmpty }
 
   /// The first slot with a repair write in flight.
-  var firstFilling: LogIndex? {
+  var firstPendingRepair: LogIndex? {
     pendingWrites.reduce(nil) { first, write in
       guard let filling = write.filled.first else { return first }
       return min(first ?? filling, filling)
@@ -55,7 +55,8 @@ struct DurabilityTracker: Hashable, Sendable {
     return write
   }
 
-  /// Handles a storage completion. Ignores one whose position differs from that of the append.
+  /// Marks all writes up to the completed one as durable. Ignores the completion if its position
+  /// does not match the append with that sequence number.
   mutating func complete(_ completion: LogCompletion) {
     var done = 0
     while done < pendingWrites.count, pendingWrites[done].sequence <= completion.sequence {
@@ -71,7 +72,8 @@ struct DurabilityTracker: Hashable, Sendable {
     pendingWrites.removeFirst(done)
   }
 
-  /// Discounts stored and in-flight entries from `index` on, because they are being replaced.
+  /// Stops counting entries from `index` on as stored or being stored, because they are being
+  /// replaced.
   mutating func invalidate(from index: LogIndex) {
     stored = min(stored, index.previous)
     for offset in pendingWrites.indices {
@@ -80,7 +82,7 @@ struct DurabilityTracker: Hashable, Sendable {
     }
   }
 
-  /// The slots up to `index` are covered by a durable snapshot.
+  /// Counts all slots up to `index` as stored, because a durable snapshot covers them.
   mutating func compact(through index: LogIndex) {
     stored = max(stored, index)
     for offset in pendingWrites.indices { pendingWrites[offset].filled.removeAll { $0 <= index } }

@@ -7,18 +7,18 @@ internal import RaftTypes
 /// Invariants: each `total` is the cumulative size up to and including that slot. The first
 /// `evictedCount` slots have no bodies, unless they were repaired later.
 struct LogSlots: Sendable {
-  private struct WeightedSlot: Sendable {
+  private struct SlotWithCumulativeSize: Sendable {
     var slot: InMemoryLogSlot
     var total: Int
 
-    /// Drops the body; returns the total.
+    /// Evicts the entry's body from memory and returns the cumulative log size through this slot.
     mutating func evict() -> Int {
       if case .entry(let entry) = slot { slot = .onDisk(entry.position) }
       return total
     }
   }
 
-  private var slots = ChunkedQueue<WeightedSlot>()
+  private var slots = ChunkedQueue<SlotWithCumulativeSize>()
   /// Cumulative sizes of all dropped slots and of all slots ever appended.
   private var droppedWeight = 0
   private var appendedWeight = 0
@@ -37,7 +37,7 @@ struct LogSlots: Sendable {
   var weight: Int { appendedWeight - droppedWeight }
   /// The size of the bodies held in memory, in bytes.
   var residentWeight: Int { appendedWeight - evictedWeight }
-  /// Dropped slots whose memory is not freed yet.
+  /// The number of dropped slots whose memory has not been freed yet.
   var unfreedCount: Int { slots.waiting }
 
   subscript(offset: Int) -> InMemoryLogSlot { slots[offset].slot }
@@ -51,16 +51,16 @@ struct LogSlots: Sendable {
 
   mutating func append(_ slot: InMemoryLogSlot) {
     appendedWeight += Self.weight(slot)
-    slots.append(WeightedSlot(slot: slot, total: appendedWeight))
+    slots.append(SlotWithCumulativeSize(slot: slot, total: appendedWeight))
   }
 
   /// Restores the body of a corrupt slot. Takes linear time, because all later totals change.
   mutating func fill(_ entry: Entry, at offset: Int) {
-    let more = entry.weight - Self.weight(slots[offset].slot)
+    let addedWeight = entry.weight - Self.weight(slots[offset].slot)
     slots[offset].slot = .entry(entry)
-    for index in offset..<count { slots[index].total += more }
-    appendedWeight += more
-    if offset < evictedCount { evictedWeight += more }
+    for index in offset..<count { slots[index].total += addedWeight }
+    appendedWeight += addedWeight
+    if offset < evictedCount { evictedWeight += addedWeight }
   }
 
   /// Drops the first `count` slots.

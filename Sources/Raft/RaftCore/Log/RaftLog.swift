@@ -1,11 +1,11 @@
 internal import Determinism
 public import RaftTypes
 
-/// The log as consensus sees it: every position after the last compaction, the newest bodies, and
-/// how much of it is durable.
+/// The in-memory Raft log. Holds the position of every entry since the last compaction, the bodies
+/// of recent entries, and the durable index.
 ///
-/// Invariants: slots are consecutive from `base.index + 1`; terms never fall along them; `durable`
-/// lies between `base.index` and `last.index` and never beyond the first faulty slot.
+/// Invariants: slots are consecutive from `base.index + 1`; their terms never decrease; `durable`
+/// lies between `base.index` and `last.index`, and before the first corrupt slot.
 public struct RaftLog: Hashable, Sendable {
   /// The position just before the first slot: nothing at or before it is kept.
   public private(set) var base: LogPosition
@@ -15,7 +15,8 @@ public struct RaftLog: Hashable, Sendable {
   public private(set) var durable: LogIndex
   /// The indexes of corrupt slots that await repair, in ascending order.
   public private(set) var faulty: [LogIndex]
-  /// The total size of all entries, and of those whose bodies are in memory.
+  /// The total size of all entries in bytes. `bytesHeld` counts only the entries that are in
+  /// memory.
   public var bytes: Int { slots.weight }
   public var bytesHeld: Int { slots.residentWeight }
 
@@ -36,7 +37,7 @@ public struct RaftLog: Hashable, Sendable {
   /// The last position, including corrupt slots. Elections compare this position (§5.4.1).
   public var last: LogPosition { slots.last?.position ?? base }
 
-  /// The durable end with its term.
+  /// The position of the last durable entry.
   public var durableEnd: LogPosition {
     LogPosition(term: term(at: durable) ?? base.term, index: durable)
   }
@@ -51,7 +52,7 @@ public struct RaftLog: Hashable, Sendable {
   /// Whether the log holds exactly this position.
   public func holds(_ position: LogPosition) -> Bool { term(at: position.index) == position.term }
 
-  /// The slot at `index`, nil outside the kept part.
+  /// Returns the slot at `index`, or nil if the index was compacted or is past the end of the log.
   public func slot(at index: LogIndex) -> InMemoryLogSlot? {
     guard index > base.index, index <= last.index else { return nil }
     return slots[offset(of: index)]
@@ -79,8 +80,8 @@ public struct RaftLog: Hashable, Sendable {
     return taken
   }
 
-  /// The consecutive evicted positions from `first`, up to the limits of one log read but at least
-  /// one. Empty if `first` is not evicted.
+  /// Returns the positions of consecutive entries from `first` that were evicted from memory: as
+  /// many as fit in one disk read, but at least one. Empty if `first` was not evicted.
   func onDisk(from first: LogIndex, _ limits: Limits) -> [LogPosition] {
     var positions: [LogPosition] = []
     var weight = 0
@@ -114,8 +115,8 @@ public struct RaftLog: Hashable, Sendable {
     return durability.begin(.append(entries))
   }
 
-  /// Removes everything from the first entry's index on, then appends. Only for entries that
-  /// conflict.
+  /// Truncates the log at the first entry's index and appends `entries`. Call this only if that
+  /// entry conflicts with the existing log.
   public mutating func replace(with entries: [Entry]) -> LogWrite {
     guard let first = entries.first, first.index > base.index, first.index <= last.index else {
       preconditionFailure("RaftLog: nothing to replace within \(base)...\(last)")
@@ -127,8 +128,9 @@ public struct RaftLog: Hashable, Sendable {
     return append(entries)
   }
 
-  /// Gives up everything from `index` on, because it was never committed. It stays on disk until an
-  /// entry replaces it, and a restart before that finds it damaged again.
+  /// Discards a corrupt, uncommitted entry at `index` and all later entries from memory. The
+  /// records stay on disk until they are overwritten, so an earlier restart finds the corruption
+  /// again.
   mutating func abandon(from index: LogIndex) {
     slots.truncate(to: offset(of: index))
     faulty.removeAll { $0 >= index }
@@ -182,7 +184,7 @@ public struct RaftLog: Hashable, Sendable {
   /// long.
   mutating func freeDropped() { slots.freeDropped(Limits.freedEachStep) }
 
-  /// Dropped entries whose memory is not freed yet.
+  /// The number of dropped entries whose memory has not been freed yet.
   var unfreedCount: Int { slots.unfreedCount }
 
   /// The index to compact through in order to retain at most `keep` bytes before `index`.
@@ -192,8 +194,8 @@ public struct RaftLog: Hashable, Sendable {
     return base.index + slots.start(before: offset(of: end) + 1, keep: keep)
   }
 
-  /// The last index of `term` or of an earlier one, at or before `index`: how far a log of that
-  /// term can match.
+  /// Returns the highest index, at most `index`, whose entry has a term of at most `bound`. Used to
+  /// skip conflicting entries when searching for the point where two logs match.
   public func lastIndex(atMost index: LogIndex, term bound: Term) -> LogIndex {
     var candidate = min(index, last.index)
     while candidate > base.index, let term = term(at: candidate), term > bound {
@@ -206,7 +208,7 @@ public struct RaftLog: Hashable, Sendable {
 
   private mutating func updateDurableIndex() {
     durable = durability.stored
-    for first in [faulty.first, durability.firstFilling] {
+    for first in [faulty.first, durability.firstPendingRepair] {
       if let first { durable = min(durable, first.previous) }
     }
   }

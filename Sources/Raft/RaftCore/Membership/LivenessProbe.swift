@@ -1,17 +1,17 @@
 internal import Determinism
 internal import RaftTypes
 
-/// Finds out which members could take part in a commit, before the leader appends a configuration
-/// that depends on them.
+/// Checks which members can acknowledge entries, before the leader appends a configuration that
+/// depends on them.
 ///
-/// A configuration is in force as soon as it is appended (§6), and only a quorum of it can undo it.
-/// Recent contact is not enough, because a member may have failed a moment ago: it must answer a
-/// heartbeat round that began with the probe. It must also hold what was committed by then, which a
-/// member with a full or hung disk does not.
+/// A configuration takes effect when it is appended (§6), and only its own quorum can undo it.
+/// Recent contact is not enough, because a member may have just failed. To pass, a member must
+/// acknowledge a heartbeat sent since the probe began. It must also store all entries committed by
+/// then, which rules out a full or hung disk.
 struct LivenessProbe: Hashable, Sendable {
   let round: UInt64
   let commit: LogIndex
-  /// Later responses do not count, so that no decision rests on older evidence than this.
+  /// When the probe expires, so that no membership change is based on stale liveness information.
   let deadline: Instant
 }
 
@@ -31,10 +31,12 @@ extension RaftNode {
       deadline: now + settings.electionMost)
   }
 
-  /// Whether `next` could lack a quorum that the configuration in force has.
+  /// Whether switching to `next` could lose quorum, so that the liveness of its voters must be
+  /// checked first.
   func needsProbe(_ next: Membership) -> Bool {
     if next.voters != membership?.voters { return true }
-    // When most voters move at once, no quorum can remain, and the operator knows it.
+    // Skip the probe if the voters that keep their address are too few for a quorum. The probe
+    // could never pass, and the operator is assumed to expect the outage.
     let moved = movedVoters(in: next)
     return !moved.isEmpty && next.voters.count - moved.count >= Quorum.size(of: next.voters.count)
   }
@@ -42,7 +44,7 @@ extension RaftNode {
   /// Whether the members that have passed `probe` are a quorum of `next`.
   func hasLiveQuorum(_ next: Membership, by probe: LivenessProbe) -> Bool {
     guard now < probe.deadline else { return false }
-    // A moved voter does not count, because its new address is untested.
+    // A voter whose address changes does not count as live, because its new address is untested.
     let moved = movedVoters(in: next)
     return Quorum.tally(in: next) { !moved.contains($0) && hasPassed($0, probe) } == .won
   }

@@ -1,9 +1,8 @@
 internal import Determinism
 internal import RaftTypes
 
-// The steps from one configuration to the next (§6; dissertation §4.3), as pure functions. A step
-// that changes the voters passes through a joint configuration, whose outgoing half has the voters
-// as they were.
+// Pure functions that compute the next configuration (§6; dissertation §4.3). Every change of
+// voters passes through a joint configuration, in which `outgoing` holds the previous voters.
 extension Membership {
   /// Returns the first configuration on the way to the requested change.
   func applying(by change: MembershipChange) throws(MembershipRejection) -> Membership {
@@ -55,7 +54,8 @@ extension Membership {
     return isVoter(id) ? try? removingVoter(member.with(.promotion)) : updating(member.on(disk))
   }
 
-  /// The joint configuration without its outgoing half.
+  /// The configuration that ends joint consensus: only the incoming voters vote, and leaving
+  /// members are removed.
   var leavingJoint: Membership {
     let staying = members.filter { $0.1.prospect != .leaving }
     return Membership(members: SortedMap(staying), voters: voters)

@@ -4,10 +4,10 @@ public import RaftTypes
 public enum MembershipRejection: Error, Hashable, Sendable {
   /// The request must be sent to the leader.
   case notLeader
-  /// Another change is not finished, or this term's first entry is not committed yet, or leadership
-  /// is being handed over: try again shortly.
+  /// Another membership change or a leadership transfer is in progress, or the leader has not yet
+  /// committed an entry in its term. Retry shortly.
   case changeUnderWay
-  /// This id is a member: remove it first, or choose another.
+  /// A member with this ID already exists.
   case alreadyMember(NodeID)
   /// No member has this ID.
   case notMember(NodeID)
@@ -15,7 +15,7 @@ public enum MembershipRejection: Error, Hashable, Sendable {
   case notVoter(NodeID)
   /// The last voter cannot be removed or demoted. Add another voter first.
   case lastVoter(NodeID)
-  /// That member listens on the same address.
+  /// The given member already uses the requested peer or client address.
   case addressTaken(by: NodeID)
   /// A cluster has at most `Membership.most` members.
   case tooManyMembers

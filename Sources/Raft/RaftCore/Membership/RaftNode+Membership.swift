@@ -20,8 +20,9 @@ extension RaftNode {
     }
   }
 
-  /// No other configuration is appended while a change is pending, so the change is still based on
-  /// the current one.
+  /// Appends the pending change once its liveness probe passes, or rejects it when the probe
+  /// expires. No other configuration is appended in the meantime, so `pending.next` cannot be
+  /// stale.
   private mutating func advance(_ pending: PendingMembershipChange) {
     guard mayReconfigure else { return rejectPendingChange(.changeUnderWay) }
     if hasLiveQuorum(pending.next, by: pending.probe) {
@@ -48,9 +49,9 @@ extension RaftNode {
     changedDisks[peer] = isKnown ? nil : disk
   }
 
-  /// Whether a configuration may be appended: the one in force is committed, and so is an entry of
-  /// this term, without which two leaders could build different ones on the same parent (pitfall
-  /// 22).
+  /// Whether a new configuration may be appended. The current configuration and an entry of this
+  /// term must both be committed. Otherwise two leaders could derive conflicting configurations
+  /// from the same predecessor (pitfall 22).
   private var mayReconfigure: Bool {
     guard case .leader(let leadership) = role, case .none = leadership.transfer,
       let index = configurations.effectiveIndex
@@ -63,7 +64,8 @@ extension RaftNode {
     guard role.isTransitional || !changedDisks.isEmpty else { return }
     if let pending = role.leadership?.pendingChange { return advance(pending) }
     guard mayReconfigure, let membership else { return }
-    // A majority of the incoming voters has just committed the joint configuration.
+    // Leaving joint consensus needs no liveness probe, because a majority of the incoming voters
+    // has just committed the joint configuration.
     if membership.isJoint { return reconfigure(membership.leavingJoint) }
     for (peer, disk) in changedDisks {
       if let next = membership.replacingDisk(peer, on: disk) {
@@ -83,7 +85,8 @@ extension RaftNode {
     }
   }
 
-  /// Whether an automatic step may be taken now. If not, it is tried again in a later step.
+  /// Returns whether the leader may append the automatic follow-up configuration `next` now. Starts
+  /// a liveness probe if one is needed; the caller retries later.
   private mutating func mayStep(to next: Membership, for member: NodeID) -> Bool {
     guard needsProbe(next) else { return true }
     if let probe = probe(for: member) { return hasLiveQuorum(next, by: probe) }
@@ -101,7 +104,7 @@ extension RaftNode {
     guard case .leader(let leadership) = role, let progress = leadership.progress[member.id]
     else { return nil }
     var catchUp =
-      leadership.catchUps[member.id] ?? LearnerCatchUp(target: log.last.index, at: now)
+      leadership.catchUps[member.id] ?? LearnerCatchUpTracker(target: log.last.index, at: now)
     let status = catchUp.evaluate(progress, last: log.last.index, at: now, settings)
     role.leadership?.catchUps[member.id] = catchUp
     switch (status, member.prospect) {
@@ -121,8 +124,8 @@ extension RaftNode {
       announce: requestID != nil)
   }
 
-  /// A leader that is no voter of a committed configuration steps down (dissertation §4.2.2). It
-  /// tells the best follower to campaign at once.
+  /// Steps down once a configuration in which this leader is not a voter is committed (dissertation
+  /// §4.2.2). Sends TimeoutNow to the best successor if that follower is up to date.
   mutating func stepDownWhenRemoved() {
     guard case .leader(let leadership) = role, let index = configurations.effectiveIndex,
       index <= commit, membership?.isVoter(id) == false

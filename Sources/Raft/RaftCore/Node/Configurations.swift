@@ -1,14 +1,14 @@
 internal import Determinism
 public import RaftTypes
 
-/// The configurations that the log and the snapshot hold. The newest one is in force as soon as it
-/// is appended (§6), and stops being so when it is truncated (pitfall 23).
+/// The history of cluster configurations in the snapshot and the log. A configuration takes effect
+/// when its entry is appended (§6), and is reverted if the entry is truncated (pitfall 23).
 public struct Configurations: Hashable, Sendable {
   private struct IndexedMembership: Hashable, Sendable {
     let index: LogIndex
     let membership: Membership
   }
-  // Ascending by index.
+  // The configurations in ascending order of log index.
   private var history: [IndexedMembership] = []
 
   init(_ recovered: RecoveredRaftState) {
@@ -35,7 +35,7 @@ public struct Configurations: Hashable, Sendable {
     history.last { $0.index <= index }?.membership
   }
 
-  /// The newest entry for `id` in any configuration that is still remembered.
+  /// Returns the member with this ID from the newest retained configuration that contains it.
   func latestMember(_ id: NodeID) -> Member? {
     history.lazy.reversed().compactMap { $0.membership.members[id] }.first
   }

@@ -7,7 +7,7 @@ public struct LogWrite: Hashable, Sendable {
   public enum Change: Hashable, Sendable {
     /// Entries in order; they replace everything from the first one's index on.
     case append([Entry])
-    /// Bodies for slots that storage reported as faulty; nothing else changes.
+    /// Intact copies of entries that storage reported as corrupt. The rest of the log is unchanged.
     case fill([Entry])
     /// Discards the whole log and restarts it after this snapshot.
     case reset(SnapshotDescriptor)
@@ -40,11 +40,12 @@ public struct SnapshotSend: Hashable, Sendable {
 public struct LogReadRequest: Hashable, Sendable {
   /// The consumer of the entries being read.
   public enum Purpose: Hashable, Sendable {
-    /// A follower that lags.
+    /// The entries are replicated to a lagging follower.
     case replication(to: NodeID)
-    /// A member whose own copies are corrupt.
+    /// The entries are sent to a member whose own copies are corrupt.
     case repair(of: NodeID)
-    /// This node's state machine, which continues from an older state.
+    /// The entries are applied to the local state machine, which is replaying the log from an older
+    /// state.
     case application
   }
 
@@ -75,7 +76,7 @@ public enum RejectionReason: Hashable, Sendable {
   /// This node does not lead, or stopped leading before the request entered the log or was
   /// confirmed.
   case notLeader
-  /// A bound of `Limits` is reached; try later.
+  /// Too many proposals or reads are pending (see `Limits`). The client should retry later.
   case overloaded
 }
 
@@ -93,7 +94,7 @@ public struct RejectedRequest: Hashable, Sendable {
 /// A read whose read index has been confirmed.
 public struct ReadReady: Hashable, Sendable {
   public let ticket: RequestID
-  /// Answer once the state machine has applied this index.
+  /// The read may be served once the state machine has applied this index.
   public let index: LogIndex
 
   public init(ticket: RequestID, index: LogIndex) {
@@ -102,9 +103,9 @@ public struct ReadReady: Hashable, Sendable {
   }
 }
 
-/// How a leadership transfer ended at the node that led.
+/// The result of a leadership transfer, as seen by the original leader.
 public enum TransferOutcome: Hashable, Sendable {
-  /// The target was told to start its election; this node follows.
+  /// TimeoutNow was sent to the target, and this node has stepped down.
   case handedOver(to: NodeID)
   /// The target did not start its election in time, so this node campaigns itself. The next leader
   /// is not yet known.
@@ -137,7 +138,7 @@ public struct StateHashMismatch: Hashable, Sendable {
   }
 }
 
-/// A disk that holds less than it acknowledged.
+/// Evidence that this node's disk lost log entries that the node had acknowledged.
 public struct RolledBackDisk: Hashable, Sendable {
   /// The index that this node previously acknowledged to a leader.
   public let acknowledged: LogIndex
@@ -164,18 +165,19 @@ public struct Effects: Hashable, Sendable {
   /// one term (pitfall 2).
   public var ballot: HardState?
 
-  /// Must become durable in this order; each is answered by `Input.logDurable`. Acknowledgements
-  /// follow from that answer, so a lost write costs progress, never safety.
+  /// Log writes to persist in order. Report each completion with `Input.logDurable`. Entries are
+  /// acknowledged only after that report, so a lost write delays progress but is safe.
   public var logWrites: [LogWrite] = []
 
-  /// May be sent at once, in parallel with the writes above: a leader's appends need not wait for
-  /// its own disk (dissertation §10.2.1).
+  /// Messages that may be sent immediately, in parallel with `logWrites`. A leader may replicate
+  /// entries before its own disk has synced them (dissertation §10.2.1).
   public var messages: [Envelope] = []
 
   /// Proposals appended to the log, in order. Each outcome is known once its index is committed.
   public var appended: [AppendedProposal] = []
 
-  /// Committed entries to apply in order. A delay only stalls reads.
+  /// Committed entries to apply to the state machine in order. Applying them late is safe, but
+  /// delays reads.
   public var committed: [Entry] = []
 
   /// Reads that may be answered once the index is applied.
@@ -201,7 +203,7 @@ public struct Effects: Hashable, Sendable {
 }
 
 extension Effects {
-  /// Effects that few steps produce. See `Effects` for the processing order.
+  /// Effects that `RaftNode.step` rarely produces. `Effects` documents the processing order.
   public struct RareEffects: Hashable, Sendable {
     /// Messages to send only once the latest hard state is durable: votes, and all messages of a
     /// term that is not yet on disk.
@@ -221,23 +223,24 @@ extension Effects {
     public var chunks: [SnapshotChunk] = []
     /// Chunks of this node's snapshot to send to followers.
     public var snapshotSends: [SnapshotSend] = []
-    /// Entries to read back from the log files. Report each result with `Input.recalled`. A delay
-    /// affects only progress.
+    /// Entries to read back from the log files. Report each result with `Input.recalled`. Reading
+    /// them late is safe.
     public var recalls: [LogReadRequest] = []
-    /// Entries from other nodes whose records on this disk are damaged: write them again.
+    /// Intact copies, received from peers, of entries that are corrupt on the local disk. The
+    /// caller must rewrite those records.
     public var restored: [Entry] = []
     /// The log may be compacted through this index. A delay only costs disk space.
     public var compactThrough: LogIndex?
 
-    /// A follower's state is lost or wrong, and this leader's newest snapshot may be too old: take
-    /// one soon.
+    /// Requests a new snapshot soon, because a follower's state machine is lost or has diverged and
+    /// the leader's latest snapshot may be too old for it.
     public var stateWanted = false
-    /// A follower needs entries that are no longer readable. Take a snapshot immediately, because
-    /// without that follower there may be no quorum to commit a snapshot mark.
+    /// Requests a snapshot immediately, because a follower cannot catch up without one. The leader
+    /// cannot wait for a `snapshotMark` entry, since committing it may require that follower.
     public var snapshotWanted = false
     public var transfer: TransferOutcome?
-    /// The snapshot mark at which no quorum agrees on the state hash. The correct state is unknown,
-    /// so the cluster must stop.
+    /// The log index at which the voters' state hashes differ and no quorum agrees. The correct
+    /// state is unknown, so the cluster must stop.
     public var divergence: LogIndex?
     /// The disk has lost acknowledged entries. The node must exit and restart with a new disk
     /// incarnation, as after losing its hard state. It grants no votes in the meantime.

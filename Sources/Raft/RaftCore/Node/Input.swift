@@ -1,11 +1,11 @@
 internal import Determinism
 public import RaftTypes
 
-/// Names one proposal or read of this node's own clients; chosen by the caller, never reused while
-/// pending.
+/// Identifies a local proposal or read. The caller chooses the ID and must not reuse it while the
+/// request is pending.
 public typealias RequestID = UInt64
 
-/// A write that the caller wants in the log.
+/// A request to append a payload to the Raft log.
 public struct Proposal: Hashable, Sendable {
   public let ticket: RequestID
   public let payload: Payload
@@ -32,16 +32,16 @@ public struct LogCompletion: Hashable, Sendable {
 
 /// An event that drives the Raft node. It is passed in with the time at which it occurred.
 public enum Input: Hashable, Sendable {
-  /// A message of another member.
+  /// A Raft message received from another member.
   case received(Envelope)
-  /// Writes of clients, and the wall clock for their entries' log time.
+  /// Client writes to append, with the wall-clock time to record in their entries.
   case propose([Proposal], LogTime)
   /// Linearizable reads of this node's own clients.
   case read([RequestID])
   /// Linearizable reads that may use the leader lease instead of a heartbeat round. Assumes that
   /// clock drift stays within the bound of `TimeSpan.shortened`.
   case readByLease([RequestID])
-  /// `nextDeadline` may have passed; harmless when it has not.
+  /// A timer tick that makes the node check its deadlines. Safe to send before `nextDeadline`.
   case timePassed
   case logDurable(LogCompletion)
   /// The hard state was written and synced.

@@ -9,9 +9,9 @@ extension RaftNode {
     switch role {
     case .follower(let follower):
       let oldest = follower.forwardedReads.values.first
-      let response = oldest.map { $0.since + settings.electionLeast } ?? .distantFuture
+      let readDeadline = oldest.map { $0.since + settings.electionLeast } ?? .distantFuture
       let isWaiting = mayCampaign || wantsRepair || follower.leader != nil
-      return min(response, isWaiting ? follower.deadline : .distantFuture)
+      return min(readDeadline, isWaiting ? follower.deadline : .distantFuture)
     case .preCandidate(let campaign), .candidate(let campaign): return campaign.deadline
     case .leader(let leadership):
       return min(leadership.heartbeatDue(settings), leadership.transfer.deadline)
@@ -43,10 +43,9 @@ extension RaftNode {
     }
   }
 
-  /// Steps down when a quorum has been silent for the longest election timeout: the others may have
-  /// elected somebody else, and clients of this node would wait for nothing (§6.2). It has a
-  /// deadline of its own, so that a round which a read begins right after a pause does not postpone
-  /// it.
+  /// Steps down if no quorum has responded within the maximum election timeout, because another
+  /// leader may exist and this node's clients would wait indefinitely (§6.2). The check is timed
+  /// separately from heartbeats, so that heartbeats triggered by reads cannot postpone it.
   private mutating func checkQuorum() {
     guard case .leader(let leadership) = role, let membership else { return }
     let contact = Quorum.reached(in: membership) { voter in
@@ -71,7 +70,7 @@ extension CopyOnWriteBox<LeaderState> {
   }
 }
 
-extension TransferState {
+extension LeadershipTransferState {
   var deadline: Instant {
     switch self {
     case .none: .distantFuture

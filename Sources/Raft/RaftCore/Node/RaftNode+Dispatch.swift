@@ -17,9 +17,9 @@ extension RaftNode {
       // vote.
       countPreVote(reply, from: envelope.from)
       return
-    case .voteRequest(let request) where envelope.term > term && shouldIgnore(to: request):
-      // Ignore the term too: a removed or partitioned server must not disrupt a working leader
-      // (§4.2.3).
+    case .voteRequest(let request) where envelope.term > term && shouldIgnore(voteRequest: request):
+      // Drop the request without adopting its term, so that a removed or partitioned server cannot
+      // disrupt a working leader (§4.2.3).
       return
     case .repairRequest(let request):
       // Repair does not depend on the term, because a position always identifies the same entry.
@@ -78,16 +78,17 @@ extension RaftNode {
     }
   }
 
-  /// Tells a sender of an older term that its term is over, so that a leader which the others have
-  /// left steps down, and a node that fell behind catches up (pitfall 41).
+  /// Rejects a request from an older term. The reply carries the current term, which makes a stale
+  /// leader step down and a lagging node update its term (pitfall 41).
   private mutating func rejectStale(_ envelope: Envelope) {
     switch envelope.message {
     case .append(let append):
       send(
         .appendReply(.rejected(previous: append.previous, hint: log.base)), to: envelope.from)
     case .heartbeat:
-      // Do not echo the round: the sender may now lead the current term, in which round numbers
-      // restart at one (pitfall 17).
+      // Reply with round 0 instead of the stale heartbeat's round. The sender may since have won
+      // the current term, where rounds restart at 1, and would mistake the old number for a new
+      // acknowledgement (pitfall 17).
       send(
         .heartbeatReply(HeartbeatReply(round: 0, mark: nil, applied: .zero)), to: envelope.from)
     case .snapshotChunk(let chunk):
@@ -104,7 +105,7 @@ extension RaftNode {
     }
   }
 
-  /// A message that only a leader of this term sends has come from `sender`.
+  /// Records `sender` as the leader of the current term and resets the election timer.
   private mutating func recordLeaderContact(_ sender: NodeID) {
     switch role {
     case .leader: preconditionFailure("RaftNode \(id): \(sender) also leads \(term)")

@@ -64,15 +64,15 @@ public struct RaftNode: Hashable, Sendable {
   /// Entries that are corrupt on disk and not in memory, and when copies were last requested.
   var corruptEntries: SortedMap<LogIndex, Term> = SortedMap()
   var repairRequestedAt: Instant?
-  /// For each corrupt slot, the nodes that reported never having had its entry.
+  /// For each corrupt log index, the peers that reported never having stored that entry.
   var denials: SortedMap<LogIndex, [NodeID]> = SortedMap()
 
-  /// When the newest round that a quorum acknowledged was *sent*: what a lease counts from
-  /// (§6.4.1, pitfall 19). Nil unless this node leads, has committed in its term, and is not
-  /// handing over.
+  /// The start of the leader lease: the send time of the latest heartbeat that a quorum
+  /// acknowledged (§6.4.1, pitfall 19). Nil unless this node is the leader, has committed an entry
+  /// in its term, and has not released the lease for a leadership transfer.
   public internal(set) var leaseFrom: Instant?
 
-  /// The opaque payload of this node's first entry as leader (§8).
+  /// The virtual IP claim that this node puts in its first entry as leader (§8). Opaque to Raft.
   public var claim: Bytes = []
   /// Whether this node is fit to lead. An unfit node leads only if no other node is fit.
   public var isFit = true
@@ -81,7 +81,8 @@ public struct RaftNode: Hashable, Sendable {
   /// From the next step on, this node neither leads, campaigns nor follows, and ignores all
   /// messages. To the others it looks partitioned.
   package var isSuspended = false
-  /// The opaque release record to commit before a leadership transfer, if any.
+  /// The record that releases the virtual IP, to be committed before a leadership transfer. Opaque
+  /// to Raft. Nil if there is nothing to release.
   public var farewell: Bytes?
 
   /// - Parameters:
@@ -103,7 +104,8 @@ public struct RaftNode: Hashable, Sendable {
     configurations = Configurations(recovered)
     // Compacted entries were committed, even if there is no snapshot of them any more.
     commit = max(recovered.snapshot?.position.index ?? .zero, recovered.base.index)
-    // A lost snapshot does not count beyond the end of the log.
+    // If the snapshot could not be loaded, its index may lie past the end of the log, so cap the
+    // commit index there.
     if !recovered.stateIsSound { commit = min(commit, log.last.index) }
     handedOut = commit
     applied = commit
@@ -168,7 +170,7 @@ public struct RaftNode: Hashable, Sendable {
     case .connectionLost(let peer): handleConnectionLoss(to: peer)
     case .changeMembership(let change, let requestID): self.change(change, requestID)
     case .peerDisk(let peer, let disk): recordPeerDisk(peer, on: disk)
-    case .applied(let index, let checksum): wasApplied(index, checksum)
+    case .applied(let index, let checksum): recordApplied(index, checksum)
     }
   }
 
@@ -206,10 +208,10 @@ extension RaftNode {
   // state.
   @inline(never) public var isLeader: Bool { if case .leader = role { true } else { false } }
 
-  /// Whether this node may vote, which requires its disk incarnation to match the configuration.
-  /// Learners may, because they could have been promoted without knowing it (pitfall 25). An
-  /// unregistered disk may not: it may have lost its hard state or acknowledged entries (pitfalls
-  /// 3, 68, 71).
+  /// Whether this node may vote, which requires its disk incarnation to match the configuration. A
+  /// node with any other disk may have lost earlier votes or acknowledged entries (pitfalls 3, 68,
+  /// 71). Learners may vote, because they may not yet have received the entry that promoted them
+  /// (pitfall 25).
   var mayVote: Bool {
     !isRolledBack && configurations.latestMember(id)?.incarnation == incarnation
   }

@@ -59,8 +59,8 @@ extension RaftNode {
       log.base.index <= index,
       "RaftNode \(id): the log starts behind \(log.base), its newest snapshot ends at \(index)")
     if !log.holds(snapshot.position) {
-      // The log ends before the snapshot or differs from it, and the snapshot has only committed
-      // entries.
+      // The log ends before the snapshot or conflicts with it. Discard the log, because the
+      // snapshot contains only committed entries and takes precedence.
       configurations.reset(to: snapshot, keepingTail: false)
       effects.logWrites.append(log.reset(to: snapshot))
     } else if let faulty = log.faulty.first, faulty <= index {

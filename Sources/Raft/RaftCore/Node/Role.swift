@@ -9,7 +9,7 @@ public enum Role: Hashable, Sendable {
   case leader(CopyOnWriteBox<LeaderState>)
 }
 
-/// A follower, or a learner.
+/// The state of a node in the follower role, which includes learners.
 public struct Follower: Hashable, Sendable {
   /// The leader of the current term, if known.
   public internal(set) var leader: NodeID?
@@ -20,8 +20,8 @@ public struct Follower: Hashable, Sendable {
   public internal(set) var verified: LogIndex = .zero
   /// Whether an append must still be acknowledged once its entries are durable.
   var ackPending: Bool = false
-  /// Whether the leader's connection closed with no contact since. If so, this node may vote for
-  /// another.
+  /// Whether the leader's connection closed and the leader has sent nothing since. If so, this node
+  /// may vote without waiting for the election timeout.
   var lostLeaderConnection: Bool = false
   /// Reads waiting for the leader's read index, keyed by the ID of the `ReadIndexRequest`.
   var forwardedReads: SortedMap<UInt64, ForwardedReads> = SortedMap()
@@ -38,7 +38,7 @@ struct ForwardedReads: Hashable, Sendable {
   let since: Instant
 }
 
-/// An election, or its pre-votes (§5.2, §9.6).
+/// The state of a candidate's election or pre-vote (§5.2, §9.6).
 public struct Campaign: Hashable, Sendable {
   /// The term being contested: the current term for a candidate, the next for a pre-candidate.
   public let candidacy: Term
@@ -77,20 +77,20 @@ public struct LeaderState: Hashable, Sendable {
   /// The index of the term's first entry. No read is served and no earlier entry is committed until
   /// it commits (§5.4.2, §8).
   public let termStart: LogIndex
-  /// An upper bound, on the local clock, on when this leader's voters last had contact with an
-  /// earlier leader. Every earlier lease depends on at least one of them, so this bounds all such
-  /// leases.
+  /// The latest local time at which any node that voted for this leader may have had contact with
+  /// an earlier leader. Every earlier leader lease needed an acknowledgement from one of those
+  /// nodes, so none was renewed after this time.
   public let heard: Instant
   /// The replication progress of every other member.
   public internal(set) var progress: SortedMap<NodeID, Progress>
-  /// The log index of the configuration that `progress` follows.
+  /// The log index of the configuration from which `progress` was built.
   var configuration: LogIndex?
   var rounds: HeartbeatRounds
   var reads: ReadQueue
-  var transfer: TransferState
-  /// Learners on their way to becoming voters.
-  var catchUps: SortedMap<NodeID, LearnerCatchUp> = SortedMap()
-  /// An operator's change that is not appended yet.
+  var transfer: LeadershipTransferState
+  /// The catch-up state of each learner that awaits promotion.
+  var catchUps: SortedMap<NodeID, LearnerCatchUpTracker> = SortedMap()
+  /// A requested membership change that is waiting for its liveness probe before being appended.
   var pendingChange: PendingMembershipChange?
   /// Liveness probes for automatic membership steps, keyed by the affected member.
   var probes: SortedMap<NodeID, LivenessProbe> = SortedMap()

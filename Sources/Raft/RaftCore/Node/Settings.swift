@@ -10,19 +10,20 @@ public struct Settings: Hashable, Sendable {
   /// The maximum election timeout. Timeouts are drawn from `electionLeast ..< electionMost` (§5.2).
   public let electionMost: TimeSpan
   public let limits: Limits
-  /// Whether this node promises leaders not to vote for others, and as a leader answers lease reads
-  /// from such promises (§6.4.1). Then it neither campaigns nor votes because a connection broke.
+  /// Whether lease-based reads are enabled (§6.4.1). Followers then promise not to vote for an
+  /// election timeout after each heartbeat, and the leader serves reads locally during that time.
+  /// This disables early elections on connection loss.
   public private(set) var leaseReads = false
 
   /// An invalid combination of timeouts.
   public enum ValidationError: Error, Hashable, Sendable {
-    /// Make the heartbeat at most a third of the shortest election timeout, so that one lost
-    /// message is no reason for an election.
+    /// The heartbeat interval exceeds a third of the minimum election timeout, so a single lost
+    /// message could cause an election.
     case heartbeatTooSlow(heartbeat: TimeSpan, electionLeast: TimeSpan)
-    /// Make the longest election timeout at least 4/3 of the shortest, so that candidates do not
-    /// collide.
+    /// The maximum election timeout is less than 4/3 of the minimum, which makes split votes
+    /// likely.
     case electionRangeTooNarrow(least: TimeSpan, most: TimeSpan)
-    /// Set a heartbeat of at least 1 ms.
+    /// The heartbeat interval is less than 1 ms.
     case heartbeatTooFast
   }
 

@@ -1,12 +1,12 @@
 public import Determinism
 
-/// The heartbeat rounds of one term. A round is a number that is never reused: an answer proves
-/// that the sender still followed this leader when the round began, and nothing about any later
-/// round (pitfall 17).
+/// Tracks a leader's numbered heartbeat broadcasts (rounds) in one term. Numbers are never reused,
+/// so a reply proves that the follower still recognized this leader when that round began. It
+/// proves nothing about later rounds (pitfall 17).
 public struct HeartbeatRounds: Hashable, Sendable {
-  /// The newest round that was sent.
+  /// The number of the latest heartbeat round sent.
   public private(set) var newest: UInt64 = 0
-  /// The newest round a quorum answered.
+  /// The latest heartbeat round that a quorum acknowledged.
   public private(set) var confirmed: UInt64 = 0
   /// When the latest confirmed round was sent. Leases count from the send time, never from the
   /// arrival of replies (pitfall 19).
@@ -20,7 +20,7 @@ public struct HeartbeatRounds: Hashable, Sendable {
   }
   // Rounds that may still get replies, oldest first: those after `confirmed`, plus some earlier
   // ones for slow followers.
-  private var open: [SentRound] = []
+  private var recentRounds: [SentRound] = []
   private static let openLimit = 1024
   private static let lateLimit: UInt64 = 64
 
@@ -30,25 +30,25 @@ public struct HeartbeatRounds: Hashable, Sendable {
   mutating func begin(at now: Instant) -> UInt64 {
     newest += 1
     newestSentAt = now
-    // A leader steps down long before this many rounds go unconfirmed. Dropping the oldest only
-    // delays a lease.
-    if open.count == Self.openLimit { open.removeFirst() }
-    open.append(SentRound(round: newest, at: now))
+    // Bound the history by dropping the oldest heartbeat round, which at worst delays a lease
+    // renewal. A leader steps down long before this many rounds go unacknowledged.
+    if recentRounds.count == Self.openLimit { recentRounds.removeFirst() }
+    recentRounds.append(SentRound(round: newest, at: now))
     return newest
   }
 
   /// When `round` was sent, if it is still remembered.
   func sentAt(_ round: UInt64) -> Instant? {
-    open.last { $0.round <= round }?.at
+    recentRounds.last { $0.round <= round }?.at
   }
 
-  /// A quorum has answered `round` or a later one.
+  /// Records that a quorum has acknowledged heartbeat `round` or a later one.
   mutating func confirm(_ round: UInt64) {
     guard round > confirmed else { return }
     precondition(round <= newest, "Rounds: round \(round) was never sent (newest \(newest))")
     confirmed = round
     if let sent = sentAt(round) { confirmedSentAt = max(confirmedSentAt, sent) }
-    let late = open.prefix { $0.round + Self.lateLimit < round }
-    open.removeFirst(late.count)
+    let late = recentRounds.prefix { $0.round + Self.lateLimit < round }
+    recentRounds.removeFirst(late.count)
   }
 }

@@ -48,7 +48,7 @@ extension RaftNode {
 
 extension Progress {
   /// Records the follower's promise not to vote, counted from when the heartbeat was sent.
-  mutating func recordVotePromise(_ votePromise: TimeSpan, to sentAt: Instant) {
+  mutating func recordVotePromise(_ votePromise: TimeSpan, from sentAt: Instant) {
     guard votePromise > .zero else { return }
     votePromiseUntil = max(votePromiseUntil ?? sentAt, sentAt + votePromise.shortened)
   }

@@ -55,8 +55,9 @@ extension RaftNode {
     if !isQueued { reject(origin, .overloaded) }
   }
 
-  /// Starts a heartbeat round for waiting reads, unless one is in flight. They then share the next
-  /// round, so the number of rounds depends on the round-trip time and not on the load.
+  /// Starts a heartbeat round for waiting reads, unless a round for earlier reads is in flight. In
+  /// that case the waiting reads share the next round, so the heartbeat rate does not grow with the
+  /// read load.
   mutating func startReadRound() {
     guard case .leader(let leadership) = role, !leadership.reads.waiting.isEmpty,
       leadership.reads.batches.isEmpty, commit >= leadership.termStart
@@ -106,15 +107,16 @@ extension RaftNode {
     role.leadership?.progress.update(peer) { progress in
       if let sentAt {
         progress.contact = max(progress.contact ?? sentAt, sentAt)
-        progress.recordVotePromise(min(reply.loyalty, electionLeast), to: sentAt)
+        progress.recordVotePromise(min(reply.loyalty, electionLeast), from: sentAt)
       }
       guard reply.round >= progress.round else { return }
-      // The newest answer counts: a follower that restarted has applied less than it had.
+      // Overwrite these fields with the latest reply instead of taking the maximum, because a
+      // follower's applied index can decrease when it restarts.
       progress.round = reply.round
       progress.applied = reply.applied
       progress.isFit = reply.isFit
       progress.mark = reply.mark ?? progress.mark
-      progress.needsState(reply.needsState)
+      progress.setNeedsState(reply.needsState)
     }
     if reply.needsState {
       let isNew = before?.needsState == false
@@ -126,13 +128,14 @@ extension RaftNode {
     confirmRounds()
   }
 
-  /// Reads whose round a quorum has answered are ready.
+  /// Renews the leader lease and releases the reads whose heartbeat round a quorum has
+  /// acknowledged.
   private mutating func confirmRounds() {
     guard let round = newlyAcknowledgedRound() else { return }
     role.leadership?.rounds.confirm(round)
     renewLease()
-    for batch in role.leadership?.reads.confirmed(round) ?? [] {
-      for origin in batch.reads { ready(origin, batch.index) }
+    for batch in role.leadership?.reads.removeConfirmed(round) ?? [] {
+      for origin in batch.reads { completeRead(origin, batch.index) }
     }
     startReadRound()
   }
@@ -146,8 +149,8 @@ extension RaftNode {
     return round > leadership.rounds.confirmed ? round : nil
   }
 
-  /// Answers of a quorum renew the lease once the term has committed something, and not any more
-  /// once the leader hands over.
+  /// Renews the leader lease from the latest heartbeat that a quorum acknowledged. There is no
+  /// lease before the term's first commit, or after a leadership transfer has released it.
   mutating func renewLease() {
     guard case .leader(let leadership) = role, leadership.rounds.confirmed > 0,
       commit >= leadership.termStart
@@ -158,7 +161,7 @@ extension RaftNode {
     }
   }
 
-  private mutating func ready(_ origin: ReadQueue.Origin, _ index: LogIndex) {
+  private mutating func completeRead(_ origin: ReadQueue.Origin, _ index: LogIndex) {
     switch origin {
     case .local(let requestID):
       effects.readsReady.append(ReadReady(ticket: requestID, index: index))

@@ -1,8 +1,8 @@
 internal import Determinism
 internal import RaftTypes
 
-/// Linearizable reads at the leader (§6.4). Each waits for the term's first commit, and then for a
-/// round that began after it arrived.
+/// The leader's queue of linearizable reads (§6.4). A read waits for the term's first commit, and
+/// then for a quorum to acknowledge a heartbeat sent after the read arrived.
 struct ReadQueue: Hashable, Sendable {
   /// The source of a read: a local client or a follower.
   enum Origin: Hashable, Sendable {
@@ -17,11 +17,11 @@ struct ReadQueue: Hashable, Sendable {
     let reads: [Origin]
   }
 
-  /// Reads not yet assigned to a round.
+  /// Reads not yet assigned to a heartbeat round.
   private(set) var waiting: [Origin] = []
-  /// In the order of their rounds.
+  /// Reads waiting for their heartbeat round to be acknowledged, oldest round first.
   private(set) var batches: [Batch] = []
-  /// All reads in `waiting` and `batches`.
+  /// The total number of reads in `waiting` and `batches`.
   private(set) var count = 0
 
   /// Queues a read. Returns false if the queue already holds `limit` reads.
@@ -48,7 +48,7 @@ struct ReadQueue: Hashable, Sendable {
   }
 
   /// Removes and returns the batches of all rounds up to `round`.
-  mutating func confirmed(_ round: UInt64) -> [Batch] {
+  mutating func removeConfirmed(_ round: UInt64) -> [Batch] {
     let ready = batches.prefix { $0.round <= round }
     guard !ready.isEmpty else { return [] }
     batches.removeFirst(ready.count)

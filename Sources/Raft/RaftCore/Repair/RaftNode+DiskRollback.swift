@@ -6,11 +6,13 @@ internal import RaftTypes
 // under its old incarnation. The leader readmits it as a learner with a new disk and then promotes
 // it (decision 20).
 extension RaftNode {
-  /// A heartbeat's commit index never exceeds what the follower acknowledged in this term, and
-  /// matched entries are never removed within a term. A shorter log has therefore lost entries. A
-  /// delayed heartbeat cannot cause a false positive, because the acknowledgement preceded it.
+  /// Reports a rolled-back disk if the heartbeat's commit index is past the end of the local log.
+  /// The leader caps that index at what this follower acknowledged in the term, so a shorter log
+  /// has lost acknowledged entries. This also holds for a delayed heartbeat, because matched
+  /// entries are never removed within a term.
   ///
-  /// An unregistered disk is exempt, because the heartbeat refers to the previous disk.
+  /// A new disk that is not yet in the configuration is exempt, because the acknowledgements came
+  /// from the previous disk.
   mutating func detectRollback(_ heartbeat: Heartbeat) {
     guard mayVote, heartbeat.commit > log.last.index else { return }
     isRolledBack = true

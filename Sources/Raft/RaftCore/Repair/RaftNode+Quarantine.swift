@@ -8,13 +8,14 @@ extension RaftNode {
   /// The number of local checksums kept for comparison with late replies.
   private static let checksumHistorySize = 8
 
-  mutating func wasApplied(_ index: LogIndex, _ checksum: StateChecksum?) {
+  mutating func recordApplied(_ index: LogIndex, _ checksum: StateChecksum?) {
     applied = max(applied, index)
     guard stateIsSound, let checksum, checksum != checksums.last else { return }
     checksums.append(checksum)
     if checksums.count > Self.checksumHistorySize { checksums.removeFirst() }
     compareChecksums(at: checksum.index)
-    // The others may have agreed before this leader reached the mark.
+    // A quorum of followers may have agreed on a checksum before the leader computed its own, so
+    // compare the two now.
     if let agreed = role.leadership?.agreed { compare(with: agreed) }
   }
 

@@ -14,8 +14,9 @@ extension RaftNode {
     repairRequestedAt = nil
   }
 
-  /// Requests corrupt entries only from nodes known to have them, to avoid denials: a follower uses
-  /// its leader, and a leader uses followers whose logs match far enough.
+  /// Requests copies of corrupt entries from nodes known to have them: a follower uses its leader,
+  /// and a leader uses followers whose match index is high enough. A node without the entries might
+  /// raise its term in order to report them absent.
   mutating func repairCorruptEntries() {
     guard !corruptEntries.isEmpty,
       repairRequestedAt.map({ now >= $0 + repairRetryInterval }) ?? true

@@ -1,10 +1,10 @@
 internal import Determinism
 internal import RaftTypes
 
-// Repairs corrupt log slots when there is no leader. The node cannot campaign, so it requests the
-// entries from all members. A position uniquely identifies an entry (§5.3), so any copy is valid.
-// If a majority, in terms later than this node's, denies having an entry, no commit depended on
-// this node's copy.
+// Repairs corrupt log entries when there is no leader. A node with such entries cannot campaign, so
+// it requests them from all members. A position uniquely identifies an entry (§5.3), so any copy is
+// valid. If a majority, all in later terms than this node, reports never having stored an entry (a
+// denial), no commit depended on this node's copy and it can be discarded.
 extension RaftNode {
   /// Whether this node has corrupt entries that it must fetch from peers.
   var wantsRepair: Bool { !log.faulty.isEmpty && membership?.members[id] != nil }
@@ -41,16 +41,18 @@ extension RaftNode {
       }
     }
     if !prepareDenial(of: absent, in: requesterTerm) { absent = [] }
-    // The entries in memory are sent now; the node asks again for the rest.
+    // Read from disk only if no requested entry is in memory. Otherwise reply now with the entries
+    // found; the peer requests the rest again.
     if found.isEmpty { readForRepair(onDisk, for: peer) }
     guard !found.isEmpty || !absent.isEmpty else { return }
     send(.repairReply(RepairReply(entries: found, absent: absent)), to: peer)
   }
 
-  /// Returns whether this node may report that it never had the entries. The denial must be final:
-  /// no leader of a term in which the requester may have acknowledged an entry may still replicate
-  /// it here and count both copies. This node therefore first advances durably past the requester's
-  /// term. It denies nothing while a leader is active, or if its disk may have lost entries.
+  /// Returns whether this node may report that it never stored the `absent` entries. The requester
+  /// may discard its copies in response, so no leader that counted those copies may later replicate
+  /// the entries here and commit them. To ensure this, the node first moves durably to a term above
+  /// the requester's. Returns false while a leader is active, or if the local disk may have lost
+  /// entries.
   private mutating func prepareDenial(of absent: [LogPosition], in requesterTerm: Term) -> Bool {
     guard let newest = absent.map(\.term).max(), mayVote, now >= earliestVoteTime, !hasActiveLeader
     else {
@@ -75,14 +77,16 @@ extension RaftNode {
     if !repaired.isEmpty, leader == nil, wantsRepair { requestRepair(from: peer) }
   }
 
-  /// Discards a corrupt entry once a majority denies having it. This is safe: if a leader committed
-  /// the entry in term c, some denier acknowledged it in c. That cannot have preceded the denial,
-  /// because all later leaders' logs contain the entry. So c is at least the denial's term, which
-  /// is later than any term in which this node acknowledged anything. This node's copy was
-  /// therefore not counted.
+  /// Records that `peer` never stored a corrupt entry, and discards the entry once a majority has
+  /// reported the same.
   ///
-  /// Applies only to the first corrupt slot. After it, the voters are unknown, because an
-  /// unreadable entry may be a configuration.
+  /// This is safe. If a leader commits the entry in term T, some node of that majority acknowledges
+  /// it in T. The acknowledgement must follow the node's report, because committed entries are
+  /// never removed. T is therefore at least the term of the report, which is later than any term in
+  /// which this node acknowledged entries. So the commit did not count this node's copy.
+  ///
+  /// Applies only to the first corrupt entry. The voters after it are unknown, because that entry
+  /// may be a configuration.
   private mutating func recordDenial(_ position: LogPosition, by peer: NodeID) {
     guard leader == nil, !isLeader, position.index > commit, position.index == log.faulty.first,
       log.slot(at: position.index) == .faulty(position),
@@ -91,7 +95,7 @@ extension RaftNode {
     var deniers = denials[position.index] ?? []
     if !deniers.contains(peer) { deniers.append(peer) }
     denials[position.index] = deniers
-    // This node once had the entry, so it does not count as a denier.
+    // This node once stored the entry, so exclude it from the majority that never stored it.
     let tally = Quorum.tally(in: membership) { $0 != id && deniers.contains($0) ? true : nil }
     guard tally == .won else { return }
     log.abandon(from: position.index)

@@ -24,7 +24,7 @@ public struct Progress: Hashable, Sendable {
 
   /// The state of normal replication, in which appends are sent without waiting for replies.
   public struct Pipeline: Hashable, Sendable {
-    /// One append that is not answered yet: its last index and the bytes of its entries.
+    /// An unacknowledged append: its last index and the size of its entries in bytes.
     public struct InFlightAppend: Hashable, Sendable {
       public let last: LogIndex
       public let bytes: Int
@@ -61,7 +61,8 @@ public struct Progress: Hashable, Sendable {
 
   /// The follower's disk incarnation. Progress does not carry over to a new disk (pitfall 3).
   public let incarnation: DiskIncarnation
-  /// The follower's log equals the leader's, durably, up to here.
+  /// The highest index up to which the follower's durable log matches the leader's (Raft's
+  /// matchIndex).
   public internal(set) var match: LogIndex
   /// The highest index that the follower acknowledged in this term. Unlike `match`, it never
   /// decreases.
@@ -98,8 +99,8 @@ public struct Progress: Hashable, Sendable {
     mark = nil
   }
 
-  /// The follower holds, durably, everything up to `index`.
-  mutating func accepted(_ index: LogIndex, at now: Instant) {
+  /// Records that the follower has durably stored all entries up to `index`.
+  mutating func handleAccepted(_ index: LogIndex, at now: Instant) {
     let grew = index > match
     isUnconfirmed = false
     acknowledged = max(acknowledged, index)
@@ -129,7 +130,7 @@ public struct Progress: Hashable, Sendable {
   /// A rejection superseded by an accepted append is ignored (pitfall 14). If a probe of already
   /// acknowledged entries is rejected, the follower's disk was rolled back (pitfall 71) and `match`
   /// is reset. If that rejection was merely stale, the next acknowledgement restores `match`.
-  mutating func rejected(_ previous: LogIndex, hint: LogIndex) {
+  mutating func handleRejected(_ previous: LogIndex, hint: LogIndex) {
     switch flow {
     case .probing(let probing):
       guard probing.next == previous.next else { return }
@@ -148,13 +149,13 @@ public struct Progress: Hashable, Sendable {
 
   /// Records whether the follower needs a snapshot. Once it no longer does, probing resumes after
   /// `match`.
-  mutating func needsState(_ needs: Bool) {
+  mutating func setNeedsState(_ needs: Bool) {
     if needsState, !needs { flow = .probing(ProbeState(next: match.next, sentAt: nil)) }
     needsState = needs
   }
 
-  /// The follower may reconnect with a rolled-back disk, so its uncommitted entries count only once
-  /// it acknowledges them again.
+  /// Restarts probing and caps `match` at the commit index. The follower may reconnect with a
+  /// rolled-back disk, so it must acknowledge uncommitted entries again.
   mutating func connectionReset(committed: LogIndex) {
     probeAgain()
     isUnconfirmed = true

@@ -8,7 +8,7 @@ extension RaftNode {
     guard let (previous, entries) = beyondBase(append) else {
       // The whole append lies in the compacted, committed prefix, so there is nothing to compare or
       // truncate (pitfall 8).
-      verify(upTo: log.base.index)
+      markVerified(upTo: log.base.index)
       acknowledge(upTo: log.base.index, to: leader)
       return
     }
@@ -17,7 +17,7 @@ extension RaftNode {
       return
     }
     merge(entries)
-    verify(upTo: append.last.index)
+    markVerified(upTo: append.last.index)
     advanceCommit(to: min(append.commit, append.last.index))
     acknowledge(upTo: append.last.index, to: leader)
   }
@@ -37,8 +37,8 @@ extension RaftNode {
 
   var verified: LogIndex { role.follower?.verified ?? .zero }
 
-  /// The log equals the leader's up to `index`.
-  mutating func verify(upTo index: LogIndex) {
+  /// Records that the local log matches the leader's up to `index`.
+  mutating func markVerified(upTo index: LogIndex) {
     let reached = max(verified, index)
     role.follower?.verified = reached
   }
@@ -56,8 +56,8 @@ extension RaftNode {
     return (log.base, append.entries.dropFirst(skipped))
   }
 
-  /// Keeps entries that are already there, fills damaged slots, and removes entries only where the
-  /// terms differ (pitfall 6).
+  /// Merges the leader's entries into the log. Keeps matching entries, repairs corrupt ones, and
+  /// truncates only where the terms conflict (pitfall 6).
   private mutating func merge(_ entries: ArraySlice<Entry>) {
     var fresh = entries
     var repaired: [Entry] = []

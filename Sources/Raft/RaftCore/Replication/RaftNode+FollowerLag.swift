@@ -29,7 +29,8 @@ extension RaftNode {
     return Quorum.spare(in: membership, votersInStep.contains)
   }
 
-  /// Called once a heartbeat.
+  /// Advances the index that followers must reach to count as up to date. Called once per heartbeat
+  /// interval.
   mutating func updateLagThreshold() {
     let (now, commit, interval) = (now, commit, settings.electionLeast)
     role.leadership?.lagThreshold.advance(commit, at: now, every: interval)
@@ -38,7 +39,8 @@ extension RaftNode {
 
 /// The log index that a follower must have reached to count as up to date.
 struct LagThreshold: Hashable, Sendable {
-  /// The commit index from one to two intervals ago, but at least the term's first entry.
+  /// The commit index as of one to two election timeouts ago, but at least the index of the term's
+  /// first entry.
   private(set) var requiredIndex: LogIndex
   private var next: LogIndex
   private var since: Instant

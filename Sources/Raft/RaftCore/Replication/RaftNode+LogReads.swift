@@ -3,9 +3,8 @@ internal import RaftTypes
 
 // Entries evicted from memory are read back from the log files on demand, on another thread.
 extension RaftNode {
-  /// Drops the bodies of old entries from memory: applied, durable, and older than the newest
-  /// `Limits.bodyBytes`. The newest applied one stays, because a snapshot of the present state
-  /// needs its log time.
+  /// Evicts the oldest applied, durable entries from memory until `Limits.bodyBytes` remain. The
+  /// last applied entry is kept, because a snapshot of the current state needs its timestamp.
   mutating func evictEntries() {
     log.evict(through: handedOut.previous, keep: settings.limits.bodyBytes)
   }
@@ -13,21 +12,21 @@ extension RaftNode {
   mutating func handleLogRead(_ entries: [Entry], of request: LogReadRequest) {
     switch request.purpose {
     case .replication(let peer): handleLogRead(entries, of: request, for: peer)
-    case .repair(let peer): sendRepairReply(of: peer, with: entries)
+    case .repair(let peer): sendRepairReply(to: peer, with: entries)
     case .application: handleReplayRead(entries, of: request)
     }
   }
 
-  // MARK: For a follower
+  // MARK: Log reads for a lagging follower
 
   /// Returns entries for a follower from `next`, up to `limit` bytes but at least one. Empty while
   /// they are being read from disk, or if they are unreadable, in which case `replicateTo` sends a
   /// snapshot.
   mutating func entries(for peer: NodeID, from next: LogIndex, limit: Int) -> [Entry] {
-    let held = log.entries(from: next, through: log.last.index, limit: limit)
-    guard held.isEmpty, case .onDisk(let position)? = log.slot(at: next),
+    let inMemory = log.entries(from: next, through: log.last.index, limit: limit)
+    guard inMemory.isEmpty, case .onDisk(let position)? = log.slot(at: next),
       let cache = role.leadership?.progress[peer]?.readCache
-    else { return held }
+    else { return inMemory }
     let cached = cache.entries(from: position, limit: limit)
     guard cached.isEmpty else { return cached }
     switch cache {
@@ -59,20 +58,20 @@ extension RaftNode {
     }
   }
 
-  /// Whether the entry at `next` was found to be unreadable a moment ago: then the follower gets
-  /// the state, once a snapshot covers it.
+  /// Whether a recent attempt to read the entry at `next` from disk failed. If so, the follower is
+  /// sent a snapshot as soon as one covers that entry.
   func isUnreadable(_ next: LogIndex, _ progress: Progress) -> Bool {
     if case .lost(let position, _) = progress.readCache { position.index == next } else { false }
   }
 
   /// Allows a failed log read to be retried after an election timeout.
   mutating func retryFailedRead(for peer: NodeID, _ progress: Progress) {
-    guard case .lost(_, let found) = progress.readCache, now >= found + settings.electionMost
+    guard case .lost(_, let failedAt) = progress.readCache, now >= failedAt + settings.electionMost
     else { return }
     role.leadership?.progress.update(peer) { $0.readCache = .none }
   }
 
-  // MARK: For a member with corrupt entries
+  // MARK: Log reads to repair a peer's corrupt entries
 
   mutating func readForRepair(_ positions: [LogPosition], for peer: NodeID) {
     guard !repairing.contains(peer), !positions.isEmpty else { return }
@@ -87,16 +86,17 @@ extension RaftNode {
     effects.recalls.append(LogReadRequest(.repair(of: peer), wanted))
   }
 
-  private mutating func sendRepairReply(of peer: NodeID, with entries: [Entry]) {
+  private mutating func sendRepairReply(to peer: NodeID, with entries: [Entry]) {
     repairing.removeAll { $0 == peer }
     guard !entries.isEmpty else { return }
     send(.repairReply(RepairReply(entries: entries, absent: [])), to: peer)
   }
 
-  // MARK: For the state machine
+  // MARK: Log reads for the local state machine
 
-  /// The entries to apply next when they are not in memory, because the state machine continues
-  /// from an older state.
+  /// Returns the next entries to apply if they were evicted from memory and have been read back.
+  /// Otherwise requests them from disk and returns none. Needed when the state machine replays the
+  /// log from an older state.
   mutating func readBackEntriesToApply() -> [Entry] {
     let next = handedOut.next
     guard case .onDisk(let position)? = log.slot(at: next) else { return [] }
@@ -105,7 +105,7 @@ extension RaftNode {
     case .here(let entries) where entries.first?.position == position:
       replay = .none
       return entries
-    case .lost(position, let found) where now < found + settings.electionMost: return []
+    case .lost(position, let failedAt) where now < failedAt + settings.electionMost: return []
     case .none, .asked, .here, .lost:
       let positions = log.onDisk(from: next, settings.limits)
       guard let last = positions.last else { return [] }

@@ -1,16 +1,17 @@
 internal import Determinism
 internal import RaftTypes
 
-// How a leader brings its followers' logs in step with its own (§5.3, dissertation §10.2).
+// The leader's side of log replication (§5.3, dissertation §10.2).
 extension RaftNode {
   /// Sends each member its missing entries, as far as its window allows. Runs once per step, so
   /// that the step's proposals share one message.
   mutating func replicate() {
-    // Reset even if this node lost leadership during the step.
+    // Reset the per-step byte counter even if this node lost leadership during the step.
     defer { appendedBytes = 0 }
     guard case .leader = role else { return }
     syncProgress()
-    // One at a time, by key: holding the map would make the first change copy all of it.
+    // Iterate over the keys only. Holding a reference to the progress map would trigger a full
+    // copy-on-write copy on the first update.
     for peer in role.leadership?.progress.keys ?? [] {
       if let progress = role.leadership?.progress[peer] { replicateTo(peer, progress) }
     }
@@ -23,20 +24,21 @@ extension RaftNode {
       // Check the term as well as the index: the entry must be in this leader's log (pitfall 13).
       guard durable.index < log.base.index || log.holds(durable) else { return }
       let now = now
-      role.leadership?.progress.update(peer) { $0.accepted(durable.index, at: now) }
+      role.leadership?.progress.update(peer) { $0.handleAccepted(durable.index, at: now) }
       advanceCommitByCounting()
     case .rejected(let previous, let hint):
       let hintIndex =
         hint.index > log.base.index
         ? log.lastIndex(atMost: hint.index, term: hint.term) : hint.index
-      // The follower lost acknowledged entries. Send a heartbeat before resending them, or it could
-      // no longer detect that its disk was rolled back (pitfall 71).
+      // The follower lost entries that it had acknowledged. Send a heartbeat before resending them:
+      // the follower detects a rolled-back disk by comparing the heartbeat with its still-short log
+      // (pitfall 71).
       if let acknowledged = role.leadership?.progress[peer]?.acknowledged,
         previous.index <= acknowledged
       {
         beginRound()
       }
-      role.leadership?.progress.update(peer) { $0.rejected(previous.index, hint: hintIndex) }
+      role.leadership?.progress.update(peer) { $0.handleRejected(previous.index, hint: hintIndex) }
     }
   }
 
@@ -76,8 +78,9 @@ extension RaftNode {
       } else if progress.applied < min(commit, progress.match),
         now >= pipeline.movedAt + settings.electionLeast
       {
-        // The follower has committed entries but is not applying them. A restart or campaign reset
-        // its verified index, or its disk lost data. Probe it again.
+        // The follower stores committed entries but is not applying them. Either a restart or an
+        // election made it forget how far its log matches the leader's, or its disk lost data. A
+        // new probe re-establishes the match.
         restartProbing(peer)
       }
     case .snapshotting(let transfer):
@@ -115,7 +118,8 @@ extension RaftNode {
     replicateTo(peer, progress)
   }
 
-  /// One append at a time; repeated without its entries when no answer comes within a heartbeat.
+  /// Sends a single append to find where the follower's log matches. If no reply arrives within a
+  /// heartbeat interval, resends the append without entries.
   private mutating func probe(_ peer: NodeID, _ probing: Progress.ProbeState) {
     if let sentAt = probing.sentAt, now < sentAt + settings.heartbeat { return }
     guard probing.next > log.base.index else {

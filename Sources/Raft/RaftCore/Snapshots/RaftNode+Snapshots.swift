@@ -1,10 +1,10 @@
 internal import Determinism
 internal import RaftTypes
 
-// Snapshots (§7). Every node takes them at snapshot marks. The leader sends them to lagging
-// followers in resumable transfers.
+// Snapshots (§7). Every node takes one when it applies a `snapshotMark` entry. The leader sends
+// snapshots to lagging followers in resumable transfers.
 extension RaftNode {
-  /// The state machine's own snapshot is durable: it replaces the log before it.
+  /// Records a durable local snapshot and compacts the log that it covers.
   mutating func snapshotWasTaken(_ taken: SnapshotDescriptor) {
     // Ignore a snapshot that was started before the state was found to have diverged.
     guard stateIsSound else { return }
@@ -56,7 +56,7 @@ extension RaftNode {
       var retry = transfer
       retry.askedAt = now
       sendNextWindow(peer, retry)
-      wantNewerSnapshot(for: peer, transfer)
+      requestNewerSnapshotIfNeeded(for: peer, transfer)
     }
     // The follower may have installed the snapshot and its acknowledgement been lost. If so, it
     // accepts this empty append.
@@ -64,9 +64,12 @@ extension RaftNode {
     if previous <= log.last.index { sendAppend([], from: previous.next, to: peer) }
   }
 
-  /// A follower that lost its state cannot use a snapshot older than the start of its log. Detect
-  /// this from heartbeat replies without chunk acknowledgements, and request a newer snapshot.
-  private mutating func wantNewerSnapshot(for peer: NodeID, _ transfer: Progress.SnapshotTransfer) {
+  /// Requests a newer snapshot if a follower that lost its state replies to heartbeats but accepts
+  /// no chunks. That happens when the offered snapshot is older than the start of the follower's
+  /// log.
+  private mutating func requestNewerSnapshotIfNeeded(
+    for peer: NodeID, _ transfer: Progress.SnapshotTransfer
+  ) {
     guard transfer.received == 0, commit > transfer.snapshot.position.index,
       let progress = role.leadership?.progress[peer], progress.needsState,
       let contact = progress.contact, now < contact + settings.electionMost
@@ -147,7 +150,7 @@ extension RaftNode {
     handedOut = index
     logTime = max(logTime, received.logTime)
     effects.install = received
-    verify(upTo: index)
+    markVerified(upTo: index)
     if let leader = role.follower?.leader { sendAcknowledgement(to: leader) }
   }
 }

@@ -20,7 +20,8 @@ extension RaftNode {
       to: target, deadline: now + settings.electionLeast, parked: [])
   }
 
-  /// Whether this leader could begin the next term, by a transfer to itself.
+  /// Whether this leader may start a new term by transferring leadership to itself: it has
+  /// committed an entry in its term, and no transfer is in progress.
   public var isAtRest: Bool {
     guard case .leader(let leadership) = role, case .none = leadership.transfer else {
       return false
@@ -99,8 +100,8 @@ extension RaftNode {
       effects.transfer = .abandoned
       appendAsLeader(parked, logTime, announce: true)
     case .releasingAddress(let target, _, _), .handedOver(let target, _, _):
-      // The target may still act on a delayed TimeoutNow, so this term must not resume (pitfall
-      // 66).
+      // The target may still act on a delayed TimeoutNow, so this node must not resume leading in
+      // the same term. Start a new election or step down (pitfall 66).
       if mayCampaign { campaign(isTransfer: true) } else { becomeFollower(nil, in: term) }
       effects.transfer = .unanswered(by: target)
     }

@@ -8,7 +8,7 @@ internal import RaftTypes
 /// Changes are batched per heartbeat interval. Updates are not acknowledged, so the full list is
 /// resent periodically.
 struct FlowUpdatePublisher: Sendable {
-  private var flows = FlowSet()
+  private var flows = TCPFlowSet()
   /// Unsent changes: true for an opened connection, false for a closed one.
   private var changes = SortedMap<Flow, Bool>()
   private var sequence: UInt64 = 0
@@ -28,7 +28,8 @@ struct FlowUpdatePublisher: Sendable {
   /// - Parameter interval: The minimum time between two updates.
   init(interval: TimeSpan) { self.interval = interval }
 
-  /// Connections that opened and ended between two updates are left out.
+  /// Records opened and closed connections for the next update. A connection that both opens and
+  /// closes between two updates is never sent.
   mutating func change(opened: [Flow], closed: [Flow]) {
     for flow in opened where flows.insert(flow) { record(flow, isOpen: true) }
     for flow in closed where flows.remove(flow) { record(flow, isOpen: false) }
@@ -40,12 +41,13 @@ struct FlowUpdatePublisher: Sendable {
 
   mutating func scheduleFullUpdate() { isFullUpdateDue = true }
 
-  /// The address is not held any more, and its connections are gone.
-  mutating func end() {
+  /// Forgets all connections after this node has released the virtual IP.
+  mutating func reset() {
     guard flows.count > 0 || lastSent != nil else { return }
     let sequence = sequence
     self = FlowUpdatePublisher(interval: interval)
-    // Keep the sequence, because the address may be acquired again in the same term.
+    // Keep the sequence number: if this node reacquires the virtual IP in the same term, peers
+    // would ignore lower numbers as stale.
     self.sequence = sequence
   }
 
@@ -78,8 +80,8 @@ struct FlowUpdatePublisher: Sendable {
     return fullUpdates(in: term)
   }
 
-  // All parts are sent together. The first clears the receiver's table, so a failover in between
-  // would lose connections.
+  // Splits the full connection list into updates that must be sent together. The first one clears
+  // the receiver's table, so a failover between them would lose connections.
   private mutating func fullUpdates(in term: Term) -> [FlowUpdate] {
     let all = flows.all
     return stride(from: 0, to: max(all.count, 1), by: PeerProtocol.Limits.flows).map { start in

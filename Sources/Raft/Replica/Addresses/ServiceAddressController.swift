@@ -11,11 +11,12 @@ internal import VirtualIP
 struct ServiceAddressController: Sendable {
   /// Nil if this node does not hold service addresses.
   private var holder: ServiceAddressHolder?
-  private var director: ServiceAddressScheduler
+  private var scheduler: ServiceAddressScheduler
   /// The hash of the address table when it was last processed.
   private var knownTableHash: UInt64?
   private var knownLeader: NodeID?
-  /// The director's proposals are in the log up to this index, unless they were rejected.
+  /// The log index by which all address assignments proposed so far have been appended, unless they
+  /// were rejected.
   private var proposedThrough = LogIndex.zero
   /// Whether any service address is configured or still being released.
   private var isInUse = false
@@ -26,7 +27,7 @@ struct ServiceAddressController: Sendable {
   init(_ settings: ReplicaSettings, runID: UInt64) {
     let times = ServiceAddressTiming(
       maxElectionTimeout: settings.consensus.electionMost, heartbeat: settings.consensus.heartbeat)
-    director = ServiceAddressScheduler(times)
+    scheduler = ServiceAddressScheduler(times)
     if settings.servesAddresses {
       holder = ServiceAddressHolder(node: settings.id, runID: runID, times)
     }
@@ -34,7 +35,7 @@ struct ServiceAddressController: Sendable {
 
   func nextDeadline(_ node: inout ReplicaState) -> Instant {
     let own = holder?.nextDeadline(hasLeader: node.core.leader != nil)
-    return min(director.nextDeadline, own ?? .distantFuture)
+    return min(scheduler.nextDeadline, own ?? .distantFuture)
   }
 
   /// - Returns: Whether requests or proposals may have been queued.
@@ -61,35 +62,37 @@ struct ServiceAddressController: Sendable {
 
   var held: [IPAddress] { holder?.held ?? [] }
 
-  /// Describes the addresses without a healthy holder. Empty except on the leader.
+  /// Describes the service addresses that no healthy node is serving. Empty except on the leader.
   func outages(_ node: ReplicaState) -> [String] {
-    node.isEstablishedLeader ? director.outages(node.store.services.entries.values) : []
+    node.isEstablishedLeader ? scheduler.outages(node.store.services.entries.values) : []
   }
 
   /// Service address warnings for the leader's status: at most three, plus a count of the rest.
   func warnings(_ node: ReplicaState) -> [String] {
     guard node.isEstablishedLeader else { return [] }
-    let all = outages(node) + director.withoutStandby(node.store.services.entries.values)
+    let all = outages(node) + scheduler.withoutStandby(node.store.services.entries.values)
     let rest = all.count > 3 ? ["\(all.count - 3) more problems with service addresses"] : []
     return (all.prefix(3).map { "that \($0)" } + rest).map { "reports \($0): see kvctl address ls" }
   }
 
-  // MARK: Holding
+  // MARK: Holding service addresses on this node
 
   mutating func handle(_ event: ServiceAddressEvent, to address: IPAddress, at now: Instant) {
     holder?.handle(event, to: address, at: now)
   }
 
-  mutating func setSlack(_ slack: TimeSpan) { holder?.expiryMargin = slack }
+  mutating func setExpiryMargin(_ slack: TimeSpan) { holder?.expiryMargin = slack }
 
-  /// Sends this node's health to the leader, whose response renews its subleases.
+  /// Sends this node's health report to the leader. The response renews this node's leases on its
+  /// service addresses.
   private mutating func reportHealth(
     _ requests: inout RequestCoordinator, _ node: inout ReplicaState
   ) {
     guard let leader = node.core.leader else { return }
     if leader != knownLeader {
-      // The election has used up much of the sublease; waiting for the old leader could use the
-      // rest.
+      // Cancel any report pending at the old leader and report to the new one right away. The
+      // election used up much of this node's address leases, which could expire while waiting for a
+      // timeout.
       knownLeader = leader
       if requests.cancelOwnCalls(newLeader: leader) { holder?.handleResponse(nil, at: node.now) }
       holder?.reportSoon(at: node.now)
@@ -110,39 +113,40 @@ struct ServiceAddressController: Sendable {
     }
   }
 
-  // MARK: Assigning
+  // MARK: Assigning service addresses on the leader
 
   mutating func wasReleased(_ assignment: UInt64, by peer: NodeID) {
-    director.released(assignment, by: peer)
+    scheduler.released(assignment, by: peer)
   }
 
-  mutating func lost(_ peer: NodeID) { director.markUnreachable(peer) }
+  mutating func markUnreachable(_ peer: NodeID) { scheduler.markUnreachable(peer) }
 
   private mutating func assign(_ tableHasChanged: Bool, _ node: inout ReplicaState) {
-    guard node.core.isLeader, !node.isStopping else { return director.stepDown() }
-    director.becomeLeader(node.core.term, at: node.now)
-    guard node.isEstablishedLeader, tableHasChanged || director.isDue(at: node.now) else { return }
+    guard node.core.isLeader, !node.isStopping else { return scheduler.stepDown() }
+    scheduler.becomeLeader(node.core.term, at: node.now)
+    guard node.isEstablishedLeader, tableHasChanged || scheduler.isDue(at: node.now) else { return }
     if node.store.appliedIndex < min(proposedThrough, node.core.log.last.index) {
-      director.postponeRetries(at: node.now)
+      scheduler.postponeRetries(at: node.now)
     }
     let table = node.store.services
-    let operations = director.decide(
+    let operations = scheduler.decide(
       table.entries.values, drained: table.drained, leader: node.settings.id, at: node.now)
     guard !operations.isEmpty else { return }
     for operation in operations { node.propose(.service(operation)) }
     proposedThrough = LogIndex(node.core.log.last.index.number + UInt64(node.queue.proposals.count))
   }
 
-  /// The leader's response, once a quorum has confirmed that it leads.
+  /// Handles a service address request on the leader. Call this only after a quorum has confirmed
+  /// the leadership.
   mutating func respond(
-    to query: ServiceAddressRequest, of origin: InFlightCall.Origin, _ node: inout ReplicaState
+    to query: ServiceAddressRequest, from origin: InFlightCall.Origin, _ node: inout ReplicaState
   ) -> ClientReply.Body {
     guard node.isEstablishedLeader else { return .failed(.notLeader(node.leaderHint)) }
-    director.becomeLeader(node.core.term, at: node.now)
+    scheduler.becomeLeader(node.core.term, at: node.now)
     let table = node.store.services
     switch (query, origin) {
     case (.overview, _):
-      let overview = director.overview(
+      let overview = scheduler.overview(
         table.entries.values, drained: table.drained, leader: node.settings.id,
         quorum: UInt64(node.core.spareVoters), at: node.now)
       return .services(.overview(overview))
@@ -150,7 +154,7 @@ struct ServiceAddressController: Sendable {
     case (.report(let report), _):
       let sender = if case .peer(let peer, _) = origin { peer } else { node.settings.id }
       return .services(
-        .allowed(director.handleReport(report, from: sender, table.entries.values, at: node.now)))
+        .allowed(scheduler.handleReport(report, from: sender, table.entries.values, at: node.now)))
     }
   }
 }

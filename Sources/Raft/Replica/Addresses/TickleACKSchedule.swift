@@ -1,8 +1,9 @@
 internal import Determinism
 internal import NetworkTypes
 
-/// Schedules tickle ACKs to the previous holder's clients. Each is sent three times, because
-/// packets get lost, especially in a burst.
+/// Schedules tickle ACKs: TCP segments that make clients of the previous virtual IP holder detect
+/// their dead connections. Each is sent three times, because packets get lost, especially in a
+/// burst.
 struct TickleACKSchedule: Sendable {
   private let chunks: [[Flow]]
   private var due: [Instant]

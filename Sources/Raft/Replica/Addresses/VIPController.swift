@@ -8,65 +8,70 @@ internal import RaftCore
 internal import RaftTypes
 internal import VirtualIP
 
-/// The cluster's virtual IP: when this node may hold it, and for how long.
+/// Decides when this node acquires, renews and releases the cluster's virtual IP.
 struct VIPController: Sendable {
   private var ownership: AddressOwnership
   /// Nil if this node never holds the virtual IP.
-  private var terms: AddressLeasePolicy?
+  private var leasePolicy: AddressLeasePolicy?
   /// The term in which the virtual IP was permanently released.
   private var relinquished: Term?
-  /// The term for which the network was probed for another holder.
+  /// The last Raft term in which this node probed the network for another host using the virtual
+  /// IP.
   private var probed = Term.zero
-  /// The latest release reported by a previous holder or its guard.
+  /// The latest release of the virtual IP reported by a previous holder or its vipguard helper.
   private var released: VIPRelease?
   private var failures = VIPFailureTracker()
-  /// This node's own connections through the address.
-  private var sharing: FlowUpdatePublisher
-  /// The holder's connections, if that is another node.
-  private var inherited = FlowTable()
+  /// Publishes this node's client connections on the virtual IP to its peers.
+  private var flowPublisher: FlowUpdatePublisher
+  /// The client connections reported by another node that holds the virtual IP, kept for a
+  /// failover.
+  private var previousHolderFlows = VIPConnectionTable()
   private var tickles = TickleACKSchedule()
 
   init(_ settings: ReplicaSettings, at now: Instant) {
     ownership = AddressOwnership(lease: settings.consensus.electionLeast.shortened, at: now)
-    terms = settings.addressTerms
-    sharing = FlowUpdatePublisher(interval: settings.consensus.heartbeat)
+    leasePolicy = settings.addressLeasePolicy
+    flowPublisher = FlowUpdatePublisher(interval: settings.consensus.heartbeat)
   }
 
   var isHeld: Bool { ownership.isHolding }
 
   var nextDeadline: Instant {
-    min(ownership.nextDeadline, sharing.nextDeadline, tickles.nextDeadline)
+    min(ownership.nextDeadline, flowPublisher.nextDeadline, tickles.nextDeadline)
   }
 
   /// Whether the virtual IP cannot be held again before the next term.
-  func isRelinquished(in term: Term) -> Bool { terms != nil && relinquished == term }
+  func isRelinquished(in term: Term) -> Bool { leasePolicy != nil && relinquished == term }
 
-  /// Sets the claim that this node puts into the first entry of its terms.
+  /// Sets the virtual IP claim that this node writes in its first log entry whenever it becomes
+  /// leader.
   func publishClaim(_ node: inout ReplicaState) {
-    guard let terms else { return }
+    guard let leasePolicy else { return }
     node.core.claim =
-      VIPClaim(node: node.settings.id, tier: terms.tier, linger: terms.linger).encoded()[...]
+      VIPClaim(node: node.settings.id, tier: leasePolicy.tier, linger: leasePolicy.linger)
+      .encoded()[...]
   }
 
-  // MARK: Holding
+  // MARK: Acquiring and releasing the virtual IP
 
   mutating func handleDeadlines(_ node: inout ReplicaState) {
     if let action = ownership.tick(at: node.now) { perform(action, &node) }
   }
 
-  /// Claims the address once the term's first entry is applied, because from then on every request
-  /// can be served. The responses of a quorum renew it.
+  /// Acquires the virtual IP once the leader has applied its term's first entry and so can serve
+  /// every request. Extends the lease on the address whenever a quorum acknowledges a heartbeat.
   mutating func reconcile(_ node: inout ReplicaState) {
-    guard let terms else { return }
-    if !isHeld, node.core.isLeader { claim(terms, &node) }
+    guard let leasePolicy else { return }
+    if !isHeld, node.core.isLeader { claim(leasePolicy, &node) }
     guard let sent = node.core.leaseFrom else { return }
-    handle(.leased(node.core.term, until: sent + terms.lease), &node)
+    handle(.leased(node.core.term, until: sent + leasePolicy.lease), &node)
   }
 
-  private mutating func claim(_ terms: AddressLeasePolicy, _ node: inout ReplicaState) {
+  private mutating func claim(_ leasePolicy: AddressLeasePolicy, _ node: inout ReplicaState) {
     let term = node.core.term
-    if terms.waitsForPreviousHolder, probed < term {
-      // The probe runs while the term's first entry is being committed.
+    if leasePolicy.waitsForPreviousHolder, probed < term {
+      // Start probing the network for a previous holder now, so that the probe overlaps with
+      // committing the term's first entry.
       probed = term
       node.effects.address.append(.probe)
     }
@@ -74,7 +79,7 @@ struct VIPController: Sendable {
       node.store.appliedIndex >= leadership.termStart, term > relinquished ?? .zero
     else { return }
     var from = Instant(nanoseconds: 0)
-    if terms.waitsForPreviousHolder {
+    if leasePolicy.waitsForPreviousHolder {
       let linger = node.store.addresses.linger(
         before: term, for: node.settings.id, released: released)
       if linger > .zero { from = leadership.heard + linger.stretched }
@@ -82,17 +87,18 @@ struct VIPController: Sendable {
     handle(.mayHold(term, from: from), &node)
   }
 
-  /// Gives up the lease and the address, before anything else of this step is done.
+  /// Releases the virtual IP for the rest of `term`. The release is performed before all other
+  /// effects of the step.
   mutating func relinquish(in term: Term, _ node: inout ReplicaState) {
     relinquished = term
     handle(.mustRelease, &node)
   }
 
-  /// Releases the virtual IP if the host can no longer enforce the fencing that this term's claim
-  /// advertised.
-  mutating func termsChanged(_ new: AddressLeasePolicy, _ node: inout ReplicaState) {
-    let isWeaker = new.linger > terms?.linger ?? .zero
-    terms = new
+  /// Adopts a new lease policy. A leader releases the virtual IP if the host now needs longer to
+  /// stop using it after a failure than the leader's claim in the log promised.
+  mutating func leasePolicyChanged(_ new: AddressLeasePolicy, _ node: inout ReplicaState) {
+    let isWeaker = new.linger > leasePolicy?.linger ?? .zero
+    leasePolicy = new
     publishClaim(&node)
     if isWeaker, node.core.isLeader { relinquish(in: node.core.term, &node) }
   }
@@ -102,29 +108,31 @@ struct VIPController: Sendable {
     if term > released?.term ?? .zero { released = VIPRelease(term: term, by: peer) }
   }
 
-  /// Only a problem that may be specific to this host makes the node unfit to lead. An address
-  /// conflict affects all members, as does a port in use in a local cluster.
-  mutating func hostReported(
-    _ event: AddressEvent, _ fitness: inout LeaderFitness, _ node: inout ReplicaState
+  /// Handles the host's report that the virtual IP was acquired, refused or lost. Only failures
+  /// that may be specific to this host make the node unfit to lead. An address conflict, or a port
+  /// in use in a single-machine cluster, would affect any leader.
+  mutating func handleHostEvent(
+    _ event: AddressEvent, _ fitness: inout LeaderFitnessTracker, _ node: inout ReplicaState
   ) {
     switch event {
     case .claimed:
       fitness.addressAcquired()
       failures.reset()
     case .refused(let term, let rejection):
-      if case .unavailable = rejection, terms?.tier != .loopback {
+      if case .unavailable = rejection, leasePolicy?.tier != .loopback {
         fitness.addressFailed(in: term, at: node.now)
       }
       failures.recordFailure(rejection.message, at: node.now)
     case .lost(let term, .guardGone):
-      if terms?.tier != .loopback { fitness.addressFailed(in: term, at: node.now) }
+      if leasePolicy?.tier != .loopback { fitness.addressFailed(in: term, at: node.now) }
       failures.recordFailure(
         "the connection to vipguard was lost, so the node cannot hold the VIP in this Raft term",
         at: node.now)
     case .lost, .mayHold, .leased, .mustRelease: break
     }
     handle(event, &node)
-    // The exiting guard may already have sent the release notice for this term.
+    // Give up the virtual IP for the rest of the term: the exiting vipguard helper may already have
+    // announced its release to the peers.
     if case .lost(let term, .guardGone) = event { relinquish(in: term, &node) }
   }
 
@@ -132,26 +140,27 @@ struct VIPController: Sendable {
     let wasHeld = isHeld
     if let action = ownership.step(event, at: node.now) { perform(action, &node) }
     guard !wasHeld, isHeld else { return }
-    // Log the acquisition, which implies that all earlier claims have ended, and prepare the
-    // release record.
+    // Record in the Raft log that this node holds the virtual IP, which implies that all earlier
+    // claims have ended. Also prepare the release record for a leadership transfer.
     let held = VIPClaimEvent.held.encoded()[...]
     node.queue.proposals.append(
       Proposal(ticket: ReplicaState.internalRequestID, payload: .address(held)))
     node.core.farewell = VIPClaimEvent.released.encoded()[...]
-    tickles = TickleACKSchedule(inherited.inherit(in: node.core.term), at: node.now)
+    tickles = TickleACKSchedule(previousHolderFlows.inherit(in: node.core.term), at: node.now)
   }
 
-  /// No release may be recorded while a claim is pending, because the claim can still take effect
-  /// until its lease expires.
+  /// Queues an address action for the host. Starting a claim clears the prepared release record,
+  /// because a pending claim can still take effect until its lease expires, so the log must not
+  /// show the address as released.
   private func perform(_ action: AddressAction, _ node: inout ReplicaState) {
     if case .claim = action { node.core.farewell = nil }
     node.effects.address.append(action)
   }
 
-  // MARK: A leader without the address
+  // MARK: Reporting failures to acquire the virtual IP
 
   mutating func reportFailure(_ node: inout ReplicaState) {
-    guard node.core.isLeader, !isHeld, terms != nil else {
+    guard node.core.isLeader, !isHeld, leasePolicy != nil else {
       if failures.reason != nil { failures.reset() }
       return
     }
@@ -163,7 +172,7 @@ struct VIPController: Sendable {
 
   /// The virtual IP warning for the node's status, if any.
   func warning(_ addressProblem: String?, at now: Instant) -> String? {
-    guard terms != nil else { return nil }
+    guard leasePolicy != nil else { return nil }
     return failureReason(at: now).map { "is leader but cannot acquire the VIP: \($0)" }
       ?? addressProblem.map { "cannot hold the VIP: \($0)" }
   }
@@ -171,24 +180,25 @@ struct VIPController: Sendable {
   // MARK: Connections
 
   mutating func flowsChanged(opened: [Flow], closed: [Flow]) {
-    if isHeld { sharing.change(opened: opened, closed: closed) }
+    if isHeld { flowPublisher.change(opened: opened, closed: closed) }
   }
 
-  mutating func receive(_ update: FlowUpdate) { inherited.apply(update) }
+  mutating func receive(_ update: FlowUpdate) { previousHolderFlows.apply(update) }
 
-  /// Schedules a full flow update, because the peer may have missed earlier ones.
-  mutating func peerConnected() { sharing.scheduleFullUpdate() }
+  /// Schedules sending the full connection list, because a newly connected peer may have missed
+  /// earlier updates.
+  mutating func peerConnected() { flowPublisher.scheduleFullUpdate() }
 
-  /// Sends this holder's connections to the other nodes, and prompts the previous holder's clients
-  /// to send something, which this node resets. Otherwise a client that waits for a response would
-  /// wait until its own timeout.
+  /// Publishes the virtual IP's open connections to the peers, and sends tickle ACKs to the
+  /// previous holder's clients. A client's reply to a tickle ACK triggers a TCP reset, so the
+  /// client reconnects without waiting for its own timeout.
   mutating func shareFlows(_ node: inout ReplicaState) {
     guard isHeld else {
       tickles = TickleACKSchedule()
-      return sharing.end()
+      return flowPublisher.reset()
     }
     for flows in tickles.takeDue(at: node.now) { node.effects.address.append(.tickle(flows)) }
-    for update in sharing.updates(in: node.core.term, at: node.now) {
+    for update in flowPublisher.updates(in: node.core.term, at: node.now) {
       for peer in node.otherMembers { node.send(.flows(update), to: peer) }
     }
   }

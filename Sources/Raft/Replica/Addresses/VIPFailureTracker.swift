@@ -7,8 +7,8 @@ struct VIPFailureTracker: Sendable {
   private var since: Instant?
   private var lastLogged: (reason: String, at: Instant)?
 
-  /// Shorter failures are normal and not reported: a handover takes milliseconds, and a failed
-  /// holder's lease expires within seconds.
+  /// How long a failure to acquire the virtual IP must last before it is reported. Shorter ones are
+  /// normal: a handover takes milliseconds, and a failed holder's lease expires within seconds.
   private static let timeout = TimeSpan.seconds(3)
   /// How often a persistent failure is logged again.
   private static let reminderInterval = TimeSpan.seconds(60)

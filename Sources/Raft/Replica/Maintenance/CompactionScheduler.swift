@@ -29,7 +29,8 @@ struct CompactionScheduler: Sendable {
 
   private let limit: HistoryLimit
   private var samples: [RevisionSample] = []
-  /// The earliest time for the next proposal, since the previous one may still be in flight.
+  /// The earliest time to propose another compaction, since the previous one may still be in
+  /// flight.
   private var backoffUntil = Instant(nanoseconds: 0)
 
   init(_ limit: HistoryLimit) { self.limit = limit }
@@ -40,7 +41,8 @@ struct CompactionScheduler: Sendable {
       now >= nextSampleTime
     else { return }
     samples.append(RevisionSample(revision: revision, time: now))
-    // Only the newest expired sample is needed.
+    // Of the samples older than the retention period, keep only the newest, which is the next
+    // compaction target.
     let old = samples.prefix { $0.time + age <= now }.count
     if old > 1 { samples.removeFirst(old - 1) }
   }

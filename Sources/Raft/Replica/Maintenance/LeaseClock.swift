@@ -8,34 +8,36 @@ internal import Determinism
 /// renewals are handled before any lease expires. For the same reason, the clock stops while
 /// renewals cannot be committed.
 struct LeaseClock: Sendable {
-  /// The interval between clock entries, which are written only while leases exist.
+  /// The interval between log entries that advance the lease clock. They are written only while
+  /// leases exist.
   static let step = TimeSpan.milliseconds(250)
 
   /// The latest clock value in the log or in a pending proposal.
   private var proposed: UInt64 = 0
   private var elapsed = TimeSpan.zero
   private var last: Instant?
-  /// Whether more leases have expired than one entry can revoke. The next entry is proposed once
-  /// that one is applied, so writes queue behind at most one.
-  var hasMore = false
+  /// Whether more leases have expired than one log entry can revoke. Revocation entries are then
+  /// proposed one at a time, so that a client write waits for at most one of them.
+  var hasMoreExpiredLeases = false
 
   var reading: UInt64 { proposed + elapsed.milliseconds }
 
-  /// Whether the proposed value is at least two steps ahead of the applied value `clock`.
+  /// Whether the last proposed lease clock value is at least two update intervals ahead of the
+  /// applied value `clock`.
   func isFarAhead(of clock: UInt64) -> Bool { proposed >= clock + 2 * Self.step.milliseconds }
 
-  /// Advances the clock.
-  /// - Parameter clock: The applied clock value. Nil if there are no leases or this node is not the
-  ///   leader.
+  /// Advances the lease clock.
+  /// - Parameter clock: The lease clock value in the store. Nil if there are no leases or this node
+  ///   is not the leader.
   /// - Parameter isPaused: Whether to discard the time since the last call.
-  /// - Returns: Whether a clock entry is due.
+  /// - Returns: Whether a log entry with the new value should be proposed.
   mutating func advance(_ clock: UInt64?, at now: Instant, isPaused: Bool = false) -> Bool {
     guard let clock else {
       last = nil
       return false
     }
-    // The applied clock can be ahead if the last lease ended while more clock entries were in
-    // flight.
+    // Restart from the store's clock value on the first call, or if that value is ahead. It can be
+    // ahead when the last lease ended while clock updates were still being committed.
     guard let last, clock <= proposed else {
       (proposed, elapsed, self.last) = (clock, .zero, now)
       return false
@@ -43,23 +45,26 @@ struct LeaseClock: Sendable {
     self.last = now
     guard !isPaused else { return false }
     elapsed = elapsed + min(now.since(last), Self.step)
-    return elapsed >= (hasMore && clock == proposed ? Self.pause : Self.step)
+    return elapsed >= (hasMoreExpiredLeases && clock == proposed ? Self.pause : Self.step)
   }
 
-  /// Returns the current value, which the caller must propose in this step.
+  /// Returns the current lease clock value and records it as proposed. The caller must propose it
+  /// in the same event-loop iteration.
   mutating func takeReading() -> UInt64 {
     proposed = reading
     elapsed = .zero
     return proposed
   }
 
-  /// When the next clock entry is due.
+  /// When the next log entry that advances the lease clock is due.
   var nextDeadline: Instant {
     let remaining = TimeSpan.nanoseconds(
       Self.step.nanoseconds - min(elapsed, Self.step).nanoseconds)
-    return last.map { $0 + (hasMore ? min(remaining, Self.pause) : remaining) } ?? .distantFuture
+    return last.map { $0 + (hasMoreExpiredLeases ? min(remaining, Self.pause) : remaining) }
+      ?? .distantFuture
   }
 
-  /// The gap between consecutive expiry entries, which lets other writes through.
+  /// The delay between consecutive log entries that revoke expired leases, which lets client writes
+  /// through.
   private static let pause = TimeSpan.milliseconds(5)
 }

@@ -32,8 +32,8 @@ struct StoreMaintenance: Sendable {
     }
   }
 
-  /// The clock entry precedes the step's other proposals, because renewals count from the clock
-  /// value in the log.
+  /// Proposes an entry that advances the lease clock and revokes expired leases. It is queued ahead
+  /// of the other proposals, because a renewal's TTL starts at the latest clock value in the log.
   private mutating func expireLeases(_ node: inout ReplicaState) {
     let isResponsible = node.isEstablishedLeader && !node.isStopping
     let applied = isResponsible ? node.store.leaseClock : nil
@@ -41,28 +41,29 @@ struct StoreMaintenance: Sendable {
     guard leaseClock.advance(applied, at: node.now, isPaused: isPaused) else { return }
     let clock = leaseClock.takeReading()
     let ended = node.store.leasesDue(at: clock)
-    leaseClock.hasMore = node.store.hasLeasesDue(at: clock)
+    leaseClock.hasMoreExpiredLeases = node.store.hasLeasesDue(at: clock)
     node.queue.proposals.insert(node.ownProposal(.lease(.pass(clock: clock, ended: ended))), at: 0)
   }
 
-  /// A leader with a full disk rejects renewals. If the followers' disks are full or stuck instead,
-  /// renewals wait uncommitted, like the clock's own entries, and their clients send no further
-  /// ones.
+  /// Whether clients currently cannot renew leases, so that the lease clock must pause. A leader
+  /// with a full disk rejects renewals. If the followers' disks are full or hung, renewals stay
+  /// uncommitted, which shows as a backlog of uncommitted clock updates.
   private func blocksRenewals(leasesAt clock: UInt64, _ node: inout ReplicaState) -> Bool {
     node.diskIsFull
       || leaseClock.isFarAhead(of: clock) && node.core.commit < node.core.log.last.index
   }
 
-  /// Time that did not reach the log must not count: renewals would start in the past, and their
-  /// leases would expire early.
+  /// Resets the lease clock after an internal proposal was rejected. Otherwise the leader's clock
+  /// would run ahead of the value in the log, from which renewals count, and leases would expire
+  /// early.
   mutating func wasRejected(_ requestID: RequestID, _ node: inout ReplicaState) {
     guard requestID == ReplicaState.internalRequestID else { return }
     leaseClock = LeaseClock()
     expireLeases(&node)
   }
 
-  /// Proposals are parked during a leadership transfer, so the work would stay due and be proposed
-  /// again in a busy loop.
+  /// Whether maintenance commands may be proposed now. During a leadership transfer proposals are
+  /// only queued, so the same command would be proposed again in a busy loop.
   private func mayPropose(_ node: inout ReplicaState) -> Bool {
     node.core.takesProposals && !node.isStopping
   }
@@ -75,8 +76,9 @@ struct StoreMaintenance: Sendable {
       history.nextDeadline(revision: node.store.revision, oldest: node.store.oldestRevision))
   }
 
-  /// When the next item expires by log time, which advances only with entries. No deadline is
-  /// needed while an entry is in flight.
+  /// When to propose an entry just to advance the store's time, so that its next timed item
+  /// expires. The store's time comes only from entry timestamps, so no such entry is needed while
+  /// another is in flight.
   private func nextExpiry(_ node: inout ReplicaState) -> Instant {
     guard let due = node.store.nextDue, node.core.log.last.index == node.store.appliedIndex else {
       return .distantFuture

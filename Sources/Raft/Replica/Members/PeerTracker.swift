@@ -14,9 +14,10 @@ struct PeerTracker: Sendable {
   }
 
   private var published: PublishedConfiguration?
-  /// The highest level that each peer supports.
+  /// The highest feature level that each peer supports.
   private var levels = SortedMap<NodeID, FeatureLevel>()
-  /// The disks on which peers last connected, until this node leads and the membership has them.
+  /// The disk incarnation from each peer's latest handshake. Kept until this node, as leader, finds
+  /// it in the membership.
   private var disks = SortedMap<NodeID, DiskIncarnation>()
 
   mutating func recordHandshake(_ peer: NodeID, supporting level: FeatureLevel) {
@@ -30,8 +31,9 @@ struct PeerTracker: Sendable {
     node.queue.inputs.append(.peerDisk(peer, disk))
   }
 
-  /// Only a leader admits a new disk, and the connection that showed it may be older than this
-  /// leadership. A response to a heartbeat proves that the connection is still up.
+  /// Reports a peer's unregistered disk incarnation to the Raft core again. Only a leader acts on
+  /// it, and the handshake may have happened before this node was elected. The heartbeat reply
+  /// shows that the peer is still connected.
   mutating func handleHeartbeatReply(from peer: NodeID, _ node: inout ReplicaState) {
     guard !disks.isEmpty, node.core.isLeader, let disk = disks[peer] else { return }
     if node.core.membership?.members[peer]?.incarnation == disk {
@@ -62,7 +64,8 @@ struct PeerTracker: Sendable {
     node.otherMembers.filter { levels[$0] ?? .first < level }
   }
 
-  /// Finishes a rolling upgrade, if every member runs a binary that supports the level.
+  /// Raises the cluster's feature level to finish a rolling upgrade. Fails the request unless every
+  /// member supports that level.
   func raiseLevel(
     to wanted: FeatureLevel?, _ requestID: RequestID, _ requests: inout RequestCoordinator,
     _ node: inout ReplicaState

@@ -10,7 +10,7 @@ internal import RaftTypes
 struct StatusCollector: Sendable {
   private struct PendingRequest: Sendable {
     let deadline: Instant
-    var reports: SortedMap<NodeID, NodeReport>
+    var reports: SortedMap<NodeID, NodeStatusReport>
   }
 
   var duplicates = DuplicateNodeTracker()
@@ -28,27 +28,29 @@ struct StatusCollector: Sendable {
     pending.filter { now >= $0.1.deadline }.map(\.0)
   }
 
-  /// Asks every member for its report.
-  /// - Returns: whether all reports are in.
+  /// Sends a status request to every other member.
+  /// - Returns: Whether the status is already complete, because there are no other members.
   mutating func begin(
-    _ requestID: RequestID, id: UInt64, _ own: NodeReport, _ node: inout ReplicaState
+    _ requestID: RequestID, id: UInt64, _ own: NodeStatusReport, _ node: inout ReplicaState
   ) -> Bool {
     pending[requestID] = PendingRequest(
       deadline: node.now + node.settings.statusTimeout,
       reports: SortedMap([(node.settings.id, own)]))
     let query =
-      node.store.level > FeatureLevel(3) ? NodeReport.queryWithBackups : NodeReport.query
+      node.store.level > FeatureLevel(3)
+      ? NodeStatusReport.queryWithBackups : NodeStatusReport.query
     for peer in node.otherMembers {
       node.send(.statusRequest(PeerCall(id: id, bytes: query)), to: peer)
     }
     return node.otherMembers.isEmpty
   }
 
-  /// - Returns: whether all reports are in.
+  /// Stores a peer's status report.
+  /// - Returns: Whether all members have now reported.
   mutating func receive(
     _ bytes: Bytes, from peer: NodeID, for requestID: RequestID, _ node: inout ReplicaState
   ) -> Bool {
-    guard let report = try? NodeReport(decoding: bytes), report.status.id == peer else {
+    guard let report = try? NodeStatusReport(decoding: bytes), report.status.id == peer else {
       return false
     }
     _ = pending.update(requestID) { $0.reports[peer] = report }
@@ -79,16 +81,17 @@ struct StatusCollector: Sendable {
   /// The number of further voter failures that the cluster tolerates. Zero without the leader's
   /// report, because only the leader tracks replication progress.
   private static func spareVoters(
-    _ reports: SortedMap<NodeID, NodeReport>, _ node: inout ReplicaState
+    _ reports: SortedMap<NodeID, NodeStatusReport>, _ node: inout ReplicaState
   ) -> Int {
     guard let membership = node.core.membership, let id = node.core.leader, let leader = reports[id]
     else { return 0 }
     return Quorum.spare(in: membership) { voter in
       guard let report = reports[voter], report.status.canStore else { return false }
-      // The leader may not have noticed yet that the voter has restarted from an old copy.
+      // Do not count a voter in an older term. It may have restarted from an old copy of its data
+      // directory without the leader having detected that yet.
       guard report.status.term >= leader.status.term else { return false }
-      // A leader on the first release does not report this list, so count voters that have all
-      // committed entries.
+      // A leader running the first release does not report `upToDateVoters`. In that case, count
+      // the voters that have all committed entries.
       return leader.upToDateVoters?.contains(voter)
         ?? (report.status.lastIndex >= leader.status.commitIndex)
     }

@@ -6,7 +6,7 @@ internal import RaftTypes
 
 // The errors that a replica responds with.
 extension ClientError {
-  /// Nothing was changed, and a retry can help.
+  /// Creates a retryable error for a request that was not applied.
   static func transient(_ code: Code, _ message: String, leader: LeaderHint? = nil) -> Self {
     ClientError(code, message, outcome: .notApplied, retryable: true, leader: leader)
   }
@@ -31,7 +31,7 @@ extension ClientError {
     "this node has had no leader for ten seconds, so its copy of the RBAC permissions may be "
       + "out of date; use another node"
   )
-  static let rewoundWithoutLeader = transient(
+  static let staleStateWithoutLeader = transient(
     .noQuorum,
     "this node has no record of a clean stop and has had no leader since it started, so its state "
       + "may be older than what it served before; use another node, or start a majority of the "
@@ -57,7 +57,8 @@ extension ClientError {
       leader: leader)
   }
 
-  // These two are not retryable, because clients would retry silently until somebody frees space.
+  // `snapshotDiskFull` and `snapshotFailed` are not retryable, because clients would otherwise
+  // retry silently until an operator frees disk space.
   static func snapshotDiskFull(_ node: NodeID) -> Self {
     ClientError(
       .diskFull, "node \(node.number) cannot write a snapshot: its disk is full; free up space",
@@ -90,8 +91,10 @@ extension ClientError {
       leader: leader)
   }
 
-  /// - Parameter electionTimeout: a transfer that waited for less than this for a leader, perhaps
-  ///   during another transfer, is no evidence of a lost quorum.
+  /// Returns the error for a timed-out call, which depends on how far the call got.
+  /// - Parameter electionTimeout: A leadership transfer request that waited less than this for a
+  ///   leader is not reported as a loss of quorum, because another transfer may have been in
+  ///   progress.
   static func timeout(of call: InFlightCall, electionTimeout: TimeSpan) -> Self {
     switch call.stage {
     case .queued(let since):
@@ -153,7 +156,8 @@ extension ClientError {
     badRequest("node \(node.number) is not a voter: see `kvctl member ls`")
   }
 
-  /// - Parameter target: nil if the leader was to choose.
+  /// The error for a leadership transfer to a node that is unfit to lead. `target` is nil if the
+  /// request named no node.
   static func unfitSuccessor(_ target: NodeID?) -> Self {
     badRequest(
       (target.map { "node \($0.number)" } ?? "every reachable follower")
@@ -174,7 +178,8 @@ extension ClientError {
       leader: leader)
   }
 
-  /// Nil if the change only has to wait for a leader.
+  /// Converts a rejected membership change to a client error. Returns nil for `notLeader`, because
+  /// the request is then retried once a leader is known.
   init?(_ rejection: RejectedMembershipChange, leader: LeaderHint?) {
     switch rejection.reason {
     case .notLeader: return nil

@@ -13,27 +13,27 @@ struct InFlightCall: Sendable {
     case local(tag: UInt64)
     /// A client of a peer, which forwarded the call under this ID.
     case peer(NodeID, id: UInt64)
-    /// This node's own service address report.
+    /// This node itself, reporting the health of its service addresses to the leader.
     case selfIssued
   }
   /// The call's processing stage, which determines the outcome reported on failure.
   enum Stage: Hashable, Sendable {
-    /// Waits for a leader; had no effect.
+    /// The call is waiting for a leader and has had no effect.
     case queued(since: Instant)
     /// Submitted to the Raft core, with no effect yet.
     case proposed
-    /// In the log; may or may not be committed.
+    /// The call's entry is in the log, but may never be committed.
     case appended(LogPosition)
-    /// Sent to that node; may or may not have been applied.
+    /// The call was forwarded to the given leader and may already have been applied.
     case forwarded(NodeID)
-    /// Waits for proof of leadership.
+    /// The read is waiting for a quorum to confirm the leader's read index.
     case reading
     /// A read waiting for this index to be applied.
     case ready(LogIndex)
-    /// Being answered on another thread, from an immutable view.
+    /// The read is running on a background thread against an immutable view of the store.
     case scanning
     case transferring
-    /// Waits for this node's snapshot of at least this index.
+    /// The call is waiting for this node to write a snapshot at or after the given index.
     case snapshotting(LogIndex)
     case collectingStatus
   }
@@ -80,7 +80,8 @@ struct InFlightCall: Sendable {
     guard case .write(let bytes) = call.request, let command = try? Command(decoding: bytes),
       case .lease(.renew) = command.operation
     else { return false }
-    // A rejection of the second attempt must not hide that the first was applied.
+    // A renewal with a session sequence number or a lock condition is not safe to repeat: the retry
+    // could be rejected even though the first attempt was applied.
     return command.stamp == nil && command.lock == nil
   }
 
@@ -105,11 +106,15 @@ struct InFlightCall: Sendable {
         leader: error.leader, cause: error.cause))
   }
 
-  /// Rejects an operator's move of a voter that every quorum needs: after a typo, no leader could
-  /// undo it. If the other voters can form a quorum, the core checks that they are live. A sole
-  /// voter needs no peer, and the cluster itself records only addresses that have elected a leader.
+  /// Returns an error if an operator tries to change the peer address of a voter that every quorum
+  /// needs, because a mistyped address would leave no leader to undo the change.
+  ///
+  /// If the other voters can form a quorum, the Raft core checks their liveness instead. A sole
+  /// voter needs no peers. Changes made by the cluster itself are exempt, because those addresses
+  /// have already worked in an election.
   func moveRejection(_ node: inout ReplicaState) -> ClientError? {
-    // The API moves one member per request.
+    // Only single-member changes need checking, because the API changes one member's address per
+    // request.
     guard case .changeMembership(.move(let moves)) = call.request, call.caller != .cluster,
       moves.count == 1, let move = moves.first,
       let membership = node.core.membership, !membership.isJoint, membership.isVoter(move.id),
@@ -152,8 +157,9 @@ struct InFlightCall: Sendable {
     return node.store.rejection(of: transaction, by: call.caller)
   }
 
-  /// A new leader's feature level and permissions are current only once it has applied an entry of
-  /// its own term. Until then it could omit a write's caller or honor revoked permissions.
+  /// Whether a new leader must delay this call until it has applied an entry of its own term.
+  /// Before that, its feature level and permissions may be stale, so it could log a write without
+  /// the caller's identity or honor a revoked permission.
   func mustWaitForTermStart(_ node: inout ReplicaState) -> Bool {
     let needsState =
       switch call.request {
@@ -165,7 +171,8 @@ struct InFlightCall: Sendable {
   }
 }
 
-/// Boxes the transaction, because calls are copied often and few have one.
+/// A heap box for a read-only transaction. Keeps `InFlightCall` small, which is copied often and
+/// rarely contains a transaction.
 final class ReadOnlyTransaction: Sendable {
   let transaction: Transaction
 

@@ -45,7 +45,8 @@ struct PendingWrites: Sendable {
     }
   }
 
-  /// Reports the writes whose outcome the committed entry at `position` decides.
+  /// Calls `body` for each pending write up to the committed `position`, reporting whether it was
+  /// applied or overwritten.
   mutating func settle(_ position: LogPosition, _ body: (Outcome) -> Void) {
     for i in sequences.indices {
       sequences[i].settle(through: position.index) { write in

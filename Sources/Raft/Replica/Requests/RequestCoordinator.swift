@@ -20,9 +20,10 @@ struct RequestCoordinator: Sendable {
     case serviceResponse(ClientReply.Body)
   }
 
-  private(set) var calls = CallTable()
-  /// Added to every request ID sent to a peer. IDs start at the same value in every process, and a
-  /// response to an earlier process may still be in flight (pitfall 60).
+  private(set) var calls = InFlightCallTable()
+  /// A random offset added to request IDs sent to peers. IDs start at the same value in every
+  /// process, so without it a late response from before a restart could match a new request
+  /// (pitfall 60).
   private let idOffset: UInt64
   private var writes = PendingWrites()
   /// Calls that wait for a leader.
@@ -33,8 +34,9 @@ struct RequestCoordinator: Sendable {
   private(set) var waitingReads: [ReadReady] = []
   /// Long reads in progress on another thread.
   private var scans = 0
-  private var handoffs: [DelegatedWork] = []
-  /// Leadership transfers whose `TransferTargetCheck` is pending.
+  private var delegatedWork: [DelegatedWork] = []
+  /// Leadership transfer requests that are waiting for heartbeat replies to show whether the target
+  /// is fit to lead.
   private var pendingTransfers: [(requestID: RequestID, target: NodeID?, start: Instant)] = []
   private var newestSnapshot = LogIndex.zero
   /// The header of the latest write response relayed from a leader. This node may not have applied
@@ -47,9 +49,11 @@ struct RequestCoordinator: Sendable {
   init(idOffset: UInt64) { self.idOffset = idOffset }
 
   var nextDeadline: Instant { min(calls.nextDeadline, nextRetry, leaderTracker.deadline) }
-  var hasHandoffs: Bool { !handoffs.isEmpty }
+  var hasDelegatedWork: Bool { !delegatedWork.isEmpty }
 
-  mutating func takeHandoff() -> DelegatedWork? { handoffs.isEmpty ? nil : handoffs.removeFirst() }
+  mutating func takeDelegatedWork() -> DelegatedWork? {
+    delegatedWork.isEmpty ? nil : delegatedWork.removeFirst()
+  }
 
   func remoteID(of requestID: RequestID) -> UInt64 { requestID &+ idOffset }
   func requestID(ofRemote id: UInt64) -> RequestID { id &- idOffset }
@@ -74,7 +78,7 @@ struct RequestCoordinator: Sendable {
     route(calls.add(call), call, &node)
   }
 
-  /// Sends a call into the log, to the leader, or into the queue until there is a leader.
+  /// Handles a call locally, forwards it to the leader, or queues it until a leader is known.
   private mutating func route(
     _ requestID: RequestID, _ call: InFlightCall, _ node: inout ReplicaState
   ) {
@@ -92,7 +96,7 @@ struct RequestCoordinator: Sendable {
     case .write(let command) where node.core.isLeader: write(requestID, command, call, &node)
     case .clusterStatus:
       calls.move(requestID, to: .collectingStatus)
-      handoffs.append(.status(requestID))
+      delegatedWork.append(.status(requestID))
     case .watch, .awaitChange: fail(requestID, .needsSubscription, &node)
     case .membership where node.core.isLeader || node.core.leader == nil:
       finish(requestID, node.membershipResponse, &node)
@@ -100,9 +104,10 @@ struct RequestCoordinator: Sendable {
       calls.move(requestID, to: .reading)
       node.queue.reads.append(requestID)
     case .takeSnapshot where node.core.isLeader:
-      // A snapshot in progress may predate the request, so wait for the next snapshot mark.
+      // A snapshot already in progress may predate the request, so wait for one beyond the current
+      // end of the log.
       calls.move(requestID, to: .snapshotting(node.core.log.last.index.next))
-      handoffs.append(.snapshot)
+      delegatedWork.append(.snapshot)
     case .transferLeadership(let target) where node.core.isLeader:
       transfer(requestID, to: target, since: node.now, &node)
     case .changeMembership(let change) where node.core.isLeader:
@@ -111,7 +116,7 @@ struct RequestCoordinator: Sendable {
       node.queue.inputs.append(.changeMembership(change, requestID))
     case .raiseLevel(let level) where node.core.isLeader:
       calls.move(requestID, to: .proposed)
-      handoffs.append(.level(requestID, level))
+      delegatedWork.append(.level(requestID, level))
     case .write, .membership, .services, .takeSnapshot, .transferLeadership, .changeMembership,
       .raiseLevel:
       forward(requestID, call, &node)
@@ -176,7 +181,8 @@ struct RequestCoordinator: Sendable {
     node.queue.proposals.append(Proposal(ticket: requestID, payload: .command(signed)))
   }
 
-  /// - Returns: false if the entry belongs to no call.
+  /// Records the log position assigned to a call's proposal.
+  /// - Returns: False if the proposal belongs to no pending call.
   mutating func wasAppended(_ appended: AppendedProposal) -> Bool {
     guard calls.stage(of: appended.ticket) != nil else { return false }
     calls.move(appended.ticket, to: .appended(appended.position))
@@ -184,7 +190,8 @@ struct RequestCoordinator: Sendable {
     return true
   }
 
-  /// Responds to the writes whose outcome the committed entry at `position` decides.
+  /// Completes the pending write that was committed at `position`, and retries any writes that the
+  /// entry overwrote.
   mutating func settle(
     _ position: LogPosition, _ result: CommandResult?, _ node: inout ReplicaState
   ) {
@@ -206,7 +213,8 @@ struct RequestCoordinator: Sendable {
         finish(applied, .levelRaised(node.store.level), &node)
       }
     }
-    // Their entries will never be committed, so they may be proposed again.
+    // Retry the overwritten writes. Their original entries can never be committed, so they cannot
+    // be applied twice.
     for requestID in lost { enqueue(requestID, &node) }
   }
 
@@ -219,7 +227,8 @@ struct RequestCoordinator: Sendable {
     guard node.core.stateIsSound else { return fail(requestID, .corruptState, &node) }
     if consistency == .stale {
       guard !node.isIsolated else { return fail(requestID, .isolated, &node) }
-      // Without a read floor, or if a permission may be missing, fall back to a linearizable read.
+      // Serve the stale read locally only if the minimum safe index is known and no permission
+      // seems to be missing. Otherwise fall back to a linearizable read.
       if let floor = node.readFloor.index, node.isReplayingLog || !call.mayLackPermission(&node) {
         return handleReadReady(ReadReady(ticket: requestID, index: floor), &node)
       }
@@ -273,7 +282,7 @@ struct RequestCoordinator: Sendable {
       return deliver(node.store.respond(request, for: call.call.caller), to: call.origin, &node)
     }
     if case .services(let request) = call.call.request {
-      return handoffs.append(.serviceRequest(request, call.origin))
+      return delegatedWork.append(.serviceRequest(request, call.origin))
     }
     guard case .read(let query, _) = call.call.request else {
       preconditionFailure("Requests: \(requestID) is not a read, but \(call.stage)")
@@ -341,7 +350,8 @@ struct RequestCoordinator: Sendable {
     switch reply.body {
     case .failed(let error) where error.code == .notLeader && error.outcome == .notApplied:
       return enqueue(requestID, &node)
-    // The client may download the file from this node next.
+    // Delay the response until this node has written the snapshot too, because the client may
+    // download it from this node next.
     case .snapshotTaken(let position, _) where position.index > newestSnapshot:
       return calls.move(requestID, to: .snapshotting(position.index))
     case .written where reply.stamp.index > newestRelayed?.index ?? .zero:
@@ -361,8 +371,9 @@ struct RequestCoordinator: Sendable {
     if calls.stage(of: requestID) == .forwarded(peer) { enqueue(requestID, &node) }
   }
 
-  /// Calls that were sent may have reached the leader, so they are not sent again (pitfall 60).
-  mutating func linkLost(_ peer: NodeID, _ loss: LinkLoss, _ node: inout ReplicaState) {
+  /// Handles a closed peer connection. Unsent forwarded calls are retried. Calls already sent fail
+  /// instead, because the leader may have applied them (pitfall 60).
+  mutating func linkLost(_ peer: NodeID, _ loss: PeerDisconnect, _ node: inout ReplicaState) {
     for frame in loss.unsent { notSent(frame, to: peer, &node) }
     for (requestID, call) in calls.all where call.stage == .forwarded(peer) {
       fail(requestID, .linkLost(during: call), &node)
@@ -403,7 +414,7 @@ struct RequestCoordinator: Sendable {
     if let target, node.core.membership?.isVoter(target) != true {
       return fail(requestID, .notVoter(target), &node)
     }
-    switch TransferTargetCheck(of: target, since: start, &node) {
+    switch LeadershipTransferVerdict(of: target, since: start, &node) {
     case .accepted: break
     case .rejected: return fail(requestID, .unfitSuccessor(target), &node)
     case .pending:
@@ -451,11 +462,12 @@ struct RequestCoordinator: Sendable {
     }
   }
 
-  /// The leader's snapshot has replaced the log up to `index`.
+  /// Resolves the pending calls affected when the leader's snapshot replaces the log up to `index`.
   mutating func snapshotInstalled(through index: LogIndex, _ node: inout ReplicaState) {
     newestSnapshot = max(newestSnapshot, index)
     for requestID in writes.forget(through: index) { fail(requestID, .logReplaced, &node) }
-    // Retry snapshot requests whose snapshot mark was skipped by the installed snapshot.
+    // Retry snapshot requests that wait for an index covered by the installed snapshot. This node
+    // will never apply the `snapshotMark` entry that would complete them.
     for (requestID, call) in calls.all where call.awaitedSnapshot.map({ $0 <= index }) == true {
       enqueue(requestID, &node)
     }
@@ -498,7 +510,7 @@ struct RequestCoordinator: Sendable {
       error = .notMember
     } else if error == .noQuorum, node.readFloor.index == nil, calls[requestID]?.isStaleRead == true
     {
-      error = .rewoundWithoutLeader
+      error = .staleStateWithoutLeader
     }
     finish(requestID, .failed(error), &node)
   }
@@ -521,7 +533,7 @@ struct RequestCoordinator: Sendable {
   ) {
     switch origin {
     case .local(let tag): node.effects.responses.append(TaggedReply(tag: tag, reply: reply))
-    case .selfIssued: handoffs.append(.serviceResponse(reply.body))
+    case .selfIssued: delegatedWork.append(.serviceResponse(reply.body))
     case .peer(let peer, let id):
       node.send(.forwardReply(PeerCall(id: id, bytes: reply.encoded()[...])), to: peer)
     }

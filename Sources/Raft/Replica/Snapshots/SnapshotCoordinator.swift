@@ -5,16 +5,16 @@ internal import PeerProtocol
 internal import RaftCore
 internal import RaftTypes
 
-/// Captures snapshots at snapshot marks, has them written on another thread, and installs snapshots
-/// received from the leader.
+/// Takes a snapshot whenever a `snapshotMark` log entry is applied and has it written in the
+/// background. Also installs snapshots received from the leader.
 struct SnapshotCoordinator: Sendable {
   var repairer = SnapshotRepairer()
   private(set) var scheduler = SnapshotScheduler()
   /// Received snapshots, held until the next Raft step installs one.
   private(set) var received: [(SnapshotDescriptor, Store)] = []
 
-  /// For a client-requested snapshot, the lowest possible index of its snapshot mark and the
-  /// deadline for committing it.
+  /// For a client-requested snapshot, the lowest possible index of the `snapshotMark` log entry and
+  /// the deadline for committing that entry.
   private var requestedMark: (index: LogIndex, deadline: Instant)?
 
   var latestChecksum: StateChecksum? { scheduler.newest }
@@ -34,12 +34,12 @@ struct SnapshotCoordinator: Sendable {
   mutating func request(_ node: inout ReplicaState) {
     node.hasSnapshotFailed = false
     requestedMark =
-      requestedMark ?? (node.core.log.last.index.next, node.now + LeaderFitness.hangTimeout)
+      requestedMark ?? (node.core.log.last.index.next, node.now + LeaderFitnessTracker.hangTimeout)
     proposeMark(&node)
   }
 
-  /// Fails snapshot requests that are blocked by a full or hung disk. No timer is needed: a full
-  /// local disk triggers a step, as does every heartbeat.
+  /// Fails snapshot requests that are blocked by a full or hung disk. Needs no timer of its own,
+  /// because it runs on every heartbeat and whenever the local disk fills up.
   mutating func failBlockedRequests(
     _ requests: inout RequestCoordinator, _ node: inout ReplicaState
   ) {
@@ -51,7 +51,7 @@ struct SnapshotCoordinator: Sendable {
     if isWaiting { requests.failSnapshots(.snapshotNotCommitted, &node) }
   }
 
-  // MARK: Snapshot marks
+  // MARK: Scheduling snapshots
 
   mutating func noteRequest(_ node: inout ReplicaState) {
     scheduler.recordCall(at: node.now, node.settings.limits)
@@ -92,7 +92,8 @@ struct SnapshotCoordinator: Sendable {
   }
 
   mutating func consensusStepped(endingLeadership: Bool) {
-    // The Raft core has either installed a received snapshot or needs none.
+    // Free the received snapshots. By now the Raft core has either installed one or declined them
+    // all.
     if !received.isEmpty { received = [] }
     if endingLeadership { scheduler.leadershipEnded() }
   }
@@ -104,8 +105,8 @@ struct SnapshotCoordinator: Sendable {
 
   // MARK: Writing
 
-  /// Captures the state at a snapshot mark, so that all nodes write identical files. If a write is
-  /// in progress, this snapshot is queued and replaces any queued one.
+  /// Captures the state at a `snapshotMark` log entry, so that all nodes write identical files. If
+  /// a write is in progress, this snapshot is queued and replaces any queued one.
   mutating func capture(at mark: Entry, _ node: inout ReplicaState) {
     reachedMark(mark.index, &node)
     guard let (snapshot, view) = node.snapshot(at: mark.position, mark.logTime) else { return }
@@ -113,8 +114,8 @@ struct SnapshotCoordinator: Sendable {
     writeNext(&node)
   }
 
-  /// Takes a snapshot without waiting for a snapshot mark. Does nothing if one is in progress; the
-  /// Raft core repeats its request if needed.
+  /// Takes a snapshot at the applied index, without waiting for a `snapshotMark` log entry. Does
+  /// nothing if a snapshot is in progress; the Raft core repeats its request if needed.
   mutating func captureNow(_ node: inout ReplicaState) {
     guard scheduler.writing == nil, scheduler.waiting == nil,
       let (snapshot, view) = node.snapshotOfApplied
@@ -123,15 +124,16 @@ struct SnapshotCoordinator: Sendable {
     writeNext(&node)
   }
 
-  /// The snapshot to write at shutdown, or nil if there is little to replay. It replaces one that
-  /// is still being written.
+  /// The snapshot to write at shutdown, or nil if there is little log to replay. It replaces any
+  /// snapshot still being written.
   ///
-  /// It is not at a snapshot mark, so no peer has an identical file to repair it from. The previous
-  /// snapshot and the log are kept as a fallback until the next snapshot mark.
+  /// Peers take no snapshot at this index, so the file cannot be repaired from their copies. The
+  /// previous snapshot and the log are kept as a fallback until the next cluster-wide snapshot.
   func snapshotAtStop(_ node: ReplicaState) -> (SnapshotDescriptor, StoreView)? {
     let isDue =
       scheduler.bytes >= node.settings.limits.minShutdownSnapshotBytes || scheduler.writing != nil
-    // On a full disk the log may lack entries, and it must not end before the snapshot.
+    // Skip the snapshot if the disk is full. Applied entries may then be missing from the on-disk
+    // log, which must not end before the snapshot.
     return node.isStopping && isDue && !node.diskIsFull ? node.snapshotOfApplied : nil
   }
 
@@ -159,7 +161,8 @@ struct SnapshotCoordinator: Sendable {
     node.queue.inputs.append(.snapshotTaken(snapshot))
     node.effects.events.append(.wroteSnapshot(position, bytes: bytes))
     requests.snapshotWritten(position, bytes: bytes, &node)
-    // Requests that still wait arrived while this one was being written.
+    // Snapshot requests that are still pending arrived while this snapshot was being written, so
+    // start another for them.
     if scheduler.waiting == nil, node.core.isLeader, requests.awaitsSnapshot { proposeMark(&node) }
   }
 

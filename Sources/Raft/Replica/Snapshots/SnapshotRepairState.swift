@@ -85,7 +85,8 @@ struct SnapshotRepairState: Sendable {
     stage = .backingOff(offset: missing ?? 0, until: now + timeout * 8)
   }
 
-  /// Turns to the next node that has not been asked, or pauses if there is none.
+  /// Selects the next peer that has not been queried for the missing bytes, or backs off if all
+  /// have been.
   mutating func tryNextPeer(among peers: [NodeID], at now: Instant) {
     let offset = missing ?? 0
     let remaining = peers.filter { !queriedPeers.contains($0) }

@@ -15,7 +15,8 @@ package enum RepairProgress: Hashable, Sendable {
   case complete
 }
 
-/// The snapshot thread's part of a repair: one damaged file at a time.
+/// Performs the file I/O for repairing a corrupt snapshot, one file at a time, on the snapshot
+/// thread.
 package struct SnapshotRepairWorker<Files: FileSystem> {
   /// The result of one repair step.
   package enum Outcome {
@@ -25,7 +26,7 @@ package struct SnapshotRepairWorker<Files: FileSystem> {
     case repaired(SnapshotFile, Store)
   }
 
-  /// Bytes to check in one step: some tens of milliseconds.
+  /// Maximum bytes verified per `repair` call, which takes some tens of milliseconds.
   private static var stride: Int { 8 << 20 }
 
   private let files: Files
@@ -38,7 +39,8 @@ package struct SnapshotRepairWorker<Files: FileSystem> {
   package mutating func repair(
     _ position: LogPosition, _ chunk: SnapshotRepairChunk?
   ) throws(LogError) -> Outcome {
-    // Take the repairer out, so that an error discards it.
+    // Move the repair state into a local variable, so that a thrown error discards it and the next
+    // call starts over.
     var current =
       if let repairer, repairer.position == position { repairer } else {
         try SnapshotFileRepairer(files, position)

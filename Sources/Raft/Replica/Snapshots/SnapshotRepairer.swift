@@ -12,7 +12,7 @@ struct SnapshotRepairer: Sendable {
 
   mutating func begin(_ position: LogPosition, _ node: inout ReplicaState) {
     if let repair, repair.position.index >= position.index { return }
-    // A chunk is read from a disk and crosses the network once.
+    // One election timeout is enough for a peer to read a chunk from disk and send it.
     repair = SnapshotRepairState(position, timeout: node.settings.consensus.electionMost)
     node.effects.events.append(.repairSnapshot(position))
     node.effects.snapshots.append(.repair(position, nil))
@@ -49,7 +49,8 @@ struct SnapshotRepairer: Sendable {
     }
   }
 
-  /// Tries the next node if one is silent, and all of them again after a pause.
+  /// Tries the next peer after a chunk request times out, or restarts the repair when the backoff
+  /// ends.
   mutating func timedOut(_ node: inout ReplicaState) {
     guard let position = repair?.position, case .backingOff? = repair?.stage else {
       repair?.tryNextPeer(among: node.otherMembers, at: node.now)

@@ -6,18 +6,18 @@ internal import RaftTypes
 /// Decides when the leader proposes a snapshot mark (the log entry at which every node takes a
 /// snapshot), and tracks the resulting writes.
 struct SnapshotScheduler: Sendable {
-  /// The request ID of snapshot mark proposals. Client request IDs start at 2^32.
+  /// The request ID used to propose `snapshotMark` entries. Client request IDs start at 2^32.
   static let requestID: RequestID = 1
 
-  /// Command bytes and entries applied since the last snapshot mark.
+  /// Command bytes and entries applied since the last `snapshotMark` log entry.
   private(set) var bytes: UInt64 = 0
   private(set) var entries: UInt64 = 0
   // When the node was last busy, and the calls since then.
   private var lastActivity = Instant(nanoseconds: 0)
   private var calls = 0
-  /// Whether this leader has proposed a snapshot mark that is not yet applied.
+  /// Whether this leader has proposed a `snapshotMark` entry that is not yet applied.
   private(set) var isProposed = false
-  /// The state checksum at the latest snapshot mark.
+  /// The state checksum at the latest applied `snapshotMark` entry.
   private(set) var newest: StateChecksum?
   /// The snapshot that is being written.
   var writing: LogPosition?
@@ -34,7 +34,8 @@ struct SnapshotScheduler: Sendable {
     recordActivity(at: now)
   }
 
-  /// Counts a local client call toward the idle check.
+  /// Counts a client call. Every `Limits.idleCalls` calls postpone the snapshot that an idle node
+  /// would take.
   mutating func recordCall(at now: Instant, _ limits: Limits) {
     calls += 1
     if calls >= limits.idleCalls { recordActivity(at: now) }
@@ -73,7 +74,8 @@ struct SnapshotScheduler: Sendable {
     recordActivity(at: now)
   }
   mutating func wasAppended() { isProposed = true }
-  /// Clears the pending proposal, which the next leader may silently overwrite.
+  /// Forgets the proposed `snapshotMark` entry, because the next leader may overwrite it without
+  /// notice.
   mutating func leadershipEnded() { isProposed = false }
 
   mutating func reached(_ checksum: StateChecksum, diskBytes: UInt64) {

@@ -21,7 +21,8 @@ package struct SnapshotTransferWorker<Files: FileSystem> {
 
   private let files: Files
   private let chunkBytes: Int
-  /// The file being sent; kept open, so that it can be finished even when newer ones replace it.
+  /// The snapshot file being sent. It stays open so that the transfer can finish even if a newer
+  /// snapshot replaces the file.
   private var outgoing: SnapshotReader<Files>?
   private var incoming: SnapshotReceiver<Files>?
   /// The last fully received snapshot, kept to acknowledge resent chunks.
@@ -73,8 +74,8 @@ package struct SnapshotTransferWorker<Files: FileSystem> {
       switch try repair.repair(position, chunk) {
       case .progress(let progress): outcome.inputs.append(.repair(position, progress))
       case .repaired(let file, let store):
-        // Report completion first. Installing the snapshot ends the repair, after which it would
-        // not be logged.
+        // Report completion before the snapshot is installed. Installing it clears the repair
+        // state, so a later completion would be ignored and never logged.
         outcome.inputs.append(.repair(position, .complete))
         outcome.adopted = (file, .snapshotLoaded(file.descriptor, store))
       }
@@ -89,7 +90,8 @@ package struct SnapshotTransferWorker<Files: FileSystem> {
     do throws(LogError) {
       try SnapshotReader.condemn(files, from: index)
     } catch {
-      // Not fatal: the next hash comparison detects the divergence again.
+      // Failing to remove the diverged snapshots is not fatal. If one is loaded again, the next
+      // state hash comparison detects the divergence.
       outcome.warning = "cannot remove the snapshots at or after index \(index.number): \(error)"
     }
   }
@@ -107,12 +109,13 @@ package struct SnapshotTransferWorker<Files: FileSystem> {
       let chunk = SnapshotChunk(
         snapshot: send.snapshot, offset: UInt64(offset), size: UInt64(reader.size),
         bytes: bytes[...])
-      // Keep the file open only during the transfer. An open file holds its disk space after
-      // deletion, but reopening rereads it from the start.
+      // Keep the file open between chunks, because reopening rereads it from the start. Close it at
+      // the end, because an open file occupies disk space even after deletion.
       outgoing = offset < reader.size ? reader : nil
       outcome.inputs.append(.chunkRead(chunk, to: send.to))
     } catch {
-      // The Raft core retries, with a newer snapshot if there is one.
+      // Abandon the transfer on a read error. The Raft core retries it, with a newer snapshot if
+      // there is one.
       outgoing = nil
       if case .damaged = error {
         outcome.inputs.append(.snapshotDamaged(send.snapshot.position))

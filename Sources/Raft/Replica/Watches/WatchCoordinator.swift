@@ -10,21 +10,22 @@ struct WatchCoordinator: Sendable {
   private var table = WatchTable()
   /// The hash of the permissions by which the open watches were authorized.
   private var authorizedBy: UInt64 = 0
-  /// The work that this step may still do, in the items of `WorkBudget`. Each watch gets its own
-  /// copy of an event, so one write can cost thousands of times its size.
+  /// The remaining work for watches in this event-loop iteration, in `WorkBudget` units. A limit is
+  /// needed because one write may be copied to thousands of watches.
   private var budget = 0
   private var deferred = ChunkedQueue<UInt64>()
 
   /// The maximum changes searched directly on the event loop, about 0.1 ms of work.
   private static let inlineSearchLimit = 1000
-  /// If a step changes more keys than this, all waiting watches are woken instead of using the
-  /// index.
+  /// Maximum changed keys to look up individually in the watch index. If more keys changed, all
+  /// waiting watches are woken instead.
   private static let keyLookupLimit = 1000
   private static let bytesPerItem = 2048
 
   var count: Int { table.count }
 
-  /// The pause lets the event loop serve its sockets.
+  /// When watches next need attention. Deferred watches resume after 100 µs, which lets the event
+  /// loop serve its sockets in between.
   func nextDeadline(after now: Instant) -> Instant {
     deferred.isEmpty ? table.nextDeadline : min(table.nextDeadline, now + .microseconds(100))
   }
@@ -43,9 +44,10 @@ struct WatchCoordinator: Sendable {
 
   // MARK: Clients
 
-  /// Nothing is sent before the client requests the first event.
-  /// - Parameter acknowledged: a watch without a start revision begins after this write, so that a
-  ///   client of a follower is not sent what it wrote before.
+  /// Opens a watch. Nothing is sent until the client requests the first event.
+  /// - Parameter acknowledged: The latest write response relayed from the leader. A watch without a
+  ///   start revision begins after that write, so that a follower's client does not receive its own
+  ///   earlier writes as events.
   mutating func subscribe(
     _ call: ClientCall, _ tag: UInt64, after acknowledged: ReplyHeader?, _ node: inout ReplicaState
   ) {
@@ -86,14 +88,15 @@ struct WatchCoordinator: Sendable {
         nextDeadline: min(query.nextProgress(after: node.now), end), end: end), tag)
   }
 
-  /// The client has taken the last event and wants the next.
+  /// Handles a watch client's request for its next notification.
   mutating func requestNext(_ tag: UInt64, _ node: inout ReplicaState) {
     guard let watch = table[tag], watch.stage == .idle else { return }
     if let outage = outage(&node), node.mustEndWatches || !watch.waitsForLeader {
       return end(tag, outage, &node)
     }
     guard watch.end > node.now || watch.mode != .events else { return end(tag, nil, &node) }
-    // A node that is cut off cannot know whether the watch is still permitted.
+    // Hold the watch until `minIndex` is applied. Also hold it while this node is isolated, because
+    // the user's permission may have been revoked.
     guard watch.minIndex <= node.store.appliedIndex, !node.isIsolated else {
       return table.markAwaitingIndex(tag)
     }
@@ -101,11 +104,11 @@ struct WatchCoordinator: Sendable {
     serve(tag, &node)
   }
 
-  /// The progress notification follows any events that are due.
+  /// Requests a progress notification for a watch. It is sent after any pending events.
   mutating func requestProgress(_ tag: UInt64, _ node: inout ReplicaState) {
     table.update(tag) { $0.isProgressRequested = true }
     if table.notifiedRevision == node.store.revision, table[tag]?.stage == .waiting {
-      table.skip(tag)
+      table.advanceToNotifiedRevision(tag)
     }
     serve(tag, &node)
   }
@@ -152,17 +155,19 @@ struct WatchCoordinator: Sendable {
       guard watch.query.from == nil else {
         return end(tag, ClientError(.compacted(oldest: node.store.oldestChange)), &node)
       }
-      // The watch has no explicit start revision, and this node caught up past a compaction while
-      // it waited.
+      // The implicit start revision was compacted while this node caught up. The client requested
+      // no specific revision, so start from the current one.
       table.update(tag) { $0.position = WatchPosition(newest) }
       send(.watching(from: newest), to: tag, &node)
     case .value(let query):
       guard start < newest else { return }
-      // A key has the revision of its last put. Only for a missing one, or a range, is history
-      // needed; if that is compacted, the current state is sent.
+      // For a single existing key, `modRevision` shows whether it changed since `start`. A missing
+      // key or a range needs a history search; if the history is compacted, the current value is
+      // sent instead.
       let put =
         query.range.end == .single ? (try? node.store.read(query))?.items.first?.modRevision : nil
-      // A client that has seen nothing waits for the key to appear, even if it existed once.
+      // Keep waiting if the key is unchanged. With start revision 0, wait for a missing key to be
+      // created, ignoring any earlier deletion.
       if put.map({ $0 <= start }) ?? (start == Revision(0)) {
         table.update(tag) { $0.position = WatchPosition(newest) }
       } else if put == nil, start.next >= node.store.oldestChange {
@@ -237,11 +242,13 @@ struct WatchCoordinator: Sendable {
     else {
       return wake(table.waiting, &node)
     }
-    // A watch that was served for one key no longer waits when the next is looked up.
+    // No watch is notified twice, because sending it events removes it from the index before the
+    // next key is looked up.
     for key in keys { wake(table.tags(waitingFor: key), &node) }
   }
 
-  /// A snapshot has replaced the state; what the watches have missed is in its history.
+  /// Wakes the watches after a snapshot has replaced the store. They read the events that they
+  /// missed from the new store's history.
   mutating func stateReplaced(_ node: inout ReplicaState) {
     table.notifiedRevision = Revision(0)
     stateAdvanced(&node)
@@ -249,7 +256,7 @@ struct WatchCoordinator: Sendable {
 
   private mutating func wake(_ tags: [UInt64], _ node: inout ReplicaState) {
     for tag in tags {
-      table.skip(tag)
+      table.advanceToNotifiedRevision(tag)
       serve(tag, &node)
     }
   }
@@ -271,7 +278,7 @@ struct WatchCoordinator: Sendable {
     for tag in table.all where table[tag]?.waitsForLeader == false { end(tag, .isolated, &node) }
   }
 
-  // MARK: Time
+  // MARK: Deadlines
 
   /// Sends progress notifications and ends timed-out watches.
   mutating func handleDeadlines(_ node: inout ReplicaState) {
@@ -289,13 +296,14 @@ struct WatchCoordinator: Sendable {
         continue
       }
       guard watch.end > now else {
-        // A busy client learns of the end when it requests the next event.
+        // If the client has no request outstanding, `requestNext` ends the timed-out watch later.
         if watch.stage != .idle { end(tag, nil, &node) }
         continue
       }
-      // Only a waiting watch has been sent everything.
+      // Send a progress notification only if the watch has received every event up to the current
+      // revision.
       if isCaughtUp(watch, &node) {
-        table.skip(tag)
+        table.advanceToNotifiedRevision(tag)
         send(.progress(node.store.revision), to: tag, &node)
       }
       table.reschedule(tag, for: watch.query.nextProgress(after: now))

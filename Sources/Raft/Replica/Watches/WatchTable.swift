@@ -26,7 +26,7 @@ struct WatchTable: Sendable {
     schedule(tag, at: watch.nextDeadline)
   }
 
-  /// Changes a watch, and keeps the index in step with it.
+  /// Mutates a watch, and updates `index` if the watch enters or leaves the `waiting` stage.
   mutating func update(_ tag: UInt64, _ change: (inout Watch) -> Void) {
     guard var watch = watches[tag] else { return }
     let oldStage = watch.stage
@@ -46,7 +46,7 @@ struct WatchTable: Sendable {
 
   /// Advances a caught-up watch to `notifiedRevision`. A watch that has not started, because the
   /// state was invalid, keeps its position.
-  mutating func skip(_ tag: UInt64) {
+  mutating func advanceToNotifiedRevision(_ tag: UInt64) {
     guard let watch = watches[tag], watch.hasStarted, watch.position.revision < notifiedRevision,
       watch.position.key == nil
     else { return }
@@ -105,7 +105,8 @@ struct WatchTable: Sendable {
   }
   private var hasReportedOutage = false
 
-  /// Returns true once per outage. Idle watches get the error with their next request.
+  /// Returns true once when the node has had no leader past `leaderlessDeadline`, so that waiting
+  /// watches can be ended. Idle watches fail on their next request.
   mutating func shouldReportOutage(at now: Instant) -> Bool {
     guard let leaderlessDeadline, leaderlessDeadline <= now, !hasReportedOutage else {
       return false

@@ -7,13 +7,15 @@ import Logging
 import NIOPosix
 internal import Synchronization
 
-/// The audit log of this node: a line of JSON for each event, in a file that rotates. A thread of
-/// its own writes it, so a failing disk stops nothing else.
+/// Writes one line of JSON per audit event to a rotating file. Writes run on a dedicated thread, so
+/// a failing disk does not block the node.
 final class AuditLog: AuditSink, Sendable {
-  /// The current file and four rotated ones are kept.
+  /// The file size at which the audit log is rotated. The current file and four rotated files are
+  /// kept.
   private static let rotationBytes = 64 << 20
   private static let retainedFiles = 5
-  /// Some 300,000 ordinary lines.
+  /// The maximum number of bytes queued for writing (about 300,000 typical lines). Further events
+  /// are dropped.
   private static let backlogBytes = 32 << 20
 
   private let path: String

@@ -16,8 +16,8 @@ import RaftTypes
 import Replica
 import WriteAheadLog
 
-/// Gets a replica into its cluster without an operator: founds the cluster together with the other
-/// founders, or asks a running cluster to add the replica (decision 66).
+/// Bootstraps a replica automatically: either creates a new cluster with the other initial members
+/// (the founders), or requests to join a running cluster (decision 66).
 struct NodeBootstrapper: Sendable {
   private let replicas: ReplicaSet
   private let files: PosixFileSystem
@@ -64,15 +64,16 @@ struct NodeBootstrapper: Sendable {
 
   /// The bootstrap state machine for an unformatted directory, or nil if this replica is not a
   /// founder.
-  func founder(newDisk: DiskIncarnation) throws -> ClusterFounder? {
+  func founder(newDisk: DiskIncarnation) throws -> ClusterBootstrapper? {
     guard replicas.isFounder else { return nil }
-    return try ClusterFounder(
+    return try ClusterBootstrapper(
       replicas.id, among: replicas.founders, restores: replicas.backup != nil, on: files,
       newDisk: newDisk)
   }
 
-  /// Polls the other founders until there is something to store.
-  func nextStep(of founder: ClusterFounder) async throws -> NodeExitReason {
+  /// Polls the other initial members until the bootstrap reaches a step that must be written to
+  /// disk, and returns that step.
+  func nextStep(of founder: ClusterBootstrapper) async throws -> NodeExitReason {
     var reported: String?
     while true {
       var found = await poll(replicas.founders)
@@ -156,8 +157,8 @@ struct NodeBootstrapper: Sendable {
     return state
   }
 
-  private func proposal(for membership: Membership) throws -> FoundingProposal {
-    FoundingProposal(
+  private func proposal(for membership: Membership) throws -> BootstrapProposal {
+    BootstrapProposal(
       cluster: ClusterID(.random(in: .min ... .max), epoch: 1), membership: membership,
       time: LogTime(milliseconds: UInt64(max(0, Date().timeIntervalSince1970) * 1000)),
       level: .newest,
@@ -165,10 +166,13 @@ struct NodeBootstrapper: Sendable {
         ? RootPassword.enablingCommand(replicas.secret.rootPassword()) : nil)
   }
 
-  /// The outcome of asking some replicas. Not a tuple of ID and `Result`: Swift 6.3.1's optimizer
-  /// zeroes the ID when a child task returns such a tuple from both branches of a do-catch.
+  /// The responses collected by polling other replicas.
+  ///
+  /// This is a struct rather than a tuple of node ID and `Result` to avoid a Swift 6.3.1 optimizer
+  /// bug, which zeroes the ID when a child task returns such a tuple from both branches of a
+  /// do-catch.
   private struct PollResult: Sendable {
-    var responses = SortedMap<NodeID, ClusterFounder.Response>()
+    var responses = SortedMap<NodeID, ClusterBootstrapper.PollResponse>()
     /// Diagnostics for replicas that responded as neither a founder nor a member.
     var notes = SortedMap<NodeID, String>()
 
@@ -204,7 +208,9 @@ struct NodeBootstrapper: Sendable {
         (poll.responses[member.id], note) = (.member(of: cluster), nil)
       } else if isFounder, let encoded = node.founding {
         do throws(BinaryDecodingError) {
-          (poll.responses[member.id], note) = (.empty(try FoundingState(decoding: encoded)), nil)
+          (poll.responses[member.id], note) = (
+            .empty(try ClusterBootstrapState(decoding: encoded)), nil
+          )
         } catch {
           note = "reports an invalid state (\(error)): run the same version on all replicas"
         }
@@ -245,7 +251,9 @@ struct NodeBootstrapper: Sendable {
     var reported: String?
     while !others.isEmpty, (try? await Task.sleep(for: Self.pollInterval * 2)) != nil {
       guard let (disk, own) = identity() else { continue }
-      // The operator may have corrected the secret. The node reloads its certificates by itself.
+      // If this node has not joined yet and its CA differs from the one in `cluster.secret`,
+      // reissue its certificates: the operator may have corrected the secret. `NodeTLSManager`
+      // reloads the new files.
       if own == nil, (try? hasCAOfSecret()) == false { try? installCertificates() }
       do {
         let cluster = try client(of: others)
@@ -269,7 +277,9 @@ struct NodeBootstrapper: Sendable {
         try await cluster.addMember(replicas.own, on: disk, as: .voter)
       } catch {
         let reason = Self.cause(of: error)
-        // A founder reports its own progress, and a member needs no other founder to be up.
+        // Log each reason once. An initial member logs only a cluster mismatch: `nextStep(of:)`
+        // already logs its bootstrap progress, and once it has joined, unreachable peers do not
+        // affect its membership.
         guard reason != reported, !replicas.isFounder || error is CommandFailure else { continue }
         reported = reason
         log.notice("cannot join the cluster yet: \(reason)")
@@ -277,8 +287,8 @@ struct NodeBootstrapper: Sendable {
     }
   }
 
-  /// A client with a root certificate issued from the CA key, which proves possession of the
-  /// secret.
+  /// Creates a client that authenticates with the root user's client certificate. Issuing that
+  /// certificate requires the CA key, which proves that this replica has `cluster.secret`.
   private func client(of members: [MemberEndpoints]) throws -> KeyValueClient {
     var settings = ClientConfiguration(
       endpoints: members.compactMap { .init("https://" + $0.clientAddress) }, deadline: Self.timeout

@@ -16,10 +16,11 @@ struct ReplicaSet: Sendable {
   private let founderHosts: [String]
   private let ports: (client: UInt16, peer: UInt16)
 
-  /// How many replicas beyond the founders are asked whether a cluster exists.
+  /// The number of replicas, in addition to the initial members, that are polled for an existing
+  /// cluster before a new one is created.
   private static let furtherReplicas = 4
 
-  /// Nil without `cluster.founders`.
+  /// Parses the `cluster` settings. Returns nil if `cluster.founders` is not set.
   init?(_ values: ConfigurationValues) throws(ConfigurationError) {
     guard let hosts = values.list(.clusterFounders) else {
       let dependent: [ConfigurationKey] = [.clusterSecret, .clusterRestore, .nodeName]
@@ -93,7 +94,8 @@ struct ReplicaSet: Sendable {
     founderHosts.enumerated().map { endpoints(NodeID(UInt64($0.offset + 1)), $0.element) }
   }
 
-  /// The replicas that scaling up would add first. They may outlive all founders' volumes.
+  /// The replicas that scaling up would add first. They are polled during bootstrap because they
+  /// may still have data after all initial members have lost their volumes.
   var successors: [MemberEndpoints] {
     guard let first = OrdinalHostName(founderHosts[0]) else { return [] }
     return (founderHosts.count..<founderHosts.count + Self.furtherReplicas).map {
@@ -108,7 +110,7 @@ struct ReplicaSet: Sendable {
   }
 }
 
-/// A host name such as `quoin-2.peers.example`.
+/// A host name whose first label ends in a replica number, such as `quoin-2.peers.example`.
 private struct OrdinalHostName {
   let stem: Substring
   let number: Int

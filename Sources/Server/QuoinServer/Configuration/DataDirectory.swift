@@ -6,22 +6,25 @@ import RaftTypes
 /// Locates a node's data: the configuration file's directory, unless `node.data` is set. A data
 /// directory can thus be moved or copied with its configuration.
 enum DataDirectory {
-  /// - Parameters:
-  ///   - configured: the value of `node.data`.
-  ///   - file: the configuration file.
+  /// Returns the path of the node's data directory.
+  ///
+  /// - Parameter configured: the value of `node.data`.
+  /// - Parameter file: the path of the configuration file.
   static func path(
     of node: NodeID, configured: String?, in file: String?
   ) throws(ConfigurationError) -> String {
     let directory = file.flatMap(directory)
     let own = directory.flatMap { holdsNode($0) ? $0 : nil }
     guard let configured, !configured.isEmpty else {
-      // An emptied data directory is recognized by the name that `kvctl cluster init` gave it.
-      // /etc/quoin must not be mistaken for one.
+      // An emptied data directory has no identity file, so recognize it by the name `n<ID>` that
+      // `kvctl cluster init` gives it. Other directories with a configuration file, such as
+      // /etc/quoin, must not be used for data.
       let isNamed = directory?.hasSuffix("/n\(node.number)") ?? false
       guard let path = own ?? (isNamed ? directory : nil) else { throw .missing(.nodeData) }
       return path
     }
-    // If a file inside a data directory names a different path, the directory was moved or copied.
+    // If the configuration file is inside a data directory but `node.data` points elsewhere, the
+    // directory was moved or copied.
     guard let own, !isSame(own, configured) else { return configured }
     guard access(configured, F_OK) == 0 else { return own }
     guard !holdsNode(configured) else {

@@ -1,7 +1,8 @@
 import Determinism
 import NodeConfig
 
-/// Whether a node should lead. Elections ignore this; it works by leadership transfer.
+/// Whether a node should seek or avoid leadership. The preference is enforced by leadership
+/// transfers and does not affect elections.
 enum LeadershipPreference: Hashable, Sendable {
   case none
   /// The node transfers leadership away and holds no address.

@@ -1,6 +1,6 @@
 /// The values of `log.format`.
 package enum LogFormat: String, Sendable {
   case text
-  /// One object per line.
+  /// One JSON object per log line.
   case json
 }

@@ -14,9 +14,10 @@ package struct NodeConfiguration: Sendable {
   let id: NodeID
   /// The data directory.
   let data: String
-  let client: Endpoint
-  let peer: Endpoint
-  /// Nil if an operator creates the cluster and adds this node manually.
+  let client: ListenAddress
+  let peer: ListenAddress
+  /// The settings for automatic bootstrap, or nil if an operator creates the cluster and adds this
+  /// node manually.
   let replicas: ReplicaSet?
   /// The host names that clients may use in requests.
   let names: AllowedHosts
@@ -28,12 +29,13 @@ package struct NodeConfiguration: Sendable {
   let leadership: LeadershipPreference
   let consensus: Settings
   let history: HistoryLimit
-  /// Nil selects a default based on the host's memory.
+  /// The configured `memory.limit`, or nil to use a default based on the host's memory.
   let memory: MemoryLimit?
   let etcd: EtcdSettings
   let backups: BackupSettings?
   let logLevel: Logger.Level
-  /// For kvnode; a program that embeds a node has its own log handler.
+  /// The log output format. Only kvnode uses it; a program that embeds a node installs its own log
+  /// handler.
   package let logFormat: LogFormat
   /// The path of the audit log, or nil if auditing is off.
   let auditFile: String?
@@ -41,7 +43,7 @@ package struct NodeConfiguration: Sendable {
   let sharedSettings: [(key: String, value: String)]
   /// Adds metrics that only the owner of the process can provide, such as those of its heap.
   package var processMetrics: (@Sendable (inout MetricsPage) -> Void)?
-  /// The version in status and metrics. kvnode adds its commit ID.
+  /// The version string reported in status and metrics. kvnode appends its Git commit ID.
   package var version = ProcessMetadata.version
 
   /// Reads kvnode's flags, environment and file.
@@ -50,7 +52,7 @@ package struct NodeConfiguration: Sendable {
   package static func load(
     _ arguments: [String], environment: [String: String]
   ) throws(ConfigurationError) -> NodeConfiguration {
-    try NodeConfiguration(ConfigurationValues(Flags(arguments), environment: environment))
+    try NodeConfiguration(ConfigurationValues(NodeCommandLine(arguments), environment: environment))
   }
 
   init(_ values: ConfigurationValues) throws(ConfigurationError) {
@@ -65,7 +67,7 @@ package struct NodeConfiguration: Sendable {
     client = try values.endpoint(.listenClient)
     peer = try values.endpoint(.listenPeer)
     let ownNames = replicas.map { [$0.host] } ?? []
-    names = try Self.names(values, beside: [client.host] + ownNames)
+    names = try Self.names(values, including: [client.host] + ownNames)
     user = values[.nodeUser]
     consensus = try Self.profile(values).with(leaseReads: Self.leaseReads(values))
     virtualAddress = try VIPConfiguration(values, beside: client)
@@ -134,14 +136,14 @@ package struct NodeConfiguration: Sendable {
 
   /// The host names and addresses that this node's certificate must cover.
   private static func hosts(
-    _ client: Endpoint, _ peer: Endpoint, _ address: VIPConfiguration, _ names: [String]
+    _ client: ListenAddress, _ peer: ListenAddress, _ address: VIPConfiguration, _ names: [String]
   ) -> [String] {
     let own = ["localhost", "127.0.0.1", "::1", client.host, peer.host] + names + address.hosts
     return own.reduce(into: []) { if !$0.contains($1) { $0.append($1) } }
   }
 
   private static func names(
-    _ values: ConfigurationValues, beside own: [String]
+    _ values: ConfigurationValues, including own: [String]
   ) throws(ConfigurationError) -> AllowedHosts {
     let names = values.list(.httpNames)
     for name in names ?? [] where name.isEmpty || name.contains(where: { ":/ ".contains($0) }) {

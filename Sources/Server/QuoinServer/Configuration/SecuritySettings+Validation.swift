@@ -2,8 +2,9 @@ import Certificates
 import Foundation
 import NodeConfig
 
-// A security setting takes effect or stops the start. Whether it can take effect depends on the
-// TLS modes, which come from the data directory unless the configuration sets them.
+// The node refuses to start rather than silently ignore a security setting. Whether a setting
+// applies depends on the TLS modes, which come from the data directory unless the configuration
+// sets them.
 extension SecuritySettings {
   /// Validates the settings and the files that they name, without writing any.
   func check() throws {

@@ -3,7 +3,7 @@ import NodeConfig
 
 /// The node's TLS modes and certificate options.
 struct SecuritySettings: Hashable, Sendable {
-  /// Nil uses the mode stored with the cluster's CA in the data directory.
+  /// The TLS mode for client connections, or nil to use the mode stored in the data directory.
   let clients: TLSModes.Mode?
   let members: TLSModes.Mode?
   let options: TLSOptions

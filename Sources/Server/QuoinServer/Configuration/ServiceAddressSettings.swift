@@ -1,8 +1,9 @@
 import NetworkTypes
 import NodeConfig
 
-/// Local restrictions on service addresses. The address table arrives over the network, so anything
-/// that could harm the host is configured here.
+/// Per-host restrictions on service addresses (floating IPs). Addresses are defined remotely
+/// through the API, so the networks and programs that they may use are restricted by local
+/// configuration.
 struct ServiceAddressSettings: Hashable, Sendable {
   /// The networks in which this node may hold service addresses. Empty disables them.
   let networks: [IPNetwork]

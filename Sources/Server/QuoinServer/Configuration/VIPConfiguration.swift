@@ -6,7 +6,7 @@ import NodeConfig
 enum VIPConfiguration: Hashable, Sendable {
   case none
   /// The holder binds a loopback address. For single-host clusters.
-  case loopback(Endpoint)
+  case loopback(ListenAddress)
   /// vipguard adds the address to a network interface.
   case interface(Binding, name: String, guardSocket: String)
   /// An operator's program moves the address.
@@ -17,9 +17,9 @@ enum VIPConfiguration: Hashable, Sendable {
     let addresses: [IPAddress]
     let port: UInt16
 
-    var endpoints: [Endpoint] {
+    var endpoints: [ListenAddress] {
       addresses.compactMap { address in
-        Endpoint(address.family == .v4 ? "\(address):\(port)" : "[\(address)]:\(port)")
+        ListenAddress(address.family == .v4 ? "\(address):\(port)" : "[\(address)]:\(port)")
       }
     }
   }
@@ -46,7 +46,7 @@ enum VIPConfiguration: Hashable, Sendable {
   }
 
   /// - Parameter client: the node's client endpoint, whose port is the default for the VIP.
-  init(_ values: ConfigurationValues, beside client: Endpoint) throws(ConfigurationError) {
+  init(_ values: ConfigurationValues, beside client: ListenAddress) throws(ConfigurationError) {
     guard let list = values.list(.vipAddress) else {
       self = .none
       return
@@ -55,7 +55,7 @@ enum VIPConfiguration: Hashable, Sendable {
     switch mode {
     case "none": self = .none
     case "loopback":
-      guard list.count == 1, let endpoint = Endpoint(list[0]),
+      guard list.count == 1, let endpoint = ListenAddress(list[0]),
         endpoint.host.hasPrefix("127.") || endpoint.host == "::1"
       else {
         throw .invalidValue(
@@ -80,7 +80,7 @@ enum VIPConfiguration: Hashable, Sendable {
     }
   }
 
-  /// sun_path of unix(7), with its terminator.
+  /// The maximum size of a Unix socket path, including the NUL terminator (`sun_path` in unix(7)).
   private static let socketPathBytes = 108
 
   private static func interface(_ values: ConfigurationValues) throws(ConfigurationError) -> String
@@ -93,7 +93,7 @@ enum VIPConfiguration: Hashable, Sendable {
   }
 
   private static func binding(
-    _ list: [String], _ values: ConfigurationValues, beside client: Endpoint
+    _ list: [String], _ values: ConfigurationValues, beside client: ListenAddress
   ) throws(ConfigurationError) -> Binding {
     var addresses: [IPAddress] = []
     for text in list {
@@ -135,7 +135,8 @@ enum VIPConfiguration: Hashable, Sendable {
     }
     let full = address.bytes.count * 8
     if parts.count == 2, parts[1] != "\(full)" {
-      // A shorter prefix would add a route, and its expiry could remove the node's own address.
+      // Accept only /32 or /128. A shorter prefix would add a subnet route, and when the VIP
+      // expired, the kernel could also remove the node's own address in that subnet.
       throw .invalidValue(.vipAddress, text, "/\(full): a single address, not a network")
     }
     guard !address.isLoopback, !address.isMulticast, !address.isUnspecified else {

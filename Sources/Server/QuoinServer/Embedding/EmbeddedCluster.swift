@@ -13,7 +13,7 @@ import NodeConfig
 /// Its directory is laid out as by `kvctl cluster init`. Several clusters can run in one process.
 /// The nodes run until they are stopped, whether or not this object is retained.
 public final class EmbeddedCluster: Sendable {
-  /// The nodes' addresses for clients, as `host:port`; that of node 1 first.
+  /// The nodes' client addresses as `host:port`, ordered by node ID.
   public let endpoints: [String]
   /// The PEM file of the CA that signed the nodes' certificates; nil without TLS.
   public let caCertificateFile: String?
@@ -21,7 +21,8 @@ public final class EmbeddedCluster: Sendable {
   private let cluster: LocalCluster
   private let settings: [String: String]
   private let logger: Logger?
-  /// The latest start or stop of each node, and the server that it leaves running.
+  /// Each node's most recent start or stop task, by node ID. The task returns the running server,
+  /// or nil after a stop.
   private let transitions = NIOLockedValueBox<[UInt64: Task<Server?, any Error>]>([:])
 
   /// Starts the cluster in `directory`, and returns when every node is ready.
@@ -64,11 +65,12 @@ public final class EmbeddedCluster: Sendable {
     return cluster
   }
 
-  /// Starts a stopped node again, with its data and its ports; does nothing if it is running.
+  /// Restarts a stopped node with its existing data and ports. Does nothing if the node is running.
   ///
-  /// Returns when it is ready or, while no majority of the nodes is running, when it listens.
+  /// Returns once the node is ready. If no majority of the nodes is running, returns as soon as the
+  /// node is listening.
   ///
-  /// - Parameter node: its ID, counted from 1.
+  /// - Parameter node: the node ID, starting at 1.
   public func start(node: Int) async throws {
     let node = try find(node)
     try await launch(node)
@@ -118,14 +120,17 @@ public final class EmbeddedCluster: Sendable {
       "\(key.rawValue) differs from node to node: remove it from settings", status: .usage)
   }
 
-  /// - Returns: the cluster, and the ports of a new one, to be kept until its nodes listen.
+  /// Opens the cluster in `directory`, or creates one if there is none.
+  ///
+  /// - Returns: the cluster and, for a new cluster, its port reservations, which the caller must
+  ///   retain until the nodes are listening.
   private static func openOrCreate(
     _ directory: String, nodes: Int, rootPassword: String?
-  ) throws -> (LocalCluster, [LoopbackPort]) {
+  ) throws -> (LocalCluster, [LoopbackPortReservation]) {
     try ClusterCreation.finishInterrupted(directory)
     let existing = try LocalCluster(directory: directory)
     guard existing.nodes.isEmpty else { return (existing, []) }
-    let ports = try (0..<2 * nodes).map { _ in try LoopbackPort() }
+    let ports = try (0..<2 * nodes).map { _ in try LoopbackPortReservation() }
     let files = (0..<nodes).map { index in
       BasicNodeConfiguration(
         id: UInt64(index + 1), client: ports[index].address, peer: ports[nodes + index].address)

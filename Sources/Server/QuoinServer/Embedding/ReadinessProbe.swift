@@ -10,7 +10,8 @@ import NodeConfig
 
 /// Polls `/readyz` of an embedded node.
 struct ReadinessProbe {
-  /// As for `kvctl cluster up`: enough to replay a long log and elect a leader.
+  /// The maximum wait for readiness: long enough to replay a long log and elect a leader. `kvctl
+  /// cluster up` uses the same value.
   private static let timeout: Duration = .seconds(60)
 
   let node: LocalCluster.Node
@@ -47,7 +48,6 @@ struct ReadinessProbe {
   private func request(_ encryption: TLSConnector?) async throws -> HTTPReply {
     var request = HTTPRequest(.get, "/readyz")
     request.takesTimeout = false
-    // `Endpoint` names another type in this module.
     var target = ClientConfiguration(
       endpoints: [.init(host: node.file.client.host, port: node.file.client.port)]
     ).endpoints[0]
@@ -60,7 +60,8 @@ struct ReadinessProbe {
     return try await connection.send(request, timeout: .seconds(5)).get()
   }
 
-  /// Nil if the node accepts plaintext. It may require a client certificate, so one is issued.
+  /// Returns the TLS connector for the probe, or nil if the node accepts plaintext. The connector
+  /// presents the root user's client certificate in case the node requires one.
   private func encryption() throws -> TLSConnector? {
     let values = try ConfigurationValues(file: node.configuration, settings: settings)
     let directory = CertificateDirectory(in: node.data)

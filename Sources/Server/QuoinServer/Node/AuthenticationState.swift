@@ -8,13 +8,13 @@ internal import Logging
 internal import NIOCore
 internal import NIOPosix
 
-/// Keeps the services in step with the cluster's users, and with whether authentication is enabled.
+/// Propagates the cluster's users and its authentication on/off setting to the API services.
 ///
-/// A starting node knows only the users in its snapshot until a leader tells it how much of its log
-/// is committed. So a marker file records that authentication was enabled, and then it stays
-/// required until the node has caught up.
+/// Until a starting node learns the commit index from a leader, it has only the possibly outdated
+/// auth table in its snapshot. A marker file therefore records that authentication was enabled; if
+/// the file exists, authentication is required until the node has caught up.
 final class AuthenticationState {
-  private let services: Services
+  private let services: ClientRequestDispatcher
   private let authenticator: UserAuthenticator
   private let marker: String
   private let loop: any EventLoop
@@ -25,7 +25,8 @@ final class AuthenticationState {
   private var isUpToDate: Bool
 
   init(
-    _ permissions: AuthTable, for services: Services, directory: String, on loop: any EventLoop,
+    _ permissions: AuthTable, for services: ClientRequestDispatcher, directory: String,
+    on loop: any EventLoop,
     log: Logger
   ) {
     self.services = services
@@ -69,7 +70,7 @@ final class AuthenticationState {
     guard isMarked != isEnabled, isEnabled || isUpToDate else { return }
     isMarked = isEnabled
     log.notice("authentication is \(isEnabled ? "enabled" : "disabled")")
-    // The disk must not hold up the event loop.
+    // Write the marker file on the thread pool, so that disk I/O does not block the event loop.
     NIOThreadPool.singleton.submit { [marker, log, isEnabled] _ in
       guard !Self.write(marker, isEnabled) else { return }
       log.error(

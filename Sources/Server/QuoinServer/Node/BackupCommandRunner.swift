@@ -1,11 +1,11 @@
 import ChildProcesses
 import NIOCore
 
-/// Decides when `backup.command` runs: one run at a time, until one that began after the last
-/// change of the directory has succeeded.
+/// Runs `backup.command` after the backup directory changes. Runs never overlap, and are repeated
+/// until a run that started after the latest change succeeds.
 struct BackupCommandRunner {
   /// Counts the changes of the backup directory.
-  struct Version: Equatable {
+  struct DirectoryVersion: Equatable {
     var files = 0
     var heartbeats = 0
   }
@@ -15,13 +15,13 @@ struct BackupCommandRunner {
 
   private let program: String
   private let directory: String
-  private var running: (process: ChildProcess, version: Version, deadline: NIODeadline)?
-  private var copied = Version()
+  private var running: (process: ChildProcess, version: DirectoryVersion, deadline: NIODeadline)?
+  private var copied = DirectoryVersion()
   private var lastRunEnd = NIODeadline.distantPast
   /// The delay before a run if only the heartbeat file changed. It doubles while the cluster is
   /// idle, to avoid needless runs of an expensive command.
   private var idleDelay = Self.baseDelay
-  /// Runs that may still be started; nil until the node stops.
+  /// The number of runs that may still start during shutdown, or nil before shutdown begins.
   private var attemptsLeft: Int?
 
   private static let baseDelay = TimeAmount.seconds(5)
@@ -34,8 +34,8 @@ struct BackupCommandRunner {
 
   var isRunning: Bool { running != nil }
 
-  /// Collects a run that has ended, and starts one if it is due.
-  mutating func poll(_ version: Version, now: NIODeadline) {
+  /// Records the result of a finished run of the command, and starts a new run if one is due.
+  mutating func poll(_ version: DirectoryVersion, now: NIODeadline) {
     collect(now)
     guard !isRunning, version != copied, attemptsLeft != 0, now >= due(version) else { return }
     attemptsLeft? -= 1
@@ -49,9 +49,9 @@ struct BackupCommandRunner {
     }
   }
 
-  /// Called at shutdown with the final `version`. An older run gets one second to finish, leaving
-  /// the remaining time for a complete copy.
-  mutating func beginShutdown(_ version: Version, now: NIODeadline) {
+  /// Begins shutdown, given the final `version` of the backup directory. A command that is still
+  /// copying an older version is killed after one second, to leave time to copy the final version.
+  mutating func beginShutdown(_ version: DirectoryVersion, now: NIODeadline) {
     attemptsLeft = 3
     if let run = running, run.version != version {
       running?.deadline = min(run.deadline, now + .seconds(1))
@@ -59,13 +59,13 @@ struct BackupCommandRunner {
   }
 
   /// After `beginShutdown`, whether the final copy succeeded or ran out of attempts.
-  func isFinished(_ version: Version) -> Bool {
+  func isFinished(_ version: DirectoryVersion) -> Bool {
     !isRunning && (copied == version || attemptsLeft == 0)
   }
 
   /// Kills any run in progress.
   /// - Returns: why `version` was not copied, or nil if it was.
-  mutating func abandon(_ version: Version) -> String? {
+  mutating func abandon(_ version: DirectoryVersion) -> String? {
     guard let run = running else {
       return copied == version
         ? nil : failure ?? "there was no time to run backup.command before the node shut down"
@@ -75,7 +75,7 @@ struct BackupCommandRunner {
     return "\(program) did not finish in time and was killed, because the node is shutting down"
   }
 
-  private func due(_ version: Version) -> NIODeadline {
+  private func due(_ version: DirectoryVersion) -> NIODeadline {
     if attemptsLeft != nil { return failure == nil ? lastRunEnd : lastRunEnd + .milliseconds(500) }
     if failure != nil { return lastRunEnd + Self.baseDelay * 2 }
     return version.files == copied.files ? lastRunEnd + idleDelay : lastRunEnd

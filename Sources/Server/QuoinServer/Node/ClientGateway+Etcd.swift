@@ -21,7 +21,7 @@ extension ClientGateway: EtcdNodeDelegate {
 
   var ownStatus: NodeStatus { condition.status }
 
-  var isEncrypted: Bool { security?.isForAllClients ?? false }
+  var isEncrypted: Bool { security?.requiresClientTLS ?? false }
 
   var view: AccessControlledView { AccessControlledView(replica?.view ?? Store().view()) }
 
@@ -31,8 +31,8 @@ extension ClientGateway: EtcdNodeDelegate {
     _ work: @escaping @Sendable () -> Value, _ completion: @escaping (Value) -> Void
   ) {
     guard let loop = replica?.eventLoop else { return }
-    // The box is emptied on the event loop, because the closure's captures must not be released on
-    // the worker.
+    // Keep `completion` in a box that is emptied on the event loop, so that the objects it captures
+    // are never released on the worker thread.
     let waiting = NIOLoopBoundBox<((Value) -> Void)?>(completion, eventLoop: loop)
     scans?.run {
       let value = work()
@@ -54,7 +54,8 @@ private struct StreamedSnapshot: SnapshotContent {
   let estimatedSize: Int
   private var framer: SnapshotFramer
   private let view: StoreView
-  /// Made by the first `next`, because it begins by encoding all tables.
+  /// Created lazily by the first call to `next()`, because initializing the encoder encodes all
+  /// tables, which is expensive.
   private var encoder: SnapshotEncoder?
   private var hasEnded = false
 
@@ -75,14 +76,14 @@ private struct StreamedSnapshot: SnapshotContent {
   }
 }
 
-extension EtcdServer: JSONGateway {
+extension EtcdServer: EtcdJSONGateway {
   package func respond(
     _ path: String, _ body: Bytes, _ credential: Credential?
-  ) -> (any GatewayResponseSource)? {
+  ) -> (any EtcdGatewayResponseSource)? {
     startGatewayCall(path, body, credential).map { EtcdJSONResponseSource($0) }
   }
 
-  package func describe(_ subject: GatewayInfoEndpoint) -> (status: Int, document: Bytes) {
+  package func describe(_ subject: EtcdInfoEndpoint) -> (status: Int, document: Bytes) {
     switch subject {
     case .version: (200, version)
     case .health: health(withLeader: true)
@@ -92,14 +93,14 @@ extension EtcdServer: JSONGateway {
 }
 
 /// Adapts a call of etcd's JSON gateway to the HTTP server.
-private final class EtcdJSONResponseSource: GatewayResponseSource {
-  private let call: GatewayCall
+private final class EtcdJSONResponseSource: EtcdGatewayResponseSource {
+  private let call: JSONGatewayCall
 
-  init(_ call: GatewayCall) { self.call = call }
+  init(_ call: JSONGatewayCall) { self.call = call }
 
   var isStreaming: Bool { call.isStreaming }
 
-  func next(_ completion: @escaping (GatewayResponseChunk) -> Void) {
+  func next(_ completion: @escaping (EtcdGatewayResponseChunk) -> Void) {
     call.next { chunk in
       switch chunk {
       case .complete(let status, let bytes): completion(.complete(status: status, bytes))

@@ -71,8 +71,8 @@ extension ClientGateway {
       Double(replica.watchCount))
   }
 
-  private func write(_ methods: [MethodStatistics], to page: inout MetricsPage) {
-    func labels(_ method: MethodStatistics) -> String {
+  private func write(_ methods: [RPCMethodStatistics], to page: inout MetricsPage) {
+    func labels(_ method: RPCMethodStatistics) -> String {
       "grpc_method=\"\(method.method)\",grpc_service=\"\(method.service)\","
         + "grpc_type=\"\(method.type)\""
     }
@@ -93,7 +93,7 @@ extension ClientGateway {
     page.begin(name, "Latency of unary calls, by method.", type: "histogram")
     for method in methods where method.latencies.contains(where: { $0 > 0 }) {
       page.histogram(
-        name, labels: labels(method), bounds: MethodStatistics.bounds, counts: method.latencies,
+        name, labels: labels(method), bounds: RPCMethodStatistics.bounds, counts: method.latencies,
         sum: method.seconds)
     }
   }

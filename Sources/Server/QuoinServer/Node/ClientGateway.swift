@@ -31,9 +31,9 @@ final class ClientGateway: HTTPNodeDelegate {
   var security: NodeTLSManager?
   var reporter: StatusReporter?
   var epochs: RecoveryEpochService?
-  weak var services: Services?
+  weak var services: ClientRequestDispatcher?
   weak var etcd: EtcdServer?
-  /// Prepares large responses.
+  /// The worker threads that build large responses off the event loop.
   var scans: StoreJobWorkers?
   /// `memory.limit`, in bytes.
   var memoryLimit: UInt64 = 0

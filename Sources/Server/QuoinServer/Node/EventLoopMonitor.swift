@@ -4,8 +4,9 @@ import NIOPosix
 import NodeRuntime
 import Synchronization
 
-/// Measures whole iterations of the event loop, sockets and tasks together, in CPU time: unlike the
-/// wall clock, that does not count other processes against the node.
+/// Records the longest event-loop iteration, including both socket I/O and tasks. It measures
+/// thread CPU time rather than wall-clock time, so that load from other processes does not inflate
+/// the result.
 final class EventLoopMonitor: NIOEventLoopMetricsDelegate {
   private let previous = Atomic<UInt64>(0)
   private let longest = Atomic<UInt64>(0)

@@ -5,11 +5,11 @@ struct MemoryPressureMonitor {
   private let total: UInt64
   private(set) var isUnderPressure = false
 
-  /// Leaves room for other processes and for startup, which needs slightly more memory than the
-  /// state.
+  /// The limit used if `memory.limit` is not set. It leaves room for other processes and for a
+  /// restart, which needs slightly more memory than the stored data.
   private static let defaultLimit = MemoryLimit.percent(75)
-  /// On a shared host with less than 1/20 of its memory free, a node that uses more than 1/10 stops
-  /// growing.
+  /// Without a configured limit, the node also rejects new data when less than 1/20 of the total
+  /// memory is available and the node itself uses more than 1/10 of the total.
   private static let (minFreeDivisor, largeUsageDivisor): (UInt64, UInt64) = (20, 10)
 
   init(_ configured: MemoryLimit?, total: UInt64) {

@@ -75,7 +75,7 @@ final class Node: RunningNode {
     for member in disk.moved?.places ?? [] { hub.addressOverrides[member.id] = member.peerAddress }
     let port = ReplicaPort(node: identity.node)
     gateway = ClientGateway(port)
-    let requests = Services(port: port, environment: EventLoopEnvironment(loop))
+    let requests = ClientRequestDispatcher(port: port, environment: EventLoopEnvironment(loop))
     audit = configuration.auditFile.map { AuditLog($0, log: log) }
     authentication = AuthenticationState(
       disk.store.rights, for: requests, directory: disk.files.root, on: loop, log: log)
@@ -127,7 +127,7 @@ final class Node: RunningNode {
     }
     security.memberHosts = { [weak replica, id = configuration.id] in
       let own = replica?.replica.state.core.membership?.members[id]
-      return own.flatMap { Endpoint($0.clientAddress) }.map { [$0.host] } ?? []
+      return own.flatMap { ListenAddress($0.clientAddress) }.map { [$0.host] } ?? []
     }
     server.sharedSettings = configuration.sharedSettings
     (gateway.etcd, gateway.scans, gateway.memoryLimit) = (etcd, scans, memory.effectiveLimit)
@@ -281,7 +281,7 @@ extension Node: PeerHubDelegate {
   func peerHub(_ hub: PeerHub, admittedTo cluster: ClusterID) {
     preconditionFailure("Node: taken in by \(cluster), though it belongs to a cluster")
   }
-  func peerHub(_ hub: PeerHub, disconnectedFrom peer: NodeID, _ loss: LinkLoss) {
+  func peerHub(_ hub: PeerHub, disconnectedFrom peer: NodeID, _ loss: PeerDisconnect) {
     replica.enqueue(.linkLost(peer, loss))
   }
   func peerHub(_ hub: PeerHub, cannotReach peer: NodeID, _ failure: PeerLinkError) {
@@ -333,7 +333,7 @@ extension ReplicaSettings {
       peerAddress: configuration.advertised.peerAddress,
       virtualAddress: configuration.virtualAddress.text)
     history = configuration.history
-    addressTerms = configuration.virtualAddress.leasePolicy(configuration.consensus)
+    addressLeasePolicy = configuration.virtualAddress.leasePolicy(configuration.consensus)
     isWitness = configuration.leadership == .witness
     makesBackups = configuration.backups != nil
     supersession = disk.epochs.supersessions.first

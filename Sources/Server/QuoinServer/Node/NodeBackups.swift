@@ -48,7 +48,8 @@ final class NodeBackups {
     self.log = log
     command = settings.command.map { BackupCommandRunner($0, directory: settings.directory) }
     let files = PosixFileSystem(root: settings.directory)
-    // The node can serve without the directory; the first backup reports the error.
+    // Ignore a failure to create the backup directory: the node can serve without it, and the first
+    // backup reports the failure.
     try? files.makeRoot()
     workers = BackupWorkers(
       files, of: disk.node, in: disk.cluster, every: settings.every, keep: settings.keep, log: log)
@@ -60,7 +61,8 @@ final class NodeBackups {
     if bytes >= Backups.Limits.logBytes { submit() }
   }
 
-  /// Called when the node's state diverged, so its backed-up snapshot and hashes may be wrong too.
+  /// Invalidates the current backup chain. Called when this node's state has diverged from the
+  /// majority's, because the backed-up snapshot and hashes may then be wrong too.
   func invalidate() {
     confirmed = nil
     workers.invalidateChain("this node's key-value state differed from that of the majority")
@@ -80,7 +82,8 @@ final class NodeBackups {
     if currentFailure == nil, failure != nil { log.notice("backups to \(directory) work again") }
     if currentFailure != failure { failureChanged(currentFailure) }
     failure = currentFailure
-    // Just after each full second, so that a confirmation covers the whole second before it.
+    // Schedule the next tick 5 ms after the next full wall-clock second, so that its linearizable
+    // read (see `confirm()`) covers all writes of the preceding second.
     let wait = 1005 - Int64(BackupBatch.wallClock.milliseconds % 1000)
     next = loop.assumeIsolated().scheduleTask(in: .milliseconds(wait)) { [weak self] in
       self?.tick()
@@ -94,7 +97,8 @@ final class NodeBackups {
     let deadline = loop.now + .seconds(seconds)
     let written = loop.makePromise(of: Bool.self)
     workers.stop(after: takeBatch()) { written.succeed(true) }
-    // Stop waiting halfway, to leave time to copy the files written so far.
+    // Wait for the backup writer for only half of the shutdown timeout, so that `backup.command`
+    // has time to copy the files written so far.
     loop.scheduleTask(in: .seconds(seconds / 2)) { written.succeed(false) }
     let done = loop.makePromise(of: Void.self)
     written.futureResult.assumeIsolated().whenSuccess { isWritten in
@@ -112,7 +116,7 @@ final class NodeBackups {
   }
 
   private func finishCopy(
-    of version: BackupCommandRunner.Version, by deadline: NIODeadline,
+    of version: BackupCommandRunner.DirectoryVersion, by deadline: NIODeadline,
     _ done: EventLoopPromise<Void>
   ) {
     command?.poll(version, now: loop.now)
@@ -132,13 +136,13 @@ final class NodeBackups {
   private static let staleCause =
     "this node has not been in sync with a quorum for \(Backups.Limits.unconfirmedSeconds) s"
 
-  private var version: BackupCommandRunner.Version {
+  private var version: BackupCommandRunner.DirectoryVersion {
     let report = workers.report
-    return BackupCommandRunner.Version(files: report.files, heartbeats: report.heartbeats)
+    return BackupCommandRunner.DirectoryVersion(files: report.files, heartbeats: report.heartbeats)
   }
 
-  /// A node that is cut off applies nothing, just like one of an idle cluster. A linearizable read
-  /// tells them apart.
+  /// Confirms with a linearizable read that this node is up to date. Otherwise a partitioned node
+  /// could not be distinguished from a node of an idle cluster, since neither applies entries.
   private func confirm() {
     secondsUnconfirmed += 1
     guard !isConfirming, let services = gateway?.services else { return }

@@ -37,7 +37,7 @@ enum NodeListeners {
   /// Installers often map the host name to a loopback address in /etc/hosts. A listener on that
   /// name is unreachable from other hosts.
   private static func warn(
-    _ key: String, _ endpoint: Endpoint, at bound: SocketAddress?, _ log: Logger
+    _ key: String, _ endpoint: ListenAddress, at bound: SocketAddress?, _ log: Logger
   ) {
     guard let hint = loopbackHint(endpoint, at: bound?.ipAddress.flatMap { IPAddress($0) }) else {
       return
@@ -46,7 +46,7 @@ enum NodeListeners {
   }
 
   /// A warning if a host name other than localhost resolved to a loopback address.
-  static func loopbackHint(_ endpoint: Endpoint, at address: IPAddress?) -> String? {
+  static func loopbackHint(_ endpoint: ListenAddress, at address: IPAddress?) -> String? {
     guard let address, address.isLoopback, IPAddress(endpoint.host) == nil,
       !endpoint.host.contains("localhost")
     else { return nil }

@@ -15,9 +15,11 @@ import RaftTypes
 import Replica
 import WriteAheadLog
 
-/// Runs a node on its data directory: lock, recover, serve, hand over, release.
+/// Manages a node's lifecycle: locks the data directory, recovers the state, runs the node, and
+/// releases its resources after shutdown.
 ///
-/// The node is rebuilt when an empty disk joins a cluster, or a disk turns out to be an old copy.
+/// The node is rebuilt when it joins a cluster with an empty disk, or when its data directory turns
+/// out to be an outdated copy.
 final class NodeRunner: Sendable {
   private struct State {
     var lock: DirectoryLock?
@@ -34,7 +36,8 @@ final class NodeRunner: Sendable {
   private let bootstrap: NodeBootstrapper?
   private let group: MultiThreadedEventLoopGroup
   private let workers = WorkerGroup()
-  /// The process exits with the node, so threads are not waited for: the exit ends them sooner.
+  /// Whether the process exits when the node stops. If so, shutdown does not wait for the worker
+  /// threads, because exiting ends them sooner.
   private let ownsProcess: Bool
   private let state = NIOLockedValueBox(State())
 
@@ -56,7 +59,8 @@ final class NodeRunner: Sendable {
     loop = group.next()
   }
 
-  /// Returns once the node listens. The task ends when it has stopped and released everything.
+  /// Starts the node and returns once it is listening. The returned task finishes when the node has
+  /// stopped and released its resources.
   func start() async throws -> Task<Void, any Error> {
     let security: NIOLoopBound<NodeTLSManager>
     do {
@@ -72,8 +76,8 @@ final class NodeRunner: Sendable {
       defer { enrollment.cancel() }
       do {
         while true {
-          let ending = try await waitForExit()
-          guard try await Self.blocking({ try self.prepare(after: ending) }) else { break }
+          let exitReason = try await waitForExit()
+          guard try await Self.blocking({ try self.prepare(after: exitReason) }) else { break }
           try await launch(security)
         }
       } catch {
@@ -103,8 +107,8 @@ final class NodeRunner: Sendable {
   }
 
   private func startOnLoop() throws -> NIOLoopBound<NodeTLSManager> {
-    // This thread writes to all sockets. A peer that hangs up must not kill the process, whatever
-    // handler that has for SIGPIPE.
+    // Block SIGPIPE on the event-loop thread, which performs all socket writes. A peer that
+    // disconnects then cannot kill the process, regardless of the process's signal handlers.
     var signals = sigset_t()
     sigemptyset(&signals)
     sigaddset(&signals, SIGPIPE)
@@ -112,7 +116,7 @@ final class NodeRunner: Sendable {
     let security = try StartError.withContext("TLS") {
       try NodeTLSManager(configuration.security, on: loop, log: log)
     }
-    security.warn(configuration)
+    security.warnAboutPlaintext(configuration)
     security.start()
     return NIOLoopBound(security, eventLoop: loop)
   }
@@ -147,7 +151,8 @@ final class NodeRunner: Sendable {
     }
     switch result {
     case .success: try await close(node)
-    // Closing a node that is stopping writes a snapshot, which a failed log may not reach.
+    // Do not close a node that failed during shutdown: closing would write a final snapshot, which
+    // could be ahead of a log whose last writes failed.
     case .failure: if !ownsProcess, !isStopping { try? await close(node) }
     }
     return try result.get()
@@ -157,22 +162,23 @@ final class NodeRunner: Sendable {
     try await loop.flatSubmit { node.value.close() }.get()
   }
 
-  /// The workers go first, because they post to the loop and write to the directory.
+  /// Stops the worker threads, shuts down the event loop and unlocks the data directory. The
+  /// workers stop first, because they use both the loop and the directory.
   private func release() async throws {
     if !ownsProcess { await workers.stop() }
     defer { state.withLockedValue { $0.lock = nil } }
     try await group.shutdownGracefully()
   }
 
-  /// Runs disk I/O outside the threads that all tasks of the process share.
+  /// Runs blocking disk I/O on NIO's thread pool instead of Swift concurrency's cooperative pool.
   private static func blocking<Result: Sendable>(
     _ body: @escaping @Sendable () throws -> Result
   ) async throws -> Result {
     try await NIOThreadPool.singleton.runIfActive(body)
   }
 
-  // Only a leader that saw the original's acknowledgements can detect what a copy lacks (decision
-  // 20).
+  // Warns that a copied data directory may lack acknowledged writes. The node cannot detect missing
+  // writes itself; only a leader that received the acknowledgements can (decision 20).
   private func warnOfCopy() {
     log.error(
       """
@@ -185,9 +191,9 @@ final class NodeRunner: Sendable {
   }
 
   /// Prepares the directory for rebuilding the node; false if the node has stopped.
-  private func prepare(after ending: NodeExitReason) throws -> Bool {
+  private func prepare(after exitReason: NodeExitReason) throws -> Bool {
     try StartError.withContext("the data directory \(configuration.data)") {
-      switch ending {
+      switch exitReason {
       case .stopped: return false
       case .admitted(let cluster, let disk):
         try WriteAheadLog.format(
@@ -206,8 +212,10 @@ final class NodeRunner: Sendable {
     }
   }
 
-  /// A function of its own, so that the recovered state is freed when it returns. Otherwise all
-  /// that it shares with the current state would stay in memory, whatever is compacted.
+  /// Recovers the state from disk and creates the node.
+  ///
+  /// This is a separate function so that the `RecoveredDisk` is released on return. Otherwise its
+  /// copy of the store would keep old data in memory even after compaction.
   private func build(
     _ security: NIOLoopBound<NodeTLSManager>, ended: EventLoopPromise<NodeExitReason>
   ) async throws -> NIOLoopBound<any RunningNode> {
@@ -215,7 +223,7 @@ final class NodeRunner: Sendable {
     let newIncarnation = DiskIncarnation(.random(in: .min ... .max))
     let founder = try await Self.blocking {
       try StartError.withContext("the data directory \(self.configuration.data)") {
-        () -> ClusterFounder? in
+        () -> ClusterBootstrapper? in
         if disk == nil { return try self.bootstrap?.founder(newDisk: newIncarnation) }
         // If the directory is emptied later, it must not reuse this disk incarnation.
         try FoundingFile.remove(from: self.files)
@@ -242,7 +250,8 @@ final class NodeRunner: Sendable {
 
   /// Reads the snapshot and the log; nil if the directory is empty.
   private func recover() throws -> RecoveredDisk? {
-    // The directory is locked, so every earlier node on it has ended.
+    // Take the start time while holding the directory lock, which guarantees that any earlier node
+    // using this directory has already stopped.
     let startTime = BootClock.now()
     var random = SystemRandomNumberGenerator()
     var state: Result<Store, SnapshotError>?
@@ -271,7 +280,8 @@ final class NodeRunner: Sendable {
           try StartError.withContext("the snapshot \(snapshot.path)") { try state?.get() }
         } ?? nil
       let shutdown = try CleanShutdownRecord.take(from: files)
-      // The original may have run again after the copy was made.
+      // Ignore the clean-shutdown record of a copied data directory, because the node may have run
+      // again on the original directory after the copy was made.
       let isCopy = self.state.withLockedValue { $0.lock?.isCopied == true }
       return RecoveredDisk(
         files: files, log: wal, recovery: recovery, store: store ?? Store(), startTime: startTime,
@@ -285,23 +295,26 @@ final class NodeRunner: Sendable {
 enum NodeExitReason: Sendable {
   /// A stop was requested.
   case stopped
-  /// This cluster admitted the node's empty disk under this incarnation.
+  /// A cluster admitted this uninitialized node. The disk must be formatted with the given cluster
+  /// ID and disk incarnation.
   case admitted(ClusterID, DiskIncarnation)
   /// The disk lacks entries that the node had acknowledged.
   case staleDisk
-  /// A founder stores its commitment to a proposal.
-  case commit(ClusterFounder, FoundingProposal)
-  /// All founders have committed to the proposal.
-  case found(ClusterFounder, FoundingProposal)
+  /// During bootstrap, this initial member must persist its commitment to the proposed cluster.
+  case commit(ClusterBootstrapper, BootstrapProposal)
+  /// All initial members have committed to the proposed cluster, so this node can write its initial
+  /// log.
+  case found(ClusterBootstrapper, BootstrapProposal)
   /// All founders have committed to a cluster restored from a backup.
   case restore(BackedUpState, Membership)
 }
 
 /// The lifecycle of a cluster member or of a node waiting to join. Confined to its event loop.
 protocol RunningNode: AnyObject {
-  /// Binds the addresses; fails when one is taken.
+  /// Binds the client and peer listeners. Fails if an address is in use.
   func listen() -> EventLoopFuture<Void>
-  /// Begins a clean stop; the promise given at the start completes when it is done.
+  /// Begins a graceful shutdown. The `ended` promise passed to the node's initializer completes
+  /// when the shutdown is done.
   func stop()
   /// Releases the node's remaining resources.
   func close() -> EventLoopFuture<Void>
@@ -313,7 +326,7 @@ struct RecoveredDisk: @unchecked Sendable {
   let files: PosixFileSystem
   let log: WriteAheadLog<PosixFileSystem>
   let recovery: Recovery
-  /// The state of the recovery's snapshot; empty without one.
+  /// The key-value store loaded from the snapshot, or an empty store if there is no snapshot.
   let store: Store
   /// When this run of the node started.
   let startTime: Instant

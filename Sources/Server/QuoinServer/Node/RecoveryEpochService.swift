@@ -10,20 +10,21 @@ import RaftTypes
 import Replica
 import WriteAheadLog
 
-/// Runs a node's `EpochMonitor`, and keeps its record durable. On the node's event loop.
+/// Runs the `RecoveryEpochMonitor`, which detects that a disaster recovery has superseded this
+/// node's cluster, and persists the monitor's record. Confined to the node's event loop.
 ///
-/// A supersession takes effect before it is durable, and a dismissal only afterwards, so a failing
-/// disk never keeps a superseded node serving.
+/// Being superseded takes effect before the record is written, whereas an operator's dismissal
+/// takes effect only afterwards. A failing disk therefore never keeps a superseded node serving.
 final class RecoveryEpochService {
   private struct DismissRequest {
     let epoch: ClusterID
     let completion: (ClientError?) -> Void
   }
 
-  /// Dismissals that may wait for a slow disk.
+  /// The maximum number of dismiss requests queued behind a disk write.
   private static let queueCapacity = 16
 
-  private(set) var monitor: EpochMonitor
+  private(set) var monitor: RecoveryEpochMonitor
   /// Called when the node's superseded state or its warnings may have changed.
   var didChange: (SupersedingEpoch?) -> Void = { _ in }
   private let files: PosixFileSystem
@@ -38,7 +39,7 @@ final class RecoveryEpochService {
 
   init(_ disk: RecoveredDisk, on loop: any EventLoop, log: Logger) {
     let identity = disk.recovery.identity
-    monitor = EpochMonitor(disk.epochs, node: identity.node, disk: identity.incarnation)
+    monitor = RecoveryEpochMonitor(disk.epochs, node: identity.node, disk: identity.incarnation)
     saved = disk.epochs
     files = disk.files
     self.loop = loop
@@ -65,7 +66,10 @@ final class RecoveryEpochService {
     save()
   }
 
-  /// - Parameter completion: gets nil once the dismissal is durable and in effect.
+  /// Dismisses another recovery epoch at the operator's request.
+  ///
+  /// - Parameter completion: called with nil once the dismissal is durable and in effect, or with
+  ///   the error.
   func dismiss(_ epoch: ClusterID, _ completion: @escaping (ClientError?) -> Void) {
     guard !isStopped, waiting.count < Self.queueCapacity else {
       let message = "this node is stopping, or its disk does not respond; repeat the command"
@@ -75,7 +79,7 @@ final class RecoveryEpochService {
     save()
   }
 
-  /// Completes when nothing is being written any more.
+  /// Stops saving the epoch record. The future completes when any write in progress has finished.
   func stop() -> EventLoopFuture<Void> {
     isStopped = true
     return saving ?? loop.makeSucceededVoidFuture()
@@ -96,7 +100,8 @@ final class RecoveryEpochService {
     }
     waiting = []
     if !accepted.isEmpty || record != saved { write(record, for: accepted) }
-    // Last, because a completion may start the connection's next request.
+    // Call the completions last: a completion may start the connection's next request and so
+    // reenter this method.
     for (dismissal, error) in rejected { dismissal.completion(error) }
   }
 
@@ -120,7 +125,8 @@ final class RecoveryEpochService {
   private func didSave(_ record: EpochRecord, _ dismissed: [ClusterID]) {
     (saved, hasFailed) = (record, false)
     for epoch in dismissed {
-      // The same dismissals have succeeded on a copy of the monitor's record.
+      // The error can be ignored, because `save()` already dismissed this epoch successfully on a
+      // copy of the monitor's record.
       try? monitor.dismiss(epoch)
       log.notice("dismissed recovery \(epoch.epochText)")
     }
@@ -131,7 +137,8 @@ final class RecoveryEpochService {
     let message = "cannot write the file epochs in \(files.root): \(error); check the disk"
     if !hasFailed { log.error("\(message)") }
     hasFailed = true
-    // The file may have been replaced before its directory failed to sync.
+    // Report the outcome as unknown: the write may have replaced the file and failed only when
+    // syncing the directory.
     return ClientError(.internalError, message, outcome: .unknown, retryable: false)
   }
 }

@@ -5,8 +5,8 @@ import RaftTypes
 /// An error that prevents a node from starting or continuing to run.
 enum StartError: Error, CustomStringConvertible {
   case otherNode(String, holds: NodeID, wanted: NodeID)
-  case addressTaken(String, Endpoint, reason: String)
-  case badAddress(String, Endpoint)
+  case addressTaken(String, ListenAddress, reason: String)
+  case badAddress(String, ListenAddress)
   case unusable(String, reason: String)
   case failed(String)
 
@@ -34,7 +34,7 @@ enum StartError: Error, CustomStringConvertible {
   }
 
   /// Converts a bind failure into an error that names the setting.
-  static func bind(_ key: String, _ endpoint: Endpoint, _ error: any Error) -> StartError {
+  static func bind(_ key: String, _ endpoint: ListenAddress, _ error: any Error) -> StartError {
     if error is SocketAddressError { return .badAddress(key, endpoint) }
     guard let error = error as? IOError else {
       return .addressTaken(key, endpoint, reason: "\(error)")

@@ -50,7 +50,7 @@ final class StatusReporter {
         last recovered or restored); rejoin it by running kvctl setup --join TOKEN --reset \
         on it
         """
-      // `EpochMonitor` reports later epochs and other recoveries.
+      // `RecoveryEpochMonitor` reports later epochs and other recoveries.
       case .refused(.otherEpoch): nil
       case .refused(.otherCluster(let cluster)):
         "that node belongs to cluster \(cluster); check the peer addresses"
@@ -66,7 +66,8 @@ final class StatusReporter {
     rejections[peer] = cause.map { "\(NodeStatus.rejectedWarning) node \(peer.number): \($0)" }
   }
 
-  /// The first rejection by a member.
+  /// The warning for the first current member that rejects this node's connections, or nil if none
+  /// does.
   private var rejection: String? {
     let members = gateway.replica?.replica.state.core.membership?.members
     return rejections.first { members?[$0.0] != nil }?.1
@@ -136,15 +137,19 @@ final class StatusReporter {
 /// that the learner has every write that was acknowledged before it began. Entry timestamps could
 /// not tell an idle cluster from a broken link.
 struct ReplicationLag {
-  /// Nil until the first probe succeeds or a full tick has passed.
+  /// The estimated replication lag. Nil until the first probe succeeds or `tick` has been called
+  /// twice.
   private(set) var current: TimeSpan?
   private var probeStart: Instant?
   /// The start of the last probe that succeeded.
   private var confirmed: Instant?
   private var isOverdue = false
 
-  /// - Parameter lastEntryAge: the only bound while no probe has succeeded.
-  /// - Returns: whether to start a probe.
+  /// Updates the lag estimate; called once a second.
+  ///
+  /// - Parameter lastEntryAge: the age of the last applied entry, used as the lag until a probe has
+  ///   succeeded.
+  /// - Returns: whether the caller should start a probe (a linearizable read).
   mutating func tick(at now: Instant, lastEntryAge: TimeSpan) -> Bool {
     if isOverdue { current = confirmed.map { now.since($0) } ?? lastEntryAge }
     isOverdue = true

@@ -21,7 +21,7 @@ final class UninitializedNode: RunningNode {
   private let port: UninitializedNodePort
   private let hub: PeerHub
   private var isAdmitted = false
-  private var founder: ClusterFounder?
+  private var founder: ClusterBootstrapper?
   private var polling: Task<Void, Never>?
 
   init(
@@ -43,9 +43,9 @@ final class UninitializedNode: RunningNode {
     security.secure(hub, server)
   }
 
-  /// Each bootstrap step rebuilds the node, so that no connection or response outlives a
-  /// commitment.
-  func participate(as founder: ClusterFounder, in bootstrap: NodeBootstrapper) {
+  /// Takes part in bootstrapping a new cluster as an initial member. The node is rebuilt after each
+  /// bootstrap step, so that no open connection can keep reporting the previous bootstrap state.
+  func participate(as founder: ClusterBootstrapper, in bootstrap: NodeBootstrapper) {
     self.founder = founder
     port.foundingState = Data(founder.state.encoded).base64EncodedString()
     polling = Task { [ended] in
@@ -78,17 +78,19 @@ extension UninitializedNode: PeerHubDelegate {
     isAdmitted = true
     log.notice("joined cluster \(cluster) with disk ID \(disk)")
     if let founder, let proposal = founder.proposal(of: cluster) {
-      // Write the initial entries too, so that the cluster does not depend on one disk for them.
+      // This node committed to creating this cluster, so it writes the initial log entries itself.
+      // Otherwise those entries might exist on only one disk.
       return ended.succeed(.found(founder, proposal))
     }
     ended.succeed(.admitted(cluster, disk))
   }
-  // These events do not apply: the node dials no peer, and its first accepted connection admits it.
+  // An uninitialized node ignores the remaining events: it dials no peers, and is replaced by a
+  // `Node` as soon as a member connects and admits it.
   func peerHub(_ hub: PeerHub, received frame: PeerFrame, from peer: NodeID) {}
   func peerHubFinishedReading(_ hub: PeerHub) {}
   func peerHubChangedGuardedSockets(_ hub: PeerHub) {}
   func peerHub(_ hub: PeerHub, connectedTo peer: NodeID) {}
-  func peerHub(_ hub: PeerHub, disconnectedFrom peer: NodeID, _ loss: LinkLoss) {}
+  func peerHub(_ hub: PeerHub, disconnectedFrom peer: NodeID, _ loss: PeerDisconnect) {}
   func peerHub(_ hub: PeerHub, cannotReach peer: NodeID, _ failure: PeerLinkError) {}
   func peerHub(
     _ hub: PeerHub, identified peer: NodeID, on disk: DiskIncarnation,

@@ -23,13 +23,13 @@ package enum FileDescriptorLimit {
     return Int(clamping: limit.rlim_cur)
   }
 
-  /// Nil if /proc is unavailable.
+  /// The number of open file descriptors, or nil if /proc is unavailable.
   static var openCount: Int? {
     guard let directory = opendir("/proc/self/fd") else { return nil }
     defer { closedir(directory) }
     var entries = 0
     while readdir(directory) != nil { entries += 1 }
-    // Without ".", ".." and the directory's own descriptor.
+    // Do not count ".", ".." and the descriptor opened for this listing.
     return entries - 3
   }
 }

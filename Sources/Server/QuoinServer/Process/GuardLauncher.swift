@@ -5,14 +5,16 @@ import NetworkTypes
 /// Starts the vipguard installed next to kvnode in its own session, so that it outlives kvnode and
 /// can release its addresses.
 enum GuardLauncher {
-  /// Starts a guard for `user`, unless one listens there already.
+  /// Starts the vipguard helper for `user`, unless one is already listening on `socket`.
   ///
-  /// - Parameter networks: where it may put service addresses.
+  /// - Parameter networks: the networks in which vipguard may add service addresses.
   static func ensureRunning(
     at socket: String, for user: uid_t, networks: [IPNetwork]
   ) throws(StartError) {
     if GuardConnection.isListening(at: socket) { return }
-    guard let program = Executable.sibling("vipguard"), Executable.isExecutable(program) else {
+    guard let program = ExecutableLocator.sibling("vipguard"),
+      ExecutableLocator.isExecutable(program)
+    else {
       throw .unusable(
         "vip.guard",
         reason: """

@@ -13,7 +13,10 @@ final class HookProcess {
   private let loop: any EventLoop
   private var completion: ((Outcome) -> Void)?
 
-  /// - Parameter completion: called once, later, unless `kill` comes first.
+  /// Starts the program.
+  ///
+  /// - Parameter completion: called once, asynchronously, when the program exits or times out. Not
+  ///   called after `kill()`.
   @discardableResult
   init(
     _ arguments: [String], environment: [String: String?] = [:], until deadline: Instant,

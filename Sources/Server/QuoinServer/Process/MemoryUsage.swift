@@ -39,7 +39,8 @@ enum MemoryUsage {
       } else {
         continue
       }
-      // In a container the path may be the host's, with the container's own limit at the root.
+      // Check every ancestor up to the cgroup root. In a container, the listed path may exist only
+      // on the host, and the container's own limit is at the root.
       var path = parts[2][...]
       while true {
         let text = read("\(root)\(path == "/" ? "" : path)/\(file)")

@@ -1,7 +1,8 @@
 import Foundation
 import Glibc
 
-/// The user that the process runs as: root only as long as it takes to start the guard.
+/// Switches the process from root to `node.user`. Root privileges are kept only long enough to
+/// start the vipguard helper.
 package enum ProcessUser {
   /// Starts the guard if one is needed, switches to `node.user`, and executes this binary again as
   /// that user. Returns if no switch is needed. Call it before anything is opened.
@@ -19,7 +20,8 @@ package enum ProcessUser {
     do throws(StartError) {
       try startGuard(configuration, for: user)
     } catch {
-      // Without a guard the node still votes and stores data.
+      // Only warn: without the vipguard helper the node cannot hold addresses, but it still votes
+      // and stores data.
       warn("\(error); continuing without vipguard")
     }
     try switchUser(name)
@@ -69,12 +71,13 @@ package enum ProcessUser {
     }
   }
 
-  /// The initial thread has exited and would show root's ID and capabilities forever. exec(2)
-  /// replaces the process with just this thread.
+  /// Re-executes kvnode after dropping privileges. The initial thread has already exited, so
+  /// setuid(2) does not update it, and /proc would keep showing root's ID and capabilities for the
+  /// process. exec(2) discards that thread.
   private static func reexecute() throws(StartError) {
     let arguments = CommandLine.arguments.map { strdup($0) } + [nil]
     // Use the resolved path, so that the process keeps its name in ps(1).
-    if let path = Executable.currentPath { execv(path, arguments) }
+    if let path = ExecutableLocator.currentPath { execv(path, arguments) }
     throw StartError.unusable(
       "node.user", reason: "cannot re-execute kvnode: \(String(cString: strerror(errno)))")
   }

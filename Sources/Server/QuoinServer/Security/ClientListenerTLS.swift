@@ -6,7 +6,7 @@ import NIOCore
 import NIOPosix
 
 /// Provides TLS for client connections and identifies users by their certificates.
-final class ClientListenerTLS: ClientSecurity {
+final class ClientListenerTLS: ClientTLSProvider {
   let allowsPlaintext: Bool
   var requiresClientCertificate: Bool { options.clientAuth == .required }
   private let certificates: NodeCertificates

@@ -24,7 +24,8 @@ struct LoadedTLSState: Sendable {
     do {
       modes = try Self.modes(settings, after: previous)
     } catch {
-      // The node goes on in its current modes, so its certificate must still be renewed.
+      // Renew the certificate before rethrowing, because the node keeps running in its current TLS
+      // modes.
       _ = known?.refresh(since: since, hosts: hosts, at: Date())
       throw error
     }
@@ -52,7 +53,8 @@ struct LoadedTLSState: Sendable {
     let directory = settings.options.directory
     let modes = settings.modes(wanted: try directory.desiredModes())
     try settings.validate(for: modes)
-    // No command turns TLS off, so files have been lost.
+    // Refuse to turn TLS off at run time. No kvctl command disables TLS, so such a change means
+    // that files in the certificate directory were lost.
     guard modes.clients != .off || previous.clients == .off,
       modes.members != .off || previous.members == .off
     else {

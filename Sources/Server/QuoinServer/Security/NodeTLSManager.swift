@@ -46,7 +46,7 @@ final class NodeTLSManager {
   /// The Unix time of the earliest certificate expiry, or nil without TLS.
   var expiry: Double? { certificates?.expiry.timeIntervalSince1970 }
 
-  var isForAllClients: Bool { modes.clients == .on }
+  var requiresClientTLS: Bool { modes.clients == .on }
 
   func stop() { reloadTask?.cancel() }
 
@@ -60,8 +60,8 @@ final class NodeTLSManager {
   private func reload() {
     let this = NIOLoopBound(self, eventLoop: loop)
     let (settings, certificates, modes) = (settings, certificates, modes)
-    let (since, hosts) = (hub?.ownMembership?.number, memberHosts())
-    let plain = hub?.plainConnections ?? 0
+    let (since, hosts) = (hub?.membershipIndexIfMember?.number, memberHosts())
+    let plain = hub?.plaintextConnectionCount ?? 0
     NIOThreadPool.singleton.runIfActive(eventLoop: loop) {
       try LoadedTLSState(
         settings, certificates, previous: modes, since: since, hosts: hosts, plain: plain)
@@ -93,7 +93,7 @@ final class NodeTLSManager {
     guard let server else { return }
     let encryption = ClientListenerTLS(
       certificates, settings.options, servesPlain: modes.clients == .both, on: loop
-    ) { [weak hub] in hub?.knownMembership.number ?? 0 }
+    ) { [weak hub] in hub?.membershipIndex.number ?? 0 }
     encryption.report = { [weak self] events in for event in events { self?.logEvent(event) } }
     server.security = modes.clients == .off ? nil : encryption
     if modes.clients == .on { server.closePlaintextConnections() }
@@ -120,7 +120,7 @@ final class NodeTLSManager {
   private static func day(_ date: Date) -> String { String(date.ISO8601Format().prefix(10)) }
 
   /// Logs a warning if a non-loopback listener accepts plaintext.
-  func warn(_ configuration: NodeConfiguration) {
+  func warnAboutPlaintext(_ configuration: NodeConfiguration) {
     let listeners = [
       ("clients", configuration.client, modes.clients),
       ("members", configuration.peer, modes.members),

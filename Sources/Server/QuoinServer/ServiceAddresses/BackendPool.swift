@@ -14,21 +14,22 @@ final class BackendPool {
   /// Failing if no backend accepts connections. The message names the inactive ones.
   private(set) var health = ServiceHealth(.healthy)
 
-  private var balancer: Balancer
+  private var balancer: LoadBalancerConfig
   private let family: IPAddress.Family
   private let context: ServiceAddressHost.Context
-  private var backends: [Balancer.Backend] = []
+  private var backends: [LoadBalancerConfig.Backend] = []
   private var checkers: [String: HealthChecker] = [:]
   private var next: Scheduled<Void>?
 
-  init(_ balancer: Balancer, on address: IPAddress, _ context: ServiceAddressHost.Context) {
+  init(_ balancer: LoadBalancerConfig, on address: IPAddress, _ context: ServiceAddressHost.Context)
+  {
     (self.balancer, family, self.context) = (balancer, address.family, context)
     forwarding = PortForwardingRule(
       port: balancer.port, isUDP: false, seed: 0, targets: [], buckets: [])
     configure(balancer)
   }
 
-  func configure(_ new: Balancer) {
+  func configure(_ new: LoadBalancerConfig) {
     if new.check != balancer.check { stop() }
     balancer = new
     refresh(isForced: true)
@@ -40,7 +41,7 @@ final class BackendPool {
     checkers = [:]
   }
 
-  private func isAllowed(_ backend: Balancer.Backend) -> Bool {
+  private func isAllowed(_ backend: LoadBalancerConfig.Backend) -> Bool {
     backend.address.family == family && context.networks.contains { $0.contains(backend.address) }
   }
 
@@ -49,8 +50,8 @@ final class BackendPool {
     var found = balancer.backends
     if let prefix = balancer.prefix {
       next = context.loop.schedule(after: .milliseconds(500)) { [weak self] in self?.refresh() }
-      for backend in context.values(prefix).compactMap({ Balancer.Backend($0) })
-      where found.count < Balancer.maxBackends
+      for backend in context.values(prefix).compactMap({ LoadBalancerConfig.Backend($0) })
+      where found.count < LoadBalancerConfig.maxBackends
         && !found.contains(where: { $0.endpoint == backend.endpoint })
       {
         found.append(backend)
@@ -67,7 +68,7 @@ final class BackendPool {
     publish()
   }
 
-  private func startChecking(_ backend: Balancer.Backend) {
+  private func startChecking(_ backend: LoadBalancerConfig.Backend) {
     guard let check = balancer.check else { return }
     let probe: HealthCheck.Probe =
       check == "tcp"
@@ -80,7 +81,7 @@ final class BackendPool {
     checker.start()
   }
 
-  private func isDown(_ backend: Balancer.Backend) -> Bool {
+  private func isDown(_ backend: LoadBalancerConfig.Backend) -> Bool {
     checkers[backend.endpoint]?.tracker.health?.state == .failing
   }
 
@@ -93,7 +94,8 @@ final class BackendPool {
     forwarding = PortForwardingRule(
       port: balancer.port, isUDP: balancer.isUDP, seed: balancer.seed,
       targets: usable.map { PortForwardingRule.Target($0.address, port: $0.port) },
-      buckets: BucketTable.assign(PortForwardingRule.bucketCount, to: usable, seed: balancer.seed))
+      buckets: BackendBucketTable.assign(
+        PortForwardingRule.bucketCount, to: usable, seed: balancer.seed))
     let problems = backends.compactMap { backend -> String? in
       guard isAllowed(backend) else { return "\(backend.endpoint) outside addresses.networks" }
       if isDown(backend) { return "\(backend.endpoint) down" }
@@ -111,7 +113,7 @@ extension Store {
   /// The values under a balancer's prefix, as far as they are short enough to name a backend.
   func registrations(under prefix: String) -> [String] {
     let query = RangeQuery(
-      range: .prefix(Array(prefix.utf8)[...]), limit: UInt32(2 * Balancer.maxBackends),
+      range: .prefix(Array(prefix.utf8)[...]), limit: UInt32(2 * LoadBalancerConfig.maxBackends),
       maxBytes: 1 << 20)
     return ((try? read(query))?.items ?? []).filter { $0.value.count < 64 }
       .map { String(decoding: $0.value, as: UTF8.self).filter { !$0.isWhitespace } }

@@ -87,7 +87,8 @@ final class HealthChecker {
 
   // MARK: Connections
 
-  /// Skips verification, because a service's certificate seldom covers the loopback address.
+  /// The TLS context for HTTPS checks. Certificate verification is disabled, because a service's
+  /// certificate seldom covers the loopback address.
   private static let encryption = Result {
     var configuration = TLSConfiguration.makeClientConfiguration()
     configuration.certificateVerification = .none
@@ -149,7 +150,8 @@ final class HealthChecker {
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
       line += unwrapInboundIn(data).readableBytesView.prefix(16)
-      // "HTTP/1.1 200"
+      // Wait for the first 12 bytes, which contain the version and status code, as in "HTTP/1.1
+      // 200".
       guard line.count >= 12 else { return }
       let text = String(decoding: line.prefix(12), as: UTF8.self)
       guard text.hasPrefix("HTTP/1."), let status = Int(text.suffix(3)) else {

@@ -8,10 +8,11 @@ import NIOPosix
 import NodeRuntime
 import VirtualIP
 
-/// Runs the hook of one address: one run at a time, in order. It outlives the address.
+/// Runs the operator's hook program for one service address, serially and in request order. Queued
+/// runs continue after the address is removed.
 ///
-/// A file records each claim until its release has run, so that the next process can release what
-/// a crashed one held.
+/// Each claim is recorded in a file until its release hook has run, so that after a crash the
+/// restarted node can run the missing release hooks.
 final class HookRunner {
   /// A hook and the address assignment that it runs for.
   struct ClaimRecord: Codable, Sendable {
@@ -24,7 +25,7 @@ final class HookRunner {
   }
 
   private let context: ServiceAddressHost.Context
-  /// Completes when everything that was requested has run.
+  /// Completes when all queued hook runs have finished.
   private(set) var idle: EventLoopFuture<Void>
 
   init(_ context: ServiceAddressHost.Context) {
@@ -40,7 +41,9 @@ final class HookRunner {
       .filter { ServiceAddress.isName($0.hook) }
   }
 
-  /// - Parameter completion: gets why the hook failed, or nil.
+  /// Queues a run of the hook.
+  ///
+  /// - Parameter completion: called with the failure message, or nil on success.
   func run(
     _ action: HookSchedule.Action, _ claim: ClaimRecord,
     completion: @escaping (String?) -> Void = { _ in }
@@ -55,7 +58,8 @@ final class HookRunner {
         context.log.info("\(text) succeeded")
       }
       completion(failure.map { "the \(action) hook \($0)" })
-      // A failed release is not repeated: by then another node may hold the address.
+      // Delete the claim record even if the release hook failed. A later retry would be unsafe,
+      // because another node may hold the address by then.
       return action == .release
         ? record(claim, isHeld: false) : context.loop.makeSucceededVoidFuture()
     }.nonisolated()

@@ -186,7 +186,7 @@ final class HostedAddress {
     switch event {
     case .ready(let statuses):
       if statuses.contains(where: { $0.tier != .fence }) {
-        submit(.serviceSlack(.seconds(UInt64(context.lifetime)) + .milliseconds(1300)))
+        submit(.serviceExpiryMargin(.seconds(UInt64(context.lifetime)) + .milliseconds(1300)))
       }
       forwarding = nil
       conflicts.start()

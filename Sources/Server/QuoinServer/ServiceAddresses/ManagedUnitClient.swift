@@ -19,17 +19,17 @@ final class ManagedUnitClient {
   private(set) var isPending = true
 
   private var isControlled = false
-  private let unit: ManagedUnit
+  private let unit: ManagedSystemdUnit
   private let link: GuardClient
   private let loop: any EventLoop
   /// While the unit may be running.
   private var lease: (term: Term, until: Instant)?
   private var stopping: (done: EventLoopPromise<Void>, timer: Scheduled<Void>)?
 
-  init(_ unit: ManagedUnit, at address: IPAddress, _ context: ServiceAddressHost.Context) {
+  init(_ unit: ManagedSystemdUnit, at address: IPAddress, _ context: ServiceAddressHost.Context) {
     (self.unit, loop) = (unit, context.loop)
     link = GuardClient(
-      guardSocket: ManagedUnitPaths.path(of: unit.name), on: loop, log: context.log
+      guardSocket: SystemdUnitPaths.path(of: unit.name), on: loop, log: context.log
     ) {
       .assignmentReleased($0.number)
     }
@@ -51,7 +51,7 @@ final class ManagedUnitClient {
 
   var problem: String? {
     let isAllowed =
-      isPending ? access(ManagedUnitPaths.path(of: unit.name), F_OK) == 0 : link.problem == nil
+      isPending ? access(SystemdUnitPaths.path(of: unit.name), F_OK) == 0 : link.problem == nil
     guard !isAllowed else { return nil }
     return "\(unit.name) is not allowed on this host (kvctl setup --unit), or another address "
       + "manages it"

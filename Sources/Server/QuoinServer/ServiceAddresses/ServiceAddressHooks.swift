@@ -6,15 +6,16 @@ import NetworkTypes
 import NodeRuntime
 import VirtualIP
 
-/// Runs the hook of one address, as its `HookSchedule` says.
+/// Runs the claim, verify and release hooks of one service address at the times set by its
+/// `HookSchedule`.
 final class ServiceAddressHooks {
   var changed: () -> Void = {}
   private(set) var schedule = HookSchedule()
 
   private let runner: HookRunner
   private let context: ServiceAddressHost.Context
-  /// The current assignment's hook. It survives reconfiguration, so that the release matches the
-  /// claim.
+  /// The hook and arguments used to claim the address, or nil if there is no such claim. Kept
+  /// across reconfiguration, so that the release runs the same hook as the claim.
   private var held: HookRunner.ClaimRecord?
   private var timer: Scheduled<Void>?
 

@@ -11,8 +11,8 @@ import Replica
 import VirtualIP
 import WriteAheadLog
 
-/// The service addresses on this host: each has a connection to the guard, and a check. On the
-/// node's event loop.
+/// Manages the service addresses (floating IPs) on this host, each with its own vipguard connection
+/// and health check. Confined to the node's event loop.
 final class ServiceAddressHost: ServiceAddressPort {
   /// The configuration and dependencies shared by all addresses on this host.
   struct Context {
@@ -23,7 +23,7 @@ final class ServiceAddressHost: ServiceAddressPort {
     let programs: String?
     /// Where `HookRunner` records claims.
     let claimsDirectory: String
-    /// The values of the keys with a prefix, as this node has applied them.
+    /// Returns the values of all keys with the given prefix, read from this node's local store.
     var values: (String) -> [String] = { _ in [] }
     let port: UInt16
     let lifetime: UInt8
@@ -94,8 +94,9 @@ final class ServiceAddressHost: ServiceAddressPort {
     }.nonisolated()
   }
 
-  /// How long the kernel keeps an address without a renewal, in whole seconds. It exceeds a
-  /// sublease, so that the fence closes first.
+  /// How long the kernel keeps an address without a renewal, in whole seconds. It is longer than
+  /// the holder's lease, so that the nftables fence blocks traffic before the kernel removes the
+  /// address.
   static func lifetime(_ times: ServiceAddressTiming) -> UInt8 {
     let seconds = (times.sublease * 3 / 2 + .nanoseconds(999_999_999)).nanoseconds / 1_000_000_000
     let limits = GuardProtocol.Limits.lifetimeSeconds

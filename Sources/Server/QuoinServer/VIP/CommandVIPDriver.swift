@@ -37,7 +37,8 @@ final class CommandVIPDriver: VIPDriver {
 
   /// The minimum time allowed for a release, even after the lease has expired.
   private static let releaseTimeout = TimeSpan.milliseconds(50)
-  /// The program may come with a disk that is mounted late, or with an upgrade.
+  /// How often to check that `vip.command` is executable. The program may appear after startup, for
+  /// example when a disk is mounted late or a package is upgraded.
   private static let checkInterval = TimeSpan.seconds(2)
 
   init(
@@ -67,7 +68,8 @@ final class CommandVIPDriver: VIPDriver {
 
   private func checkProgram() {
     let missing = "\(program) (vip.command) is missing or not executable by this user"
-    problem.update(Executable.isExecutable(program) ? listener?.failure : missing, log, submit)
+    problem.update(
+      ExecutableLocator.isExecutable(program) ? listener?.failure : missing, log, submit)
     nextCheck?.cancel()
     nextCheck = loop.schedule(after: Self.checkInterval) { [weak self] in self?.checkProgram() }
   }
@@ -104,7 +106,8 @@ final class CommandVIPDriver: VIPDriver {
   }
 
   private func claim(_ term: Term, until: Instant) {
-    // The release of a failed claim could undo this one.
+    // Reject the claim while an earlier release command is still running, because that command
+    // could remove the newly claimed VIP.
     if let rejection = releasing == nil ? problem.reason.map(AddressRejection.unavailable) : .busy {
       return submit(.address(.refused(term, rejection)))
     }
@@ -133,7 +136,8 @@ final class CommandVIPDriver: VIPDriver {
   private func failClaim(_ reason: String) {
     guard let term else { return }
     log.warning("\(reason) in term \(term.number)")
-    // Until the program has undone its work, the claim must count as pending.
+    // Report the failure only after the release command has finished: until then the VIP may be on
+    // this host, so the replica must treat the claim as pending.
     release()?.assumeIsolated().whenSuccess {
       self.submit(.address(.refused(term, .unavailable(reason))))
     }
@@ -157,7 +161,10 @@ final class CommandVIPDriver: VIPDriver {
     }
   }
 
-  /// - Returns: completes when the program has ended; nil if nothing is being released.
+  /// Kills any running claim commands and runs the release command for each address.
+  ///
+  /// - Returns: a future that completes when the release commands have exited, or nil if there is
+  ///   nothing to release.
   private func release() -> EventLoopFuture<Void>? {
     server.resetVirtualAddress()
     guard let term = term.take() else { return releasing }

@@ -5,7 +5,7 @@ import GuardProtocol
 import NIOCore
 import NIOPosix
 
-/// A connection to the guard, on the node's event loop.
+/// A Unix socket connection to the vipguard helper. Confined to the node's event loop.
 final class GuardConnection {
   struct ConnectionError: Error, CustomStringConvertible {
     let description: String

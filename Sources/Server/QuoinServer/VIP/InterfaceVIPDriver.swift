@@ -26,7 +26,8 @@ final class InterfaceVIPDriver: VIPDriver {
   private var problem = VIPProblemReporter()
   private var firstResponse: EventLoopPromise<Void>?
 
-  /// The guard responds within milliseconds, unless it is frozen.
+  /// The maximum wait at startup for vipguard's first response, which normally arrives within
+  /// milliseconds.
   private static let startTimeout = TimeSpan.seconds(2)
 
   init(
@@ -39,8 +40,9 @@ final class InterfaceVIPDriver: VIPDriver {
     host.onEvent = { [weak self] in self?.handle($0) }
   }
 
-  /// Completes after the guard's first response, so that the first claim uses the actual fencing
-  /// tier.
+  /// Connects to vipguard and starts the VIP listeners. Waits up to `startTimeout` for vipguard's
+  /// first response, so that the first claim is based on the fencing mechanism that this host
+  /// actually supports.
   func start() -> EventLoopFuture<Void> {
     let response = loop.makePromise(of: Void.self)
     firstResponse = response
@@ -87,7 +89,8 @@ final class InterfaceVIPDriver: VIPDriver {
       if host.held == nil, let term = host.term { submit(.address(.refused(term, .busy))) }
       return host.leaseEnd == nil ? nil : host.release(host.term ?? .zero)
     case .announce(let term): host.send(.announce(term))
-    // If it cannot be sent, those clients wait for their own timeout.
+    // A failure to request tickle ACKs is ignored: the previous holder's clients then detect their
+    // dead connections by timeout.
     case .tickle(let flows): host.send(.tickle(flows))
     }
     return nil
@@ -97,7 +100,7 @@ final class InterfaceVIPDriver: VIPDriver {
     switch event {
     case .ready(let statuses):
       for (entry, status) in zip(hello.addresses, statuses) { logTier(status.tier, of: entry) }
-      if let tier { submit(.addressTerms(VIPConfiguration.leasePolicy(tier, times))) }
+      if let tier { submit(.addressLeasePolicy(VIPConfiguration.leasePolicy(tier, times))) }
     case .detected: break
     case .changed, .released: break
     case .claimed(let term):
@@ -114,7 +117,8 @@ final class InterfaceVIPDriver: VIPDriver {
       submit(.address(.lost(term, loss)))
     case .disconnected(let held, let claiming):
       server.resetVirtualAddress()
-      // A pending claim may have succeeded, and the guard may have sent its release notice.
+      // Report a pending claim as lost too: vipguard may have completed it and then, on disconnect,
+      // notified the peers that the VIP was released.
       if let term = held ?? claiming { submit(.address(.lost(term, .guardGone))) }
       if let claiming { submit(.address(.refused(claiming, .unavailable(host.problem ?? "")))) }
     }
@@ -181,7 +185,8 @@ extension InterfaceVIPDriver: VIPConnectionObserver {
 }
 
 extension Flow {
-  /// Nil unless it is TCP over IP.
+  /// Creates a flow from a connection's socket addresses. Returns nil unless both are IP addresses
+  /// of the same family.
   fileprivate init?(_ local: SocketAddress, _ remote: SocketAddress) {
     guard let own = local.ipAddress.flatMap({ IPAddress($0) }),
       let other = remote.ipAddress.flatMap({ IPAddress($0) }), own.family == other.family,

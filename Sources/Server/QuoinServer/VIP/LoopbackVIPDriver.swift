@@ -7,14 +7,14 @@ import RaftTypes
 import Replica
 import VirtualIP
 
-/// The virtual IP in loopback mode: the holder listens on it, and the kernel lets one process bind
-/// it.
+/// Holds the VIP in `loopback` mode by listening on it. The kernel allows only one process to bind
+/// the address, which makes it exclusive.
 ///
-/// A holder that is frozen keeps the socket, and with it the address; interface mode has no such
-/// limit.
+/// Unlike in `interface` mode, a hung holder is not fenced: it keeps the socket and therefore the
+/// VIP.
 final class LoopbackVIPDriver: VIPDriver {
   var submit: (ReplicaInput) -> Void = { _ in }
-  private let endpoint: Endpoint?
+  private let endpoint: ListenAddress?
   private let address: SocketAddress?
   private let server: HTTPServer
   private let loop: any EventLoop
@@ -22,7 +22,7 @@ final class LoopbackVIPDriver: VIPDriver {
   private var held: Term?
 
   init(
-    _ endpoint: Endpoint?, server: HTTPServer, on loop: any EventLoop, log: Logger
+    _ endpoint: ListenAddress?, server: HTTPServer, on loop: any EventLoop, log: Logger
   ) throws {
     self.endpoint = endpoint
     address = try endpoint.map { endpoint in

@@ -30,8 +30,8 @@ extension VIPConfiguration {
     }
   }
 
-  /// The lease policy assumed until the guard reports its tier, which may be weaker. Nil without a
-  /// VIP.
+  /// Returns the initial VIP lease policy, or nil if no VIP is configured. In `interface` mode it
+  /// assumes nftables fencing until vipguard reports what the host supports.
   func leasePolicy(_ settings: Settings) -> AddressLeasePolicy? {
     let tier: FencingTier
     switch self {
@@ -49,11 +49,11 @@ extension VIPConfiguration {
       lifetime: .seconds(UInt64(lifetime(settings))))
   }
 
-  /// How long the kernel keeps the address without a renewal, in whole seconds.
+  /// How long the kernel keeps the VIP without a renewal, in whole seconds.
   ///
-  /// The guard renews it at the first round after a third of the lifetime, and a lease lasts at
-  /// most the minimum election timeout. With less than 1.5 times that timeout, the address could
-  /// expire during a valid lease.
+  /// vipguard refreshes the address at the first lease renewal after a third of this lifetime has
+  /// passed, and a lease lasts at most the minimum election timeout. The lifetime must therefore be
+  /// at least 1.5 times that timeout, or the address could expire during a valid lease.
   static func lifetime(_ settings: Settings) -> UInt8 {
     let minimum = settings.electionLeast * 3 / 2
     let seconds = (minimum.nanoseconds + 999_999_999) / 1_000_000_000

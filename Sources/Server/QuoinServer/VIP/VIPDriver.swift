@@ -9,7 +9,7 @@ protocol VIPDriver: VIPActionHandler {
   var submit: (ReplicaInput) -> Void { get set }
   /// Prepares for claims. Fails if the configuration cannot work on this host.
   func start() -> EventLoopFuture<Void>
-  /// Releases everything; nothing is performed afterwards.
+  /// Releases the VIP and stops the driver. No actions are performed afterwards.
   func stop() -> EventLoopFuture<Void>
   /// The current VIP status of this node.
   var report: VIPReport { get }

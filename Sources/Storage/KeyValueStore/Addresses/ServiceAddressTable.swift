@@ -58,8 +58,9 @@ public struct ServiceAddressTable: Sendable {
       return .refused(.tooManyServices(limit: UInt64(Limits.services)))
     }
     var entry = entries[service.address] ?? ServiceAddressEntry(service)
-    // One assignment covers an address group and a systemd unit. Sharing or changing either could
-    // activate it on two hosts at once.
+    // Reject a definition that shares an address or systemd unit with another service address, or
+    // that changes its address group or unit. Either could leave the same address or unit active on
+    // two hosts at once.
     let (old, new) = (entry.service.options, service.options)
     let hasConflict = entries.contains { address, other in
       let sharesUnit = new.unit != nil && other.service.options.unit?.name == new.unit?.name
@@ -108,7 +109,7 @@ extension ServiceAddressTable: StateTable {
   static let name = SnapshotTableTag.services
   static let version: UInt8 = 1
 
-  /// One item for the drained nodes and one per address.
+  /// The number of snapshot items: one for the list of drained nodes, plus one per service address.
   var itemCount: Int { 1 + entries.count }
 
   func forEachItem(_ body: ((inout ByteWriter) -> Void) -> Void) {

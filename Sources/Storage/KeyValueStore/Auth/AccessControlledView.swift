@@ -2,13 +2,14 @@ package import ClientProtocol
 
 /// A view of the store that can be read only after a permission check against that same view.
 ///
-/// A call may wait for a long time after the replica has authorized it. Code that reads the store
-/// outside the replica gets only this type, so it cannot pair an earlier check with a later state.
+/// Permissions may change while an already authorized request is waiting. Code outside the replica
+/// can read the store only through this type, so it cannot read newer data on the strength of an
+/// outdated check.
 package struct AccessControlledView: Sendable {
-  /// What the caller is going to read.
-  package enum Scope {
+  /// The data that the caller wants to read, which determines the required permissions.
+  package enum ReadScope {
     case ranges([KeyRange])
-    /// Keys, users and everything else, which needs the root role.
+    /// The entire store, including users and roles. Requires the root role.
     case everything
   }
 
@@ -16,9 +17,10 @@ package struct AccessControlledView: Sendable {
 
   package init(_ view: StoreView) { self.view = view }
 
-  /// The view, if its own users and roles allow `caller` to read `scope`.
+  /// Returns the underlying view if the users and roles stored in it allow `caller` to read
+  /// `scope`. Throws otherwise.
   package func open(
-    for caller: Caller?, reading scope: @autoclosure () -> Scope
+    for caller: Caller?, reading scope: @autoclosure () -> ReadScope
   ) throws(StoreRejection) -> StoreView {
     guard let authorizer = try view.authorizer(for: caller) else { return view }
     guard case .ranges(let ranges) = scope() else { throw .forbidden(.everything) }

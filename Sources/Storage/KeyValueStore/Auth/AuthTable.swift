@@ -64,7 +64,8 @@ public struct AuthTable: Sendable {
     public let changed: UInt64
   }
 
-  /// Whether the caller may do everything.
+  /// Whether the caller has unrestricted access: it has the root role, is the cluster itself, or is
+  /// anonymous while authentication is disabled.
   public func isRoot(_ caller: Caller?) -> Bool {
     switch caller {
     case nil: !isEnabled
@@ -94,7 +95,7 @@ extension AuthTable: StateTable {
   static let name = SnapshotTableTag.rights
   static let version: UInt8 = 1
 
-  private enum ItemTag {
+  private enum SnapshotItemTag {
     static let header: UInt8 = 0
     static let user: UInt8 = 1
     static let role: UInt8 = 2
@@ -104,13 +105,13 @@ extension AuthTable: StateTable {
 
   func forEachItem(_ body: ((inout ByteWriter) -> Void) -> Void) {
     body {
-      $0.write(ItemTag.header)
+      $0.write(SnapshotItemTag.header)
       $0.write(isEnabled)
       $0.write(changes)
     }
     for (name, user) in users {
       body {
-        $0.write(ItemTag.user)
+        $0.write(SnapshotItemTag.user)
         $0.write(text: name)
         $0.write(optional: user.password) { $1.write(to: &$0) }
         $0.write(user.passwordVersion)
@@ -121,7 +122,7 @@ extension AuthTable: StateTable {
     }
     for (name, role) in roles {
       body {
-        $0.write(ItemTag.role)
+        $0.write(SnapshotItemTag.role)
         $0.write(text: name)
         $0.write(UInt32(role.permissions.count))
         for permission in role.permissions { permission.write(to: &$0) }
@@ -133,10 +134,10 @@ extension AuthTable: StateTable {
   mutating func restoreItem(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let item = try reader.readUInt8()
     switch item {
-    case ItemTag.header:
+    case SnapshotItemTag.header:
       isEnabled = try reader.readBool()
       changes = try reader.readUInt64()
-    case ItemTag.user:
+    case SnapshotItemTag.user:
       let name = try reader.readText(limit: Limits.authNameBytes)
       var user = User()
       user.password = try reader.readBool() ? try PasswordRecord(from: &reader) : nil
@@ -149,7 +150,7 @@ extension AuthTable: StateTable {
         throw .inconsistent("duplicate user, or too many users")
       }
       users[name] = user
-    case ItemTag.role:
+    case SnapshotItemTag.role:
       let name = try reader.readText(limit: Limits.authNameBytes)
       var permissions: [Permission] = []
       for _ in 0..<(try reader.readCount(limit: Limits.permissionsPerRole)) {

@@ -3,11 +3,11 @@ public import ClientProtocol
 internal import Determinism
 internal import RaftTypes
 
-/// Decides what a user may do: for a write when it is applied, for a read on the state that it
-/// reads (pitfall 59).
+/// Checks one user's permissions. A write is checked when it is applied, and a read against the
+/// state that it reads (pitfall 59).
 ///
-/// It checks what a request could touch, not what it finds: every key of a range, both branches of
-/// a transaction. So a rejection reveals nothing about the keys.
+/// The check covers every key that a request could touch, whether or not it exists: whole ranges,
+/// and both branches of a transaction. A rejection therefore reveals nothing about the stored keys.
 struct Authorizer {
   let state: StoreView
   private let reads: [KeyRangeSet]
@@ -28,7 +28,8 @@ struct Authorizer {
     guard coversAllKeys(of: lease, reads) else { throw .forbidden(.read) }
   }
 
-  /// Takes one step per permission range, regardless of how many keys it contains.
+  /// Whether `permissions` cover every key attached to `lease`. Needs one lookup per permission
+  /// range rather than one per key.
   private func coversAllKeys(of lease: LeaseID, _ permissions: [KeyRangeSet]) -> Bool {
     var next: Bytes? = []
     while let start = next, let key = state.firstKey(of: lease, from: start) {
@@ -52,7 +53,7 @@ struct Authorizer {
     if let missing { throw .forbidden(missing) }
   }
 
-  private func missingPermission(for access: Command.Operation.Access) -> Privilege? {
+  private func missingPermission(for access: Command.Operation.RequiredAccess) -> Privilege? {
     switch access {
     case .read(let range): return reads.cover(range) ? nil : .read
     case .put(let key): return writes.cover(.key(key)) ? nil : .write
@@ -84,10 +85,12 @@ struct Authorizer {
   private func check(_ query: StateQuery) throws(StoreRejection) {
     switch query {
     case .lease(let lease, _): try checkRead(lease)
-    // Require access to all keys rather than check the keys of up to a million leases.
+    // Listing leases requires read access to all keys, because checking the keys of up to a million
+    // leases would be too slow.
     case .leases: try checkRead(.all)
     case .keys(let keys): for key in keys { try checkRead(.key(key)) }
-    // These responses contain only the caller's own data.
+    // Queries for a write's status or for users and roles need no permission, because they return
+    // only data that the caller may see.
     case .operation, .rights: break
     case .revision, .writing: break
     }
@@ -95,7 +98,8 @@ struct Authorizer {
 }
 
 extension StoreView {
-  /// - Returns: nil when the caller may do everything.
+  /// Returns the permission checker for `caller`, or nil if the caller has unrestricted access.
+  /// Throws if credentials are required but missing or outdated.
   func authorizer(for caller: Caller?) throws(StoreRejection) -> Authorizer? {
     guard auth.isEnabled else { return nil }
     guard let caller else { throw .notSignedIn }

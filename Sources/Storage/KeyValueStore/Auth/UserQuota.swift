@@ -1,13 +1,13 @@
 internal import Determinism
 internal import RaftTypes
 
-/// Tracks each user's share of a bounded table. Derived from the table, so it is neither hashed nor
-/// stored.
+/// Tracks each user's share of a bounded resource, such as leases or idempotency keys. Usage is
+/// recomputed on restore, so it is not part of snapshots or the state hash.
 ///
 /// The total capacity is twice `limit`, and a user's usage may not exceed the remaining free
 /// capacity. One user can thus reach `limit` and still leave space for others.
 struct UserQuota: Sendable {
-  /// From this level on, idempotency keys and quotas are per user.
+  /// The first feature level at which idempotency keys and quotas are tracked per user.
   static let perUserLevel = FeatureLevel(4)
 
   let limit: Int
@@ -17,7 +17,7 @@ struct UserQuota: Sendable {
 
   init(limit: Int) { self.limit = limit }
 
-  /// The most that all users together can occupy.
+  /// The maximum combined usage of all users.
   var capacity: Int { 2 * limit }
 
   func admits(_ amount: Int, for user: String?, at level: FeatureLevel) -> Bool {

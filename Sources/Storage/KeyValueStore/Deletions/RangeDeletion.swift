@@ -25,8 +25,8 @@ struct RangeDeletion: Sendable {
     }
   }
 
-  /// The keys need not be hashed here: they are the store's records in the range that are older
-  /// than `revision`.
+  /// A hash of the deletion's revision, range and position in its transaction. The deleted keys are
+  /// omitted because `StoreView.recordHash` already covers them.
   var stateHash: UInt64 {
     var writer = ByteWriter()
     write(to: &writer)

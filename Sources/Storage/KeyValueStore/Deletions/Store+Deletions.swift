@@ -56,7 +56,8 @@ extension Store {
       count: records.count, previous: delete.wantsPrevious ? records.map { KeyValue($0) } : [])
   }
 
-  // Splits the whole range off the live tree, without tombstones.
+  // Deletes a large range by moving its keys from the live tree into a `RangeDeletion`, instead of
+  // writing a tombstone for each key.
   private mutating func deleteRange(_ delete: Delete, at revision: Revision, order: UInt16)
     -> DeletionResult
   {
@@ -89,8 +90,8 @@ extension Store {
     return contents.keepsBoundaryDeletes ? revision < compacted : revision <= compacted
   }
 
-  /// Frees the next key of a compacted range deletion, once all versions superseded before it are
-  /// freed. Returns false if no key is eligible.
+  /// Frees one key of the oldest range deletion. Returns false if that deletion is not yet
+  /// compacted, or if older superseded versions must be freed first.
   mutating func dropDeletedKey() -> Bool {
     guard let due = contents.deletions.nextDue, mayDropDeletion(of: due),
       garbage.nextDue.map({ due < $0 }) ?? true, let record = contents.deletions.removeFirstKey()

@@ -16,13 +16,13 @@ struct IdempotencyTable: StateTable {
     case encoded([UInt8])
     /// The result was too large to cache. The write was applied at this revision.
     case tooLarge(Revision)
-    /// The key was resolved before its write arrived, so the write will be rejected.
+    /// The client canceled the write before it arrived. If it arrives later, it is rejected.
     case canceled
   }
 
-  struct WriteRecord: Sendable {
+  struct IdempotencyRecord: Sendable {
     let fingerprint: UInt64
-    /// By the table's clock, in milliseconds.
+    /// When the record was added, in milliseconds on `IdempotencyTable.clock`.
     let time: UInt64
     let response: CachedResponse
   }
@@ -32,13 +32,13 @@ struct IdempotencyTable: StateTable {
     case respond(CommandResult)
   }
 
-  /// The feature level from which each key appears only once. Below it, a command that resolves its
-  /// own idempotency key adds the key twice, which blocks the expiry of all later keys and makes
-  /// snapshots inconsistent.
+  /// The first feature level at which an idempotency key is never stored twice. Lower levels keep a
+  /// bug for compatibility: a `settle` command that targets its own idempotency key stores that key
+  /// twice, which blocks the expiry of all later keys and makes snapshots inconsistent.
   static let uniqueKeysLevel = FeatureLevel(4)
 
-  private var operations = ChunkedMap<ScopedIdempotencyKey, WriteRecord>()
-  /// Oldest first.
+  private var operations = ChunkedMap<ScopedIdempotencyKey, IdempotencyRecord>()
+  /// The idempotency keys in order of expiry, oldest first.
   private var expiryQueue = ChunkedQueue<ScopedIdempotencyKey?>()
   private var quota = UserQuota(limit: Limits.idempotencyBytes)
   private var clock: UInt64 = 0
@@ -51,9 +51,9 @@ struct IdempotencyTable: StateTable {
     return hash.value
   }
 
-  /// Looks up the idempotency key `name` for `user`. Below `UserQuota.perUserLevel`, all users
-  /// share one namespace. Anonymous records are visible to all users, and anonymous callers see all
-  /// records, so that a retry is recognized after authentication is switched on or off.
+  /// Looks up the idempotency key `name` for `user`. Below feature level 4, all users share one
+  /// namespace. Anonymous records are visible to all users, and anonymous callers see all records,
+  /// so that a retry is recognized after authentication is switched on or off.
   private func find(_ name: Bytes, for user: String?, at level: FeatureLevel)
     -> ScopedIdempotencyKey?
   {
@@ -69,7 +69,8 @@ struct IdempotencyTable: StateTable {
     return found
   }
 
-  /// Whether the key belongs to another user. Always false from `UserQuota.perUserLevel` on.
+  /// Whether the idempotency key belongs to another user. Always false from feature level 4, where
+  /// each user has a separate namespace.
   func isOwned(_ name: Bytes, butNotBy user: String?, at level: FeatureLevel) -> Bool {
     guard let user, level < UserQuota.perUserLevel,
       let owner = find(name, for: user, at: level)?.owner
@@ -111,7 +112,7 @@ struct IdempotencyTable: StateTable {
     let encoded = result.encoded()
     add(
       ScopedIdempotencyKey(key.name, owner: user),
-      WriteRecord(
+      IdempotencyRecord(
         fingerprint: key.fingerprint, time: clock,
         response: encoded.count <= Limits.responseBytes
           ? .encoded(encoded) : .tooLarge(result.revision)))
@@ -143,7 +144,7 @@ struct IdempotencyTable: StateTable {
     guard status == .unknown else { return status }
     add(
       ScopedIdempotencyKey(name, owner: user),
-      WriteRecord(fingerprint: 0, time: clock, response: .canceled))
+      IdempotencyRecord(fingerprint: 0, time: clock, response: .canceled))
     return .notApplied
   }
 
@@ -168,7 +169,8 @@ struct IdempotencyTable: StateTable {
     find(name, for: user, at: level) != nil
   }
 
-  /// Rebuilds the table if it contains duplicate keys, which can occur below `uniqueKeysLevel`.
+  /// Rebuilds the table if it contains duplicate idempotency keys, which can occur below feature
+  /// level 4.
   mutating func removeDuplicates() {
     guard expiryQueue.count != operations.count else { return }
     var table = IdempotencyTable()
@@ -179,9 +181,10 @@ struct IdempotencyTable: StateTable {
     self = table
   }
 
-  /// The record that expires next. Below `uniqueKeysLevel`, the queue can hold a key whose record
-  /// is gone; it then matches any user's record with that key.
-  private var oldest: (ScopedIdempotencyKey, WriteRecord)? {
+  /// The record that expires next. Below feature level 4, the expiry queue can start with a
+  /// duplicate key whose record was already removed; any user's record with the same key is then
+  /// returned instead.
+  private var oldest: (ScopedIdempotencyKey, IdempotencyRecord)? {
     guard let name = expiryQueue.first ?? nil else { return nil }
     if let operation = operations[name] { return (name, operation) }
     guard let other = find(name.bytes[...], for: nil, at: .first) else { return nil }
@@ -194,20 +197,20 @@ struct IdempotencyTable: StateTable {
     return end > clock ? end - clock : 0
   }
 
-  private mutating func add(_ name: ScopedIdempotencyKey, _ operation: WriteRecord) {
+  private mutating func add(_ name: ScopedIdempotencyKey, _ operation: IdempotencyRecord) {
     operations[name] = operation
     expiryQueue.append(name)
     quota.add(Self.size(name, operation), for: name.owner)
     operationHash &+= Self.hash(name, operation)
   }
 
-  private static func size(_ name: ScopedIdempotencyKey, _ operation: WriteRecord) -> Int {
+  private static func size(_ name: ScopedIdempotencyKey, _ operation: IdempotencyRecord) -> Int {
     let response = if case .encoded(let bytes) = operation.response { bytes.count } else { 0 }
     // 128 bytes of overhead for two arrays, the map entry and the queue entry.
     return name.bytes.count + response + 128
   }
 
-  private static func hash(_ name: ScopedIdempotencyKey, _ operation: WriteRecord) -> UInt64 {
+  private static func hash(_ name: ScopedIdempotencyKey, _ operation: IdempotencyRecord) -> UInt64 {
     var hash = StateHash(seed: 10)
     name.bytes.withUnsafeBytes { hash.combine($0) }
     hash.combine(operation.fingerprint)
@@ -242,15 +245,16 @@ extension IdempotencyTable {
   static let name = SnapshotTableTag.operations
   static let version: UInt8 = 1
 
-  private enum ResponseTag {
+  private enum CachedResponseTag {
     static let encoded: UInt8 = 1
     static let tooLarge: UInt8 = 2
     static let canceled: UInt8 = 3
-    /// Followed by the owner, then by the response's own tag.
+    /// Marks a record that belongs to a user. The user name is encoded next, followed by the actual
+    /// response tag.
     static let owned: UInt8 = 4
   }
 
-  /// One item for the clock and one per key.
+  /// The number of snapshot items: one for the table's clock, plus one per idempotency key.
   var itemCount: Int { 1 + operations.count }
 
   /// Writes keys oldest first, so that they expire in the same order after a restore.
@@ -263,24 +267,24 @@ extension IdempotencyTable {
         $0.write(operation.fingerprint)
         $0.write(operation.time)
         if let owner = name.owner {
-          $0.write(ResponseTag.owned)
+          $0.write(CachedResponseTag.owned)
           $0.write(text: owner)
         }
         switch operation.response {
         case .encoded(let bytes):
-          $0.write(ResponseTag.encoded)
+          $0.write(CachedResponseTag.encoded)
           $0.write(sized: bytes)
         case .tooLarge(let revision):
-          $0.write(ResponseTag.tooLarge)
+          $0.write(CachedResponseTag.tooLarge)
           $0.write(revision.number)
-        case .canceled: $0.write(ResponseTag.canceled)
+        case .canceled: $0.write(CachedResponseTag.canceled)
         }
       }
     }
   }
 
   mutating func restoreItem(from reader: inout ByteReader) throws(BinaryDecodingError) {
-    // Only the clock item is as short as 8 bytes.
+    // An 8-byte snapshot item is the table's clock; idempotency records are always longer.
     if reader.remaining == 8 {
       clock = try reader.readUInt64()
       guard operations.isEmpty, clock < 1 << 62 else {
@@ -293,16 +297,16 @@ extension IdempotencyTable {
     let time = try reader.readUInt64()
     var tag = try reader.readUInt8()
     var owner: String?
-    if tag == ResponseTag.owned {
+    if tag == CachedResponseTag.owned {
       owner = try reader.readText(limit: Limits.authNameBytes)
       tag = try reader.readUInt8()
     }
     let response: CachedResponse
     switch tag {
-    case ResponseTag.encoded:
+    case CachedResponseTag.encoded:
       response = .encoded(Array(try reader.readSized(limit: Limits.responseBytes)))
-    case ResponseTag.tooLarge: response = .tooLarge(Revision(try reader.readUInt64()))
-    case ResponseTag.canceled: response = .canceled
+    case CachedResponseTag.tooLarge: response = .tooLarge(Revision(try reader.readUInt64()))
+    case CachedResponseTag.canceled: response = .canceled
     default: throw .unknown("answer", value: UInt64(tag))
     }
     let name = ScopedIdempotencyKey(bytes, owner: owner)
@@ -310,16 +314,17 @@ extension IdempotencyTable {
       throw .inconsistent(
         "duplicate idempotency key, or too many keys, or one with an invalid owner or timestamp")
     }
-    add(name, WriteRecord(fingerprint: fingerprint, time: time, response: response))
+    add(name, IdempotencyRecord(fingerprint: fingerprint, time: time, response: response))
   }
 
-  /// Restores a duplicate of the last item (see `uniqueKeysLevel`). The overwritten record still
-  /// counts toward the hash and quota, as it does on nodes that applied the log.
+  /// Stores the most recently restored idempotency key a second time, reproducing a duplicate that
+  /// can occur below feature level 4. The overwritten record still counts toward the hash and
+  /// quota, so that the state matches nodes that applied the log.
   mutating func restoreDuplicate() throws(BinaryDecodingError) {
     guard let name = expiryQueue.last ?? nil, let operation = operations[name] else {
       throw .inconsistent("duplicate idempotency key clock")
     }
-    add(name, WriteRecord(fingerprint: 0, time: operation.time, response: .canceled))
+    add(name, IdempotencyRecord(fingerprint: 0, time: operation.time, response: .canceled))
     operations[name] = operation
   }
 }

@@ -14,7 +14,8 @@ extension Store {
       let result = executeCheckingLock(command)
       // Do not cache temporary rejections, such as a full quota: a retry may succeed.
       if case .refused(let rejection) = result.outcome, rejection.isTemporary { return result }
-      // A command that resolves its own idempotency key has already recorded that key.
+      // A `settle` command that targets its own idempotency key has already stored that key. Do not
+      // cache its result, which would store the key twice.
       if case .settle(key.name, _) = command.operation,
         contents.level >= IdempotencyTable.uniqueKeysLevel,
         contents.idempotency.contains(key.name, for: command.caller?.name, at: level)
@@ -75,8 +76,9 @@ extension StoreView {
     return found
   }
 
-  /// Whether the token in `lock` belongs to a current holder: one of the N oldest contenders, where
-  /// N is stored in the oldest contender's value.
+  /// Whether the fencing token in `lock` belongs to a current holder of the lock. The holders are
+  /// the N oldest contenders, where N (1 for a mutex, more for a semaphore) is stored in the oldest
+  /// contender's value.
   func isHeld(_ lock: LockGuard) -> Bool {
     var contenders: [VersionRecord] = []
     forEachLive(in: lock.places) { record in

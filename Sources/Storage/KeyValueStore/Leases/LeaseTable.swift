@@ -11,7 +11,7 @@ internal import RaftTypes
 /// ahead of real time, so a lease lasts at least its TTL.
 struct LeaseTable: StateTable {
   struct LeaseState: Sendable {
-    /// Milliseconds.
+    /// The lease's TTL in milliseconds.
     let timeToLive: UInt64
     /// The expiry time on the lease clock, in milliseconds.
     var expiry: UInt64
@@ -40,8 +40,8 @@ struct LeaseTable: StateTable {
   }
 
   private(set) var leases = ChunkedMap<UInt64, LeaseState>()
-  /// Every key that has a lease ID, including IDs that were never granted, which feature level 1
-  /// accepted.
+  /// The keys attached to each lease ID. Includes IDs that were never granted, because feature
+  /// level 1 did not validate lease IDs.
   private var attachments = ChunkedMap<KeyAttachment, Void>()
   /// The replicated lease clock, in milliseconds.
   private(set) var clock: UInt64 = 0
@@ -49,7 +49,8 @@ struct LeaseTable: StateTable {
   /// lazily, when its bucket is due. This index is not replicated.
   private var expiryBuckets = ChunkedMap<UInt64, [UInt64]>()
   private static let bucketDuration: UInt64 = 50
-  /// Remaining leases whose expiry this node proposed as leader, with the time of each proposal.
+  /// The leases that this node, as leader, proposed to expire and that still exist. Maps each lease
+  /// ID to the lease clock time of the proposal.
   private var proposedExpiries = ChunkedMap<UInt64, UInt64>()
   private var lastScanTime: UInt64 = 0
   private(set) var implicitCount = 0
@@ -79,7 +80,8 @@ struct LeaseTable: StateTable {
     if let requestedID, leases[requestedID.number] != nil {
       return .refused(.leaseExists(requestedID))
     }
-    // A client may already have chosen this ID explicitly.
+    // Skip generated IDs that are already in use, because clients may also choose their own lease
+    // IDs.
     var id = requestedID?.number ?? uniqueID
     while leases[id] != nil { id += 1 }
     let bounded = min(max(timeToLive, Limits.leaseTime.lowerBound), Limits.leaseTime.upperBound)
@@ -108,15 +110,17 @@ struct LeaseTable: StateTable {
     return timeToLive
   }
 
-  /// Adds `Limits.clockSlack`, by which the leader's lease clock may be ahead of the last logged
-  /// value.
+  /// The expiry time of a lease granted or renewed at `clock`. The leader's lease clock may be up
+  /// to `Limits.clockSlack` ahead of that logged value, so the slack is added to prevent early
+  /// expiry.
   private static func expiry(after timeToLive: UInt64, _ clock: UInt64) -> UInt64 {
     clock + Limits.clockSlack + timeToLive
   }
 
   private func expiry(after timeToLive: UInt64) -> UInt64 { Self.expiry(after: timeToLive, clock) }
 
-  /// Advances the lease clock. Also prunes old expiry buckets, because this runs on followers too.
+  /// Advances the lease clock and cleans up overdue expiry buckets. Followers never scan for
+  /// expired leases, so their buckets would otherwise accumulate.
   mutating func advanceClock(to time: UInt64) {
     clock = max(clock, time)
     var budget = Limits.leaseExpiryBatch
@@ -147,7 +151,8 @@ struct LeaseTable: StateTable {
     quota.add(-1, for: old.owner)
     proposedExpiries.remove(lease.number)
     if old.isImplicit { implicitCount -= 1 }
-    // Otherwise long-TTL leases that are revoked early would accumulate in `expiryBuckets`.
+    // Remove the ID from its expiry bucket now. Otherwise long-TTL leases that are revoked early
+    // would accumulate in `expiryBuckets`.
     let bucket = Self.bucket(of: old.expiry)
     let isEmpty = expiryBuckets.update(bucket) { ids in
       if ids.count <= Limits.expiryBucketSearch { ids.removeAll { $0 == lease.number } }
@@ -302,7 +307,7 @@ extension LeaseTable {
   static let name = SnapshotTableTag.leases
   static let version: UInt8 = 1
 
-  /// One item for the clock and one per lease.
+  /// The number of snapshot items: one for the lease clock, plus one per lease.
   var itemCount: Int { 1 + leases.count }
 
   func forEachItem(_ body: ((inout ByteWriter) -> Void) -> Void) {

@@ -17,8 +17,8 @@ extension Store {
     if contents.leases.implicitCount > 0 { detachedLeases.append(lease) }
   }
 
-  /// Removes implicit leases that have lost their last key. Runs after the whole command, because a
-  /// later step of a transaction may attach another key.
+  /// Removes leases that were created by a put with a TTL and no longer have any key. Runs after
+  /// the whole command, because a later step of a transaction may attach another key.
   mutating func removeEmptyImplicitLeases() {
     for id in detachedLeases where contents.leases.leases[id]?.isImplicit == true {
       if contents.firstKey(of: LeaseID(id), from: []) == nil {
@@ -57,7 +57,8 @@ extension Store {
     if holder.info.hasLease, contents.leases.leases[holder.lease] != nil {
       revoke([LeaseID(holder.lease)], at: revision)
     } else {
-      // The lock key has no lease, so it was written directly.
+      // The lock key has no lease to revoke (a client wrote it with a plain put), so delete the key
+      // itself.
       var tombstoneBudget = Int.max
       let key = Delete(range: .key(Array(holder.key)[...]))
       _ = remove(key, at: revision, tombstoneBudget: &tombstoneBudget)

@@ -3,8 +3,9 @@ package import ClientProtocol
 internal import Determinism
 internal import RaftTypes
 
-// Looks up the live keys of a lease. `LeaseTable` attachments are only hints: a range deletion
-// leaves stale ones until compaction, while a restored snapshot has none.
+// Looks up the keys attached to a lease. Each key listed in `LeaseTable` is checked against the
+// live tree: after a range deletion, the table lists deleted keys until compaction, except on a
+// node that restored a snapshot.
 extension StoreView {
   /// The lease's first live key at or after `start`. A deleted range is skipped in one step.
   func firstKey(of lease: LeaseID, from start: Bytes) -> Bytes? {

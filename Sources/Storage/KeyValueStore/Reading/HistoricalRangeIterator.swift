@@ -21,7 +21,7 @@ struct HistoricalRangeIterator {
     }
   }
 
-  /// The next key's version; nil at the end.
+  /// Returns the next key's record as of the requested revision, or nil at the end of the range.
   mutating func next() -> VersionRecord? {
     while var cursor = cursors.popLast() {
       let newest = cursor.record

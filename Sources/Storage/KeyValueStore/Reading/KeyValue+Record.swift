@@ -2,10 +2,10 @@ internal import BinaryCodec
 internal import ClientProtocol
 
 extension KeyValue {
-  /// A copy of a record: key and value share one buffer.
+  /// Copies a stored record, using a single allocation for its key and value.
   init(_ record: VersionRecord) {
-    // With zero capacity, the initializer would write to the empty array storage that all threads
-    // share.
+    // Allocate at least one byte. With zero capacity, this `Array` initializer writes to the
+    // empty-array storage that all threads share, which is a data race.
     let bytes = [UInt8](unsafeUninitializedCapacity: max(1, record.byteCount)) { target, count in
       record.copyBytes(to: target, from: 0)
       count = record.byteCount

@@ -61,13 +61,15 @@ extension Comparison {
   /// Whether evaluating the comparison may visit every key in its range.
   var mayScan: Bool {
     if case .single = range.end { return false }
-    // This fails at the first newer key, which the tree finds directly.
+    // A `modRevision <` comparison needs no scan: the tree skips subtrees that have only older
+    // keys, and the first newer key fails the comparison.
     if case (.modRevision, .less) = (target, relation) { return false }
     return minFailingRevision < .max
   }
 
-  /// The comparison holds for every key last modified before this revision. This avoids a scan for
-  /// the common checks: whether a range has keys, and whether any has changed.
+  /// The lowest mod revision at which a key could fail this comparison; older keys need not be
+  /// visited. This avoids a scan for the common checks of whether a range has keys and whether any
+  /// of them has changed.
   fileprivate var minFailingRevision: UInt64 {
     switch (target, relation) {
     case (.version(0), .notEqual), (.version(0), .greater): .max
@@ -107,7 +109,8 @@ extension Comparison {
 }
 
 extension Comparison.Relation {
-  /// - Parameter order: negative, zero or positive as the property is less, equal or greater.
+  /// - Parameter order: negative, zero or positive if the key's field is less than, equal to or
+  ///   greater than the comparison's operand.
   fileprivate func holds(_ order: Int) -> Bool {
     switch self {
     case .equal: order == 0

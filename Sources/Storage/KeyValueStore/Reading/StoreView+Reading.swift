@@ -15,13 +15,14 @@ extension StoreView {
     {
       return get(query.range.start)
     }
-    var budget = PageBudget.page
+    var budget = RangeResultBudget.page
     return page(query, newest: revision, &budget)
   }
 
   /// - Parameter newest: the revision of the live keys. Inside a transaction that has already
   ///   written, this is the store's next revision.
-  func page(_ query: RangeQuery, newest: Revision, _ budget: inout PageBudget) -> RangeResult {
+  func page(_ query: RangeQuery, newest: Revision, _ budget: inout RangeResultBudget) -> RangeResult
+  {
     guard let old = query.revision, old < newest else {
       return newestPage(query, at: newest, &budget)
     }
@@ -83,17 +84,17 @@ extension StoreView {
 
   /// A page of the live keys, reported as being at `revision`.
   private func newestPage(
-    _ query: RangeQuery, at revision: Revision, _ budget: inout PageBudget
+    _ query: RangeQuery, at revision: Revision, _ budget: inout RangeResultBudget
   ) -> RangeResult {
     if case .single = query.range.end, query.after == nil {
       let record = query.range.start.withUnsafeBytes { live.find(KeyPosition($0)) }
-      var page = PageBuilder(query, budget)
+      var page = RangeResultBuilder(query, budget)
       if page.wantsItems { page.more = record.map { !page.add($0) } ?? false }
       return page.finish(count: record == nil ? 0 : 1, revision: revision, &budget)
     }
     return query.withBounds { [live] range, rest in
       let count = live.count(in: range)
-      var page = PageBuilder(query, budget)
+      var page = RangeResultBuilder(query, budget)
       if page.wantsItems {
         var remaining = live.count(in: rest)
         var cursor = TreeCursor(live, in: rest, order: query.order)
@@ -111,13 +112,14 @@ extension StoreView {
   ///
   /// Only the first page counts the range, because counting visits every changed key.
   private func historicalPage(
-    _ query: RangeQuery, at revision: Revision, _ budget: inout PageBudget
+    _ query: RangeQuery, at revision: Revision, _ budget: inout RangeResultBudget
   ) -> RangeResult {
     query.withBounds { range, rest in
-      var page = PageBuilder(query, budget)
+      var page = RangeResultBuilder(query, budget)
       let count = query.after == nil || !page.wantsItems ? count(in: range, at: revision) : 0
       var scan = HistoricalRangeIterator(self, rest, at: revision, order: query.order)
-      // Stop at the last match, to avoid scanning many keys that were created later.
+      // Stop once all keys that existed at `revision` are found, to avoid scanning the rest of the
+      // range, whose keys were created later.
       var remaining = query.after == nil ? count : .max
       while remaining > 0, page.wantsItems, !page.more, let record = scan.next() {
         remaining -= 1

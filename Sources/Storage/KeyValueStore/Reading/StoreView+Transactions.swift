@@ -2,21 +2,24 @@ package import ClientProtocol
 
 // Read-only transactions, which need no log entry.
 extension StoreView {
-  /// The result that the transaction would have as the next entry.
-  /// - Precondition: it is read-only.
+  /// Evaluates a transaction against this view, with the same result as if it were applied as the
+  /// next log entry.
+  /// - Precondition: the transaction is read-only.
   package func evaluate(_ transaction: Transaction) -> CommandResult {
     do throws(StoreRejection) {
       try checkVisits(of: transaction, includingHistory: true)
       let plan = TransactionPlan(transaction, on: self)
       try plan.check(against: self)
-      var budget = PageBudget.page
+      var budget = RangeResultBudget.page
       return CommandResult(revision: revision, outcome: .transaction(evaluate(plan, &budget)))
     } catch {
       return CommandResult(revision: revision, outcome: .refused(error))
     }
   }
 
-  private func evaluate(_ plan: TransactionPlan, _ budget: inout PageBudget) -> TransactionResult {
+  private func evaluate(_ plan: TransactionPlan, _ budget: inout RangeResultBudget)
+    -> TransactionResult
+  {
     var nested = plan.inner.makeIterator()
     let results = plan.steps.map { step -> TransactionResult.StepResult in
       if case .range(let query) = step { return .range(page(query, newest: revision, &budget)) }

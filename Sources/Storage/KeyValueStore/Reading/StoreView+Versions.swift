@@ -1,27 +1,28 @@
 internal import RaftTypes
 
 extension StoreView {
-  /// The version that `record` superseded, if this view has it.
+  /// The previous version of `record`'s key, or nil if there is none or compaction dropped it
+  /// before this view was created.
   ///
-  /// A version dropped before the view was created may be unlinked by another thread at any time,
-  /// so its link is never followed.
+  /// Another thread may free a dropped version at any time, so the link to it is never read.
   func predecessor(of record: VersionRecord) -> VersionRecord? {
     unretainedPredecessor(of: record)?.takeUnretainedValue()
   }
 
   /// Like `predecessor(of:)`, but unretained. Valid as long as this view and `record` are alive.
   func unretainedPredecessor(of record: VersionRecord) -> Unmanaged<VersionRecord>? {
-    // Version 1 of a key can only follow a tombstone, and tombstones are never unlinked. An
-    // imported version can follow a tombstone or a value.
+    // The link of a key's version 1 is always safe to read: it can only point to a tombstone, and
+    // such links are never cleared. A version imported from another store gives no such guarantee,
+    // because it can follow a tombstone or a value.
     let isImported = record.info.versionEncoding == .imported
     let isFirst = record.version == 1 && !isImported
-    guard isFirst || keeps(GarbageQueue.Item(record: record, target: .superseded)) else {
+    guard isFirst || keeps(GarbageQueue.ObsoleteVersion(record: record, target: .superseded)) else {
       return nil
     }
     guard isFirst || isImported else { return record.unretainedSuperseded }
     return record.unretainedSuperseded.flatMap { link in
       let isKept = link._withUnsafeGuaranteedRef { older in
-        !older.isTombstone || keeps(GarbageQueue.Item(record: older, target: .tombstone))
+        !older.isTombstone || keeps(GarbageQueue.ObsoleteVersion(record: older, target: .tombstone))
       }
       return isKept ? link : nil
     }
@@ -59,8 +60,9 @@ extension StoreView {
     return true
   }
 
-  // Versions are dropped in `GarbageQueue` order, so exactly those after `lastDropped` are kept.
-  private func keeps(_ item: GarbageQueue.Item) -> Bool {
+  // Whether compaction had not yet dropped `item` when this view was created. Versions are dropped
+  // in `GarbageQueue` order, so exactly those after `lastDropped` remain.
+  private func keeps(_ item: GarbageQueue.ObsoleteVersion) -> Bool {
     lastDropped.map { $0.precedes(item) } ?? true
   }
 }

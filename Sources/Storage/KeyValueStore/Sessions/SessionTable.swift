@@ -15,7 +15,7 @@ struct SessionTable: StateTable {
   static let name = SnapshotTableTag.sessions
   static let version: UInt8 = 1
 
-  private(set) var sessions = SortedMap<UInt64, Session>()
+  private(set) var sessions = SortedMap<UInt64, ClientSessionState>()
   /// Sum of the sessions' hashes.
   private(set) var stateHash: UInt64 = 0
 
@@ -78,7 +78,7 @@ struct SessionTable: StateTable {
       }
       let lifetime = min(
         max(timeToLive, Limits.sessionLifetime.lowerBound), Limits.sessionLifetime.upperBound)
-      replace(Session(id: uniqueID, timeToLive: lifetime, lastUse: time, owner: user))
+      replace(ClientSessionState(id: uniqueID, timeToLive: lifetime, lastUse: time, owner: user))
       return .session(uniqueID)
     case .renew(let id), .close(let id):
       if isOwned(id, butNotBy: user) { return .refused(.forbidden(.ownership)) }
@@ -109,10 +109,10 @@ struct SessionTable: StateTable {
   }
 
   /// Restores a session from a snapshot. IDs must ascend.
-  mutating func restore(_ session: Session) { replace(session) }
+  mutating func restore(_ session: ClientSessionState) { replace(session) }
 
   // Refreshes and returns the session. An expired session is removed and yields nil.
-  private mutating func touch(_ id: UInt64, at time: LogTime) -> Session? {
+  private mutating func touch(_ id: UInt64, at time: LogTime) -> ClientSessionState? {
     guard var session = sessions[id] else { return nil }
     guard !session.isExpired(at: time) else {
       remove(id)
@@ -123,7 +123,7 @@ struct SessionTable: StateTable {
     return session
   }
 
-  private mutating func replace(_ session: Session) {
+  private mutating func replace(_ session: ClientSessionState) {
     if let old = sessions[session.id] { stateHash &-= old.stateHash }
     stateHash &+= session.stateHash
     sessions[session.id] = session

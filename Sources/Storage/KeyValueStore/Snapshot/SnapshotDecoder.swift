@@ -7,9 +7,9 @@ internal import RaftTypes
 /// sessions and the state hash. Malformed input never traps. Memory overhead is bounded by one
 /// chunk plus one record or table item.
 public struct SnapshotDecoder: ~Copyable, Sendable {
-  private enum Stage {
+  private enum ParsingState {
     case header
-    /// The untagged session table of feature level 1.
+    /// Reading the session table of a feature level 1 snapshot, which has no table tags.
     case legacySessions(remaining: Int)
     case table
     case items(SnapshotTableTag, version: UInt8, remaining: Int)
@@ -17,13 +17,13 @@ public struct SnapshotDecoder: ~Copyable, Sendable {
     case done
   }
 
-  private var stage = Stage.header
-  private var builder = SnapshotBuilder()
+  private var stage = ParsingState.header
+  private var builder = RestoredStoreBuilder()
   private var pending: [UInt8] = []
-  /// Table tags must ascend, which rules out duplicates.
+  /// The tag of the last table read. Tags must ascend, so that no table can appear twice.
   private var lastTable: UInt8 = 0
-  /// The last idempotency record read, including its length prefix. Set while a duplicate may
-  /// follow.
+  /// The raw bytes of the last idempotency record, including its length prefix. Kept to detect a
+  /// repeated record, which snapshots below feature level 4 can contain.
   private var lastOperation: Bytes?
 
   public init() {}

@@ -94,11 +94,11 @@ public struct SnapshotEncoder: Sequence, IteratorProtocol, @unchecked Sendable {
         SnapshotFormat.write($0, isNewest: version.isNewest, to: &writer)
       }
     } else if deletions < view.deletions.deletions.count {
-      writer.write(SnapshotFormat.Tag.deletion)
+      writer.write(SnapshotFormat.RecordTag.deletion)
       versions = VersionIterator(view, of: view.deletions.deletions[deletions])
       deletions += 1
     } else {
-      writer.write(SnapshotFormat.Tag.end)
+      writer.write(SnapshotFormat.RecordTag.end)
       writer.write(UInt64(view.live.count))
       writer.write(UInt64(view.historyCount))
       writer.write(view.stateHash)

@@ -32,7 +32,7 @@ enum SnapshotFormat {
 
   static func version(at level: FeatureLevel) -> UInt8 { level > .first ? version : legacyVersion }
 
-  enum Tag {
+  enum RecordTag {
     static let end: UInt8 = 0
     static let live: UInt8 = 1
     static let superseded: UInt8 = 2
@@ -42,11 +42,12 @@ enum SnapshotFormat {
     static let isImported: UInt8 = 32
   }
 
-  enum ResponseTag {
+  enum CachedResponseTag {
     static let none: UInt8 = 0
     static let encoded: UInt8 = 1
     static let tooLarge: UInt8 = 2
-    /// Followed by the owner, then by the response's own tag.
+    /// Marks a session that belongs to a user. The user name is encoded next, followed by the
+    /// actual response tag.
     static let owned: UInt8 = 3
   }
 
@@ -54,39 +55,41 @@ enum SnapshotFormat {
   ///
   ///     id u64 | time to live u64 | last use u64 | last sequence u64 | [3 | owner] |
   ///     response u8 (0 none, 1 bytes, 2 revision u64)
-  static func write(_ session: Session, to writer: inout ByteWriter) {
+  static func write(_ session: ClientSessionState, to writer: inout ByteWriter) {
     writer.write(session.id)
     writer.write(session.timeToLive)
     writer.write(session.lastUse.milliseconds)
     writer.write(session.lastSequence)
     if let owner = session.owner {
-      writer.write(ResponseTag.owned)
+      writer.write(CachedResponseTag.owned)
       writer.write(text: owner)
     }
     switch session.response {
-    case nil: writer.write(ResponseTag.none)
+    case nil: writer.write(CachedResponseTag.none)
     case .encoded(let bytes):
-      writer.write(ResponseTag.encoded)
+      writer.write(CachedResponseTag.encoded)
       writer.write(sized: bytes)
     case .tooLarge(let revision):
-      writer.write(ResponseTag.tooLarge)
+      writer.write(CachedResponseTag.tooLarge)
       writer.write(revision.number)
     }
   }
 
-  static func readSession(from reader: inout ByteReader) throws(BinaryDecodingError) -> Session {
-    var session = Session(
+  static func readSession(from reader: inout ByteReader) throws(BinaryDecodingError)
+    -> ClientSessionState
+  {
+    var session = ClientSessionState(
       id: try reader.readUInt64(), timeToLive: try reader.readUInt64(),
       lastUse: LogTime(milliseconds: try reader.readUInt64()))
     session.lastSequence = try reader.readUInt64()
     var tag = try reader.readUInt8()
-    if tag == ResponseTag.owned {
+    if tag == CachedResponseTag.owned {
       session.owner = try reader.readText(limit: Limits.authNameBytes)
       tag = try reader.readUInt8()
     }
     switch tag {
-    case ResponseTag.none: session.response = nil
-    case ResponseTag.encoded:
+    case CachedResponseTag.none: session.response = nil
+    case CachedResponseTag.encoded:
       let bytes = try reader.readSized(limit: Limits.responseBytes)
       do {
         _ = try CommandResult(decoding: bytes)
@@ -94,17 +97,17 @@ enum SnapshotFormat {
         throw .inconsistent("a stored response is corrupt: \(error)")
       }
       session.response = .encoded(Array(bytes))
-    case ResponseTag.tooLarge:
+    case CachedResponseTag.tooLarge:
       session.response = .tooLarge(Revision(try reader.readUInt64()))
     default: throw .unknown("answer", value: UInt64(tag))
     }
     return session
   }
 
-  /// ```
-  /// forgotten u64 | count u32 | by term:
-  ///   term u64 | claim (version 1) | claimed u64 | held u8 [u64] | released u8 [u64]
-  /// ```
+  /// Encodes the history of virtual IP claims:
+  ///
+  ///     history.forgotten u64 | claim count u32 | for each claim, in term order:
+  ///     term u64 | claim (version 1) | claimed u64 | held u8 [u64] | released u8 [u64]
   static func write(_ history: VIPClaimHistory, to writer: inout ByteWriter) {
     writer.write(history.forgotten.nanoseconds)
     writer.write(UInt32(history.entries.count))
@@ -149,10 +152,11 @@ enum SnapshotFormat {
 
   static func write(_ record: VersionRecord, isNewest: Bool, to writer: inout ByteWriter) {
     let info = record.info
-    let tag = info.isTombstone ? Tag.tombstone : isNewest ? Tag.live : Tag.superseded
+    let tag =
+      info.isTombstone ? RecordTag.tombstone : isNewest ? RecordTag.live : RecordTag.superseded
     let flags =
-      (info.order == 0 ? 0 : Tag.hasOrder)
-      | (info.versionEncoding == .imported ? Tag.isImported : 0)
+      (info.order == 0 ? 0 : RecordTag.hasOrder)
+      | (info.versionEncoding == .imported ? RecordTag.isImported : 0)
     writer.write(tag | flags)
     writer.write(sized: record.key)
     writer.write(info.modRevision)
@@ -169,17 +173,17 @@ enum SnapshotFormat {
   static func record(
     in bytes: UnsafeRawBufferPointer, at offset: Int
   ) throws(BinaryDecodingError) -> (record: VersionRecord, tag: UInt8, end: Int)? {
-    guard offset < bytes.count, bytes[offset] != Tag.end else { return nil }
-    let flags = bytes[offset] & (Tag.hasOrder | Tag.isImported)
+    guard offset < bytes.count, bytes[offset] != RecordTag.end else { return nil }
+    let flags = bytes[offset] & (RecordTag.hasOrder | RecordTag.isImported)
     let tag = bytes[offset] ^ flags
-    guard (Tag.live...Tag.tombstone).contains(tag) else {
+    guard (RecordTag.live...RecordTag.tombstone).contains(tag) else {
       throw .unknown("record", value: UInt64(bytes[offset]))
     }
     var end = offset + 1
     guard let key = try field(in: bytes, at: &end), let modRevision = number(in: bytes, at: &end)
     else { return nil }
     var order: UInt16 = 0
-    if flags & Tag.hasOrder != 0 {
+    if flags & RecordTag.hasOrder != 0 {
       guard bytes.count - end >= 2 else { return nil }
       order = UInt16(littleEndian: bytes.loadUnaligned(fromByteOffset: end, as: UInt16.self))
       end += 2
@@ -187,8 +191,8 @@ enum SnapshotFormat {
         throw .inconsistent("a record's order")
       }
     }
-    if tag == Tag.tombstone {
-      guard flags & Tag.isImported == 0 else { throw .inconsistent("an imported deletion") }
+    if tag == RecordTag.tombstone {
+      guard flags & RecordTag.isImported == 0 else { throw .inconsistent("an imported deletion") }
       return (VersionRecord.tombstone(key: key, at: modRevision, order: order), tag, end)
     }
     guard let value = try field(in: bytes, at: &end),
@@ -197,7 +201,7 @@ enum SnapshotFormat {
     else { return nil }
     let record = VersionRecord.make(
       key: key, value: value, createRevision: createRevision, modRevision: modRevision,
-      version: version, lease: lease, order: order, isImported: flags & Tag.isImported != 0)
+      version: version, lease: lease, order: order, isImported: flags & RecordTag.isImported != 0)
     return (record, tag, end)
   }
 

@@ -6,14 +6,14 @@ internal import CPrefetch
 /// lockstep, prefetching one version of each before reading any. Records are not retained, which
 /// would write to each one; the view keeps them alive.
 struct VersionIterator {
-  struct Version {
-    /// Valid as long as the iterator is alive.
+  struct KeyVersion {
+    /// An unretained reference to the record, valid as long as the iterator is alive.
     let record: Unmanaged<VersionRecord>
     /// Whether this is the key's latest version.
     let isNewest: Bool
   }
 
-  private struct ChainLink {
+  private struct VersionChainNode {
     let record: Unmanaged<VersionRecord>
     /// The index of the record's key in this batch.
     let key: Int32
@@ -21,14 +21,15 @@ struct VersionIterator {
     let newer: Int32
   }
 
-  /// Keys per batch: one full leaf, whose prefetched lines fit in the L1 cache.
+  /// The number of keys whose versions are prefetched together: one full B+tree leaf, whose
+  /// prefetched cache lines fit in the L1 cache.
   private static let batchSize = 64
   private static let cacheLineSize = 64
 
   private let view: StoreView
   private var live: TreeCursor
   private var tombstones: TreeCursor
-  private var links: [ChainLink] = []
+  private var links: [VersionChainNode] = []
   /// For each key in the batch, the index in `links` of its oldest version.
   private var oldest: [Int32] = []
   private var keysDone = 0
@@ -48,7 +49,7 @@ struct VersionIterator {
   }
 
   /// The next version, or nil at the end.
-  mutating func next() -> Version? {
+  mutating func next() -> KeyVersion? {
     if nextLink < 0 {
       if keysDone == oldest.count { loadBatch() }
       guard keysDone < oldest.count else { return nil }
@@ -57,7 +58,7 @@ struct VersionIterator {
     }
     let link = links[Int(nextLink)]
     nextLink = link.newer
-    return Version(record: link.record, isNewest: link.newer < 0)
+    return KeyVersion(record: link.record, isNewest: link.newer < 0)
   }
 
   /// Finds all versions of the next keys.
@@ -88,7 +89,7 @@ struct VersionIterator {
 
   private mutating func append(_ record: Unmanaged<VersionRecord>, key: Int32, newer: Int32) {
     quoin_prefetch(record.toOpaque())
-    links.append(ChainLink(record: record, key: key, newer: newer))
+    links.append(VersionChainNode(record: record, key: key, newer: newer))
   }
 
   private static func prefetchBody(of record: VersionRecord) {

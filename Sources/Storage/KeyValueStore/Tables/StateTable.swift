@@ -9,10 +9,11 @@ protocol StateTable: Sendable {
   static var name: SnapshotTableTag { get }
   /// The version of the item encoding. A table must be able to read every released version.
   static var version: UInt8 { get }
-  /// Equal on all replicas at equal applied index.
+  /// A hash of the table's contents, equal on all replicas at the same applied index.
   var stateHash: UInt64 { get }
   var itemCount: Int { get }
-  /// Calls `body` with the bytes of each item, in an order that depends on the state alone.
+  /// Calls `body` once per snapshot item, with a closure that encodes the item. The order must be
+  /// the same on all replicas.
   func forEachItem(_ body: ((inout ByteWriter) -> Void) -> Void)
 }
 
@@ -27,8 +28,9 @@ enum SnapshotTableTag: UInt8, CaseIterable {
   case rights = 7
   case services = 32
 
-  /// The maximum item size in a snapshot. A role is one item with all its permissions, whose size
-  /// release 0.2.0 did not limit, so only the 32-bit length bounds it.
+  /// The maximum size in bytes of one snapshot item of this table. Auth items are bounded only by
+  /// their 32-bit length field, because a role is encoded as one item and release 0.2.0 did not
+  /// limit the size of its permissions.
   var itemBytes: Int { self == .rights ? Int(UInt32.max) : Limits.fieldBytes }
 }
 
@@ -77,7 +79,8 @@ extension StoreView {
     }
   }
 
-  /// Completes a table after its last item.
+  /// Recomputes a table's cached hash, if it has one, after its last item is restored from a
+  /// snapshot.
   mutating func finishRestoring(_ name: SnapshotTableTag) {
     switch name {
     case .rights: auth.rehash()
@@ -86,7 +89,7 @@ extension StoreView {
     }
   }
 
-  mutating func restore(_ session: Session) throws(BinaryDecodingError) {
+  mutating func restore(_ session: ClientSessionState) throws(BinaryDecodingError) {
     guard session.id > sessions.sessions.keys.last ?? 0, session.id <= uniqueID,
       Limits.sessionLifetime.contains(session.timeToLive), session.lastUse <= appliedTime
     else { throw .inconsistent("session \(session.id) is invalid") }

@@ -13,7 +13,8 @@ extension VIPClaimHistory: StateTable {
     body { SnapshotFormat.write(self, to: &$0) }
   }
 
-  /// Covers every claim, including when it was held and released.
+  /// A hash of all virtual IP claims, including the times at which the address was acquired and
+  /// released.
   var stateHash: UInt64 {
     var hash = StateHash(seed: 4)
     hash.combine(UInt64(entries.count))

@@ -10,7 +10,7 @@ internal import RaftTypes
 struct RevisionTimeTable: StateTable {
   struct Timestamp: Sendable {
     let second: UInt64
-    /// The last revision written in that second.
+    /// The last revision written during `second`.
     let revision: UInt64
   }
 

@@ -1,7 +1,7 @@
 struct BTreeNodeHeader {
   /// The number of records in a leaf, or of children in a branch.
   var count: Int
-  /// Zero for a leaf.
+  /// The node's height in the tree: 0 for a leaf.
   let height: Int
   /// The length of the prefix common to all keys in this subtree, derived from its separators.
   /// Comparisons skip these bytes.
@@ -20,8 +20,8 @@ struct BTreeNodeHeader {
 ///     leaf    keyPrefixes | records
 ///     branch  keyPrefixes | separators | children | childStats
 final class BTreeNode: ManagedBuffer<BTreeNodeHeader, UInt64> {
-  /// 64 key prefixes fill 8 cache lines, of which a search touches about 4. Copying a leaf costs 1
-  /// KiB and 64 retains.
+  /// The maximum number of records or children per node. 64 key prefixes fill 8 cache lines, of
+  /// which a search touches about 4. Copying a leaf costs 1 KiB and 64 retains.
   static let capacity = 64
 
   static func make(height: Int, skip: Int) -> BTreeNode {
@@ -49,8 +49,8 @@ final class BTreeNode: ManagedBuffer<BTreeNodeHeader, UInt64> {
     }
   }
 
-  /// `header`, read and written through its address: as a stored property of a class it would be
-  /// checked for exclusive access at run time, which costs as much as the search of a node.
+  /// The node's header, accessed through a pointer. Using `ManagedBuffer.header` would add a
+  /// runtime exclusivity check that costs as much as searching the node.
   var info: BTreeNodeHeader {
     get { withUnsafeMutablePointerToHeader { $0.pointee } }
     set { withUnsafeMutablePointerToHeader { $0.pointee = newValue } }
@@ -60,7 +60,8 @@ final class BTreeNode: ManagedBuffer<BTreeNodeHeader, UInt64> {
   var count: Int { info.count }
   var isFull: Bool { info.count == BTreeNode.capacity }
 
-  // The pointer is valid while the node is alive. Every caller retains the node or its tree.
+  // A pointer to one of the arrays stored inline in this node. It is valid while the node is alive;
+  // every caller retains the node or its tree.
   private func region<Value>(_ number: Int, of type: Value.Type) -> UnsafeMutablePointer<Value> {
     withUnsafeMutablePointerToElements {
       UnsafeMutableRawPointer($0 + number * BTreeNode.capacity).assumingMemoryBound(to: type)
@@ -72,26 +73,28 @@ final class BTreeNode: ManagedBuffer<BTreeNodeHeader, UInt64> {
   var children: UnsafeMutablePointer<BTreeNode> { region(2, of: BTreeNode.self) }
   var childStats: UnsafeMutablePointer<SubtreeStats> { region(3, of: SubtreeStats.self) }
 
-  // A strong reference and an unmanaged one have the same layout: one word.
+  // Loads a child without retaining it. Reinterpreting the memory is safe because strong and
+  // `Unmanaged` references have the same one-word layout.
   func unretainedChild(at index: Int) -> Unmanaged<BTreeNode> {
     UnsafeRawPointer(children).load(
       fromByteOffset: index * MemoryLayout<Unmanaged<BTreeNode>>.stride,
       as: Unmanaged<BTreeNode>.self)
   }
 
-  /// Valid while this leaf holds the record.
+  /// The record at `index`, unretained. Valid only while the record stays in this leaf.
   func unretainedRecord(at index: Int) -> Unmanaged<VersionRecord> {
     UnsafeRawPointer(records).load(
       fromByteOffset: index * MemoryLayout<Unmanaged<VersionRecord>>.stride,
       as: Unmanaged<VersionRecord>.self)
   }
 
-  /// Valid while this leaf holds the record.
+  /// A pointer to the key of the record at `index`. Valid only while the record stays in this leaf.
   func keyOfRecord(at index: Int) -> UnsafeRawBufferPointer {
     unretainedRecord(at: index)._withUnsafeGuaranteedRef { $0.key }
   }
 
-  /// Valid while this leaf holds the record.
+  /// The key and revision of the record at `index`. The key is borrowed, and valid only while the
+  /// record stays in this leaf.
   func positionOfRecord(at index: Int) -> KeyPosition {
     unretainedRecord(at: index)._withUnsafeGuaranteedRef { $0.position }
   }
@@ -102,7 +105,8 @@ final class BTreeNode: ManagedBuffer<BTreeNodeHeader, UInt64> {
       as: Unmanaged<SeparatorKey>.self)
   }
 
-  /// Valid while this branch holds the separator.
+  /// The key and revision of the separator at `index`. The key is borrowed, and valid only while
+  /// the separator stays in this node.
   func positionOfSeparator(at index: Int) -> KeyPosition {
     unretainedSeparator(at: index)._withUnsafeGuaranteedRef { $0.position }
   }

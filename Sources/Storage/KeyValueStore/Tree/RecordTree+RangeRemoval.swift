@@ -1,5 +1,5 @@
 extension RecordTree {
-  private enum Edge { case left, right }
+  private enum TreeSide { case left, right }
 
   /// Removes the records in `bounds` and returns them as a separate tree.
   ///
@@ -81,8 +81,9 @@ extension RecordTree {
     return SeparatorKey.between(last.position, first.position)
   }
 
-  /// Rebuilds the key prefixes along tree edges that a split has exposed.
-  private mutating func rebuildPrefixes(_ edges: [Edge]) {
+  /// Recomputes the cached key prefixes of the leftmost or rightmost nodes, whose key bounds
+  /// changed when the tree was split.
+  private mutating func rebuildPrefixes(_ edges: [TreeSide]) {
     for edge in edges { Self.rebuildPrefixes(edge, of: &root, low: nil, high: nil) }
     collapse()
   }
@@ -93,7 +94,7 @@ extension RecordTree {
   }
 
   private static func rebuildPrefixes(
-    _ edge: Edge, of node: inout BTreeNode, low: UnsafePointer<SeparatorKey>?,
+    _ edge: TreeSide, of node: inout BTreeNode, low: UnsafePointer<SeparatorKey>?,
     high: UnsafePointer<SeparatorKey>?
   ) {
     if !isKnownUniquelyReferenced(&node) { node = node.copy() }
@@ -104,7 +105,7 @@ extension RecordTree {
   }
 
   private static func rebuildPrefixes(
-    _ edge: Edge, ofChild index: Int, of node: BTreeNode, low: UnsafePointer<SeparatorKey>?,
+    _ edge: TreeSide, ofChild index: Int, of node: BTreeNode, low: UnsafePointer<SeparatorKey>?,
     high: UnsafePointer<SeparatorKey>?
   ) {
     let (low, high) = separators(ofChild: index, of: node, low: low, high: high)

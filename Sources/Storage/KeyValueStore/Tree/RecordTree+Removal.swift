@@ -1,5 +1,6 @@
 extension RecordTree {
-  /// A node with fewer entries is merged with a sibling if their total is at most `mergeThreshold`.
+  /// A node with fewer entries than this is merged with a sibling, provided that together they have
+  /// at most `mergeThreshold` entries.
   private static let underflowThreshold = BTreeNode.capacity / 4
   private static let mergeThreshold = BTreeNode.capacity * 3 / 4
 
@@ -8,7 +9,8 @@ extension RecordTree {
     guard find(position) != nil else { return nil }
     let removed = Self.remove(position, from: &root, low: nil, high: nil)
     while !root.isLeaf, root.count == 1 { root = root.children[0] }
-    // Range removals can leave adjacent underfull nodes that all become empty.
+    // Reset a tree that has no records but still has branch nodes. This can happen because range
+    // removals leave underfull nodes unmerged.
     if !root.isLeaf, root.recordCount == 0 { self = RecordTree() }
     return removed
   }

@@ -20,7 +20,7 @@ struct RecordTree: @unchecked Sendable {
 
   var first: VersionRecord? { TreeCursor(self, from: .start).record }
 
-  /// The record of the position's key.
+  /// Returns the record whose key is `position.key`, or nil if there is none.
   func find(_ position: KeyPosition) -> VersionRecord? {
     var node = Unmanaged.passUnretained(root)
     while !node.isLeaf { node = node.child(at: node.child(of: position)) }

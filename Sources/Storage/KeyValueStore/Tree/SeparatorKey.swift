@@ -31,7 +31,8 @@ final class SeparatorKey: ManagedBuffer<SeparatorKeyHeader, UInt8> {
   // Reads the header through a pointer to avoid runtime exclusivity checks.
   private var info: SeparatorKeyHeader { withUnsafeMutablePointerToHeader { $0.pointee } }
 
-  /// Valid as long as the separator is alive.
+  /// The separator's key and revision. The key is borrowed, and valid only while the separator is
+  /// alive.
   var position: KeyPosition {
     let start = withUnsafeMutablePointerToElements { UnsafeRawPointer($0) }
     return KeyPosition(

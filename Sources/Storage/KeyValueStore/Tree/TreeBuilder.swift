@@ -4,14 +4,14 @@
 /// `@unchecked Sendable` is safe because nodes under construction are not shared.
 struct TreeBuilder: ~Copyable, @unchecked Sendable {
   /// A node being filled, and its lower separator, which is nil at the tree's left edge.
-  private struct OpenNode {
+  private struct PartiallyFilledNode {
     var node: BTreeNode
     var low: SeparatorKey?
   }
 
-  private var leaf = OpenNode(node: BTreeNode.make(height: 0, skip: 0))
+  private var leaf = PartiallyFilledNode(node: BTreeNode.make(height: 0, skip: 0))
   /// The rightmost branch of each height, from 1 up.
-  private var branches: [OpenNode] = []
+  private var branches: [PartiallyFilledNode] = []
   private(set) var count = 0
 
   /// Appends a record, which must sort after all previous ones.
@@ -20,7 +20,7 @@ struct TreeBuilder: ~Copyable, @unchecked Sendable {
       let last = leaf.node.records[BTreeNode.capacity - 1].position
       let separator = SeparatorKey.between(last, record.position)
       let full = leaf
-      leaf = OpenNode(node: BTreeNode.make(height: 0, skip: 0), low: separator)
+      leaf = PartiallyFilledNode(node: BTreeNode.make(height: 0, skip: 0), low: separator)
       close(full, before: separator)
     }
     let index = leaf.node.count
@@ -46,8 +46,9 @@ struct TreeBuilder: ~Copyable, @unchecked Sendable {
     return tree
   }
 
-  // The node is complete, so its separators are known and its key prefixes can be computed.
-  private mutating func close(_ edge: OpenNode, before high: SeparatorKey?) {
+  // Adds a finished node to its parent. The node's key prefixes are computed only now, because they
+  // depend on the separators on both sides of it.
+  private mutating func close(_ edge: PartiallyFilledNode, before high: SeparatorKey?) {
     edge.node.rebuildPrefixes(between: edge.low, high)
     add(edge.node, after: edge.low)
   }
@@ -55,11 +56,13 @@ struct TreeBuilder: ~Copyable, @unchecked Sendable {
   private mutating func add(_ child: BTreeNode, after separator: SeparatorKey?) {
     let level = child.info.height
     if level == branches.count {
-      branches.append(OpenNode(node: BTreeNode.make(height: level + 1, skip: 0), low: nil))
+      branches.append(
+        PartiallyFilledNode(node: BTreeNode.make(height: level + 1, skip: 0), low: nil))
     } else if branches[level].node.isFull {
       // The separator moves up a level, because it now separates two branches.
       let full = branches[level]
-      branches[level] = OpenNode(node: BTreeNode.make(height: level + 1, skip: 0), low: separator)
+      branches[level] = PartiallyFilledNode(
+        node: BTreeNode.make(height: level + 1, skip: 0), low: separator)
       close(full, before: separator)
     }
     let branch = branches[level].node

@@ -1,15 +1,17 @@
 /// The fixed-size metadata of a record, used for searching and counting.
-struct RecordInfo {
+struct VersionRecordMetadata {
   /// How a record stores its version number and create revision.
   enum VersionEncoding: UInt32 {
-    /// Not stored, because they are implied for a key's first version and for a tombstone.
+    /// The version number and create revision are not stored, because they are implied for a key's
+    /// first version and for a tombstone.
     case none = 0
-    /// In one word: how many revisions ago the key was created, and the version, 32 bits each.
+    /// Packed into one 64-bit word: `modRevision - createRevision` in the high half and the version
+    /// number in the low half.
     case short = 1
-    /// Stored in one 64-bit word each.
+    /// The create revision and the version number are stored in one 64-bit word each.
     case long = 2
-    /// Like `long`, for imported values that do not continue the previous version (see
-    /// `KeyOrigin`).
+    /// Stored like `long`. Marks a create revision and version number that were imported from
+    /// another store (`KeyOrigin`) instead of derived from the key's previous version.
     case imported = 3
   }
 
@@ -37,17 +39,17 @@ struct RecordInfo {
 
   var keyCount: UInt32 { keyBits & Self.countMask }
   var valueCount: UInt32 { valueBits & Self.countMask }
-  /// The number of earlier writes in the same transaction (10 bits). Always 0 below feature level
-  /// 4.
+  /// The number of earlier writes in the same transaction (10 bits). Below feature level 4 it is
+  /// always zero.
   var order: UInt16 { UInt16((keyBits >> 25 & 63) << 4 | valueBits >> 25 & 15) }
-  /// The key does not exist from `modRevision` on.
+  /// Whether this record marks the key as deleted at `modRevision`.
   var isTombstone: Bool { keyBits & Self.flagBit != 0 }
   var hasLease: Bool { valueBits & Self.flagBit != 0 }
   var versionEncoding: VersionEncoding { VersionEncoding(rawValue: versionWords) ?? .none }
   /// The key's byte offset after `VersionRecordHeader`. Branch-free, because every search computes
   /// it.
   var keyOffset: Int { Int(versionWords &+ valueBits >> 31) &* 8 }
-  /// Bytes of key and value.
+  /// The combined size of the key and value in bytes.
   var byteCount: Int { Int(keyCount) + Int(valueCount) }
 
   private var versionWords: UInt32 { valueBits >> 29 & 3 }
@@ -55,7 +57,7 @@ struct RecordInfo {
 
 /// The header that precedes a record's key and value in the same allocation.
 struct VersionRecordHeader {
-  let info: RecordInfo
+  let info: VersionRecordMetadata
   var superseded: Unmanaged<VersionRecord>?
 }
 
@@ -82,7 +84,7 @@ final class VersionRecord: ManagedBuffer<VersionRecordHeader, UInt8> {
     let versionEncoding =
       isTombstone
       ? .none : isImported ? .imported : Self.versionEncoding(createRevision, modRevision, version)
-    let info = RecordInfo(
+    let info = VersionRecordMetadata(
       modRevision: modRevision, keyCount: key.count, valueCount: value.count,
       isTombstone: isTombstone, versionEncoding: versionEncoding, hasLease: lease != 0, order: order
     )
@@ -114,7 +116,7 @@ final class VersionRecord: ManagedBuffer<VersionRecordHeader, UInt8> {
 
   private static func versionEncoding(
     _ createRevision: UInt64, _ modRevision: UInt64, _ version: UInt64
-  ) -> RecordInfo.VersionEncoding {
+  ) -> VersionRecordMetadata.VersionEncoding {
     let age = modRevision &- createRevision
     return age == 0 && version == 1
       ? .none : age | version <= UInt64(UInt32.max) ? .short : .long
@@ -130,15 +132,16 @@ final class VersionRecord: ManagedBuffer<VersionRecordHeader, UInt8> {
       modRevision: revision, version: 0, lease: 0, order: order, superseding: old)
   }
 
-  // Free the chain iteratively, because recursion could overflow the stack.
+  // Frees the linked list of older versions iteratively, because recursive deinitialization could
+  // overflow the stack.
   deinit {
     var next = takeSuperseded()
     while next != nil, isKnownUniquelyReferenced(&next) { next = next?.takeSuperseded() }
   }
 
-  /// Read through a pointer, to avoid exclusivity checks and the `superseded` link, which another
-  /// thread may be clearing.
-  var info: RecordInfo { withUnsafeMutablePointerToHeader { $0.pointee.info } }
+  /// The record's metadata. It is read through a pointer to avoid runtime exclusivity checks, and
+  /// to avoid reading the header's `superseded` link, which another thread may be clearing.
+  var info: VersionRecordMetadata { withUnsafeMutablePointerToHeader { $0.pointee.info } }
 
   /// The previous version of this key, or nil if there is none or it was unlinked.
   ///
@@ -165,13 +168,13 @@ final class VersionRecord: ManagedBuffer<VersionRecordHeader, UInt8> {
     }
   }
 
-  /// Valid as long as the record is alive.
+  /// A pointer to the key bytes, valid as long as the record is alive.
   var key: UnsafeRawBufferPointer {
     let info = info
     return bytes(at: info.keyOffset, count: Int(info.keyCount))
   }
 
-  /// Valid as long as the record is alive.
+  /// A pointer to the value bytes, valid as long as the record is alive.
   var value: UnsafeRawBufferPointer {
     let info = info
     return bytes(at: info.keyOffset + Int(info.keyCount), count: Int(info.valueCount))
@@ -222,7 +225,7 @@ final class VersionRecord: ManagedBuffer<VersionRecordHeader, UInt8> {
 
   var position: KeyPosition { KeyPosition(key, revision: info.modRevision) }
   var isTombstone: Bool { info.isTombstone }
-  /// Bytes of key and value.
+  /// The combined size of the key and value in bytes.
   var byteCount: Int { info.byteCount }
   var stats: SubtreeStats {
     SubtreeStats(records: 1, bytes: byteCount, maxRevision: info.modRevision)

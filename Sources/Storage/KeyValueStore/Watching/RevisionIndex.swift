@@ -7,7 +7,7 @@ internal import Determinism
 /// instead.
 struct RevisionIndex: Sendable {
   // `@unchecked Sendable` is safe because the index reads only immutable record fields.
-  private struct Item: @unchecked Sendable {
+  private struct IndexedRecord: @unchecked Sendable {
     let record: VersionRecord
   }
 
@@ -31,7 +31,7 @@ struct RevisionIndex: Sendable {
   }
 
   // Removed items are set to nil, to release their records before the chunk is freed.
-  private var items = ChunkedQueue<Item?>()
+  private var items = ChunkedQueue<IndexedRecord?>()
 
   var count: Int { items.count }
 
@@ -40,14 +40,14 @@ struct RevisionIndex: Sendable {
     return item.record
   }
 
-  mutating func append(_ record: VersionRecord) { items.append(Item(record: record)) }
+  mutating func append(_ record: VersionRecord) { items.append(IndexedRecord(record: record)) }
 
   /// Puts the records of the newest revision into key order.
   mutating func sortTail(from revision: UInt64) {
     let tail = firstPosition(from: revision)..<count
     guard tail.count > 1 else { return }
     let sorted = tail.map { self[$0] }.sorted { KeyOrder.compare($0.key, $1.key) < 0 }
-    for (position, record) in zip(tail, sorted) { items[position] = Item(record: record) }
+    for (position, record) in zip(tail, sorted) { items[position] = IndexedRecord(record: record) }
   }
 
   /// Removes at most `limit` of the records before `revision`.
@@ -60,8 +60,8 @@ struct RevisionIndex: Sendable {
     }
   }
 
-  /// The position of the first record of `revision` or later. Most searches are for recent ones,
-  /// so it starts at the end.
+  /// The position of the first record at or after `revision`. Searches backward from the end,
+  /// because most lookups are for recent revisions.
   func firstPosition(from revision: UInt64) -> Int {
     let count = count
     var span = 1
@@ -69,7 +69,8 @@ struct RevisionIndex: Sendable {
     return firstPosition(in: max(0, count - span)..<count) { $0.info.modRevision >= revision }
   }
 
-  /// The positions of all records of the revision whose first is at `start`.
+  /// The positions of all records with the same revision as the record at `start`, which must be
+  /// that revision's first record.
   func positions(ofRevisionAt start: Int) -> Range<Int> {
     let revision = self[start].info.modRevision
     let isSingleRecord = start + 1 == count || self[start + 1].info.modRevision > revision

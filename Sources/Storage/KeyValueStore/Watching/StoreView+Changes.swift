@@ -38,16 +38,17 @@ extension StoreView {
   /// Whether deletions at exactly the compacted revision are kept. Feature level 1 drops them.
   var keepsBoundaryDeletes: Bool { level > .first }
 
-  /// The changes of a range after a position, by revision and then by key.
+  /// Returns one page of the changes in the query's key range after `start`, ordered by revision
+  /// and then, by default, by key.
   ///
-  /// The work for one page is bounded, so a page may be empty although more follows.
+  /// The work per page is bounded, so a page may be empty even though more changes follow.
   public func changes(
     after start: WatchPosition, _ query: WatchQuery, most limit: Int? = nil
   ) throws(StoreRejection) -> ChangePage {
     let limit = limit ?? Limits.changesPerPage
     guard start.firstRevision >= oldestChange else { throw .compacted(oldest: oldestChange) }
     let (found, searched) = query.range.withBounds { bounds in
-      var search = ChangeSearch(self, query, bounds, after: start, limit: limit)
+      var search = WatchEventFinder(self, query, bounds, after: start, limit: limit)
       return search.run()
     }
     return page(found, through: searched, query, limit)

@@ -7,19 +7,20 @@ internal import Determinism
 /// version's revision. The order depends only on the records, so a store restored from a snapshot
 /// drops them in the same order as its source.
 struct GarbageQueue: Sendable {
-  /// A version to drop once the revision of `record` is compacted. `@unchecked Sendable` is safe:
-  /// only a record's link changes, and it is read only before being cleared.
-  struct Item: @unchecked Sendable {
-    enum Target { case superseded, tombstone }
+  /// A key version to drop once the revision of `record` is compacted. `@unchecked Sendable` is
+  /// safe: a record's only mutable field is the link to its previous version, which is read only
+  /// before it is cleared.
+  struct ObsoleteVersion: @unchecked Sendable {
+    enum Kind { case superseded, tombstone }
 
     let record: VersionRecord
     /// Whether to drop the version that `record` superseded, or `record` itself.
-    let target: Target
+    let target: Kind
 
     /// The compacted revision at which this item can be dropped.
     var dueAt: UInt64 { record.info.modRevision }
 
-    func precedes(_ other: Item) -> Bool {
+    func precedes(_ other: ObsoleteVersion) -> Bool {
       guard dueAt == other.dueAt else { return dueAt < other.dueAt }
       let comparison = KeyOrder.compare(record.key, other.record.key)
       return comparison != 0 ? comparison < 0 : target == .superseded && other.target == .tombstone
@@ -27,7 +28,7 @@ struct GarbageQueue: Sendable {
   }
 
   // Removed items are set to nil, to release their records before the chunk is freed.
-  private var items = ChunkedQueue<Item?>()
+  private var items = ChunkedQueue<ObsoleteVersion?>()
 
   var count: Int { items.count }
 
@@ -36,11 +37,11 @@ struct GarbageQueue: Sendable {
 
   /// Enqueues the version that `record` superseded.
   mutating func append(supersededBy record: VersionRecord) {
-    items.append(Item(record: record, target: .superseded))
+    items.append(ObsoleteVersion(record: record, target: .superseded))
   }
 
   mutating func append(tombstone: VersionRecord) {
-    items.append(Item(record: tombstone, target: .tombstone))
+    items.append(ObsoleteVersion(record: tombstone, target: .tombstone))
   }
 
   /// Sorts the items appended at `revision` by key.
@@ -68,7 +69,7 @@ struct GarbageQueue: Sendable {
   }
 
   /// Removes and returns the next item if it can be dropped at this compacted revision.
-  mutating func pop(compacted: UInt64, keepsBoundaryDeletes: Bool) -> Item? {
+  mutating func pop(compacted: UInt64, keepsBoundaryDeletes: Bool) -> ObsoleteVersion? {
     guard isDue(compacted: compacted, keepsBoundaryDeletes: keepsBoundaryDeletes),
       let item = items.first ?? nil
     else { return nil }

@@ -3,8 +3,9 @@ public import RaftTypes
 
 // Compacted history is freed in small batches, so that no entry stalls a replica.
 extension Store {
-  /// The log time by which another entry is needed to keep freeing compacted history, or nil if
-  /// none is. The leader then proposes `Command.Operation.timePasses`.
+  /// When the leader should next propose a `Command.Operation.timePasses` entry, or nil if no
+  /// compacted history is waiting to be freed. History is freed as entries are applied, so an idle
+  /// cluster needs these extra entries.
   public var nextDue: LogTime? {
     let isDue =
       garbage.isDue(
@@ -48,23 +49,25 @@ extension Store {
   }
 
   private mutating func dropGarbage(_ batchSize: Int) {
-    // The index also contains live versions, so it must be trimmed faster than garbage is dropped.
+    // Trim the revision index in larger batches, because it lists current versions as well as the
+    // obsolete ones dropped below.
     contents.index.trim(before: contents.compacted.number, limit: 4 * batchSize)
     for _ in 0..<batchSize {
       if dropDeletedKey() { continue }
       guard let item = nextGarbage() else { break }
       drop(item)
     }
-    // Reclaim at twice the drop rate, so that a backlog held up by a view drains.
+    // Free memory twice as fast as versions are dropped, to clear any backlog that built up while a
+    // reader held an old view.
     reclaimer.reclaim(&contents.epoch, limit: 2 * batchSize)
   }
 
-  private mutating func nextGarbage() -> GarbageQueue.Item? {
+  private mutating func nextGarbage() -> GarbageQueue.ObsoleteVersion? {
     garbage.pop(
       compacted: contents.compacted.number, keepsBoundaryDeletes: contents.keepsBoundaryDeletes)
   }
 
-  private mutating func drop(_ item: GarbageQueue.Item) {
+  private mutating func drop(_ item: GarbageQueue.ObsoleteVersion) {
     let dropped: VersionRecord
     switch item.target {
     case .superseded:
@@ -75,8 +78,8 @@ extension Store {
       reclaimer.append(item.record)
     case .tombstone:
       dropped = item.record
-      // If the key was recreated, the tombstone stays linked to the first new version until that is
-      // freed. Tombstones are never unlinked.
+      // Remove the tombstone from its tree, unless the key was recreated. In that case the key's
+      // first new version links to the tombstone, and both are freed together.
       let position = KeyPosition(dropped.key)
       if contents.tombstones.find(position) === dropped { _ = contents.tombstones.remove(position) }
     }

@@ -14,16 +14,16 @@ extension Store {
   public mutating func resume(at second: UInt32) {
     let first = UInt64(second) * Limits.revisionsPerSecond
     let current = contents.revision.number
-    // If the revision is already ahead of the wall clock, because a clock is or was wrong, round up
-    // to the next fixed step.
+    // If the revision is already at or above the time-based value, because a clock is or was wrong,
+    // round it up to the next multiple of `Limits.revisionJump` instead.
     let jump = Limits.revisionJump
     let (later, overflow) = (current / jump + 1).multipliedReportingOverflow(by: jump)
     contents.revision = Revision(first > current ? first : overflow ? current : later)
     contents.compacted = contents.revision
   }
 
-  /// Bumps and compacts to `revision` in a running cluster, to skip revisions issued by another
-  /// store.
+  /// Raises the current revision to `revision` and compacts all earlier history. Used when
+  /// migrating from another store, so that the revisions it issued are not reused.
   mutating func raise(to revision: Revision) -> CommandResult {
     guard revision.number <= Limits.raisedRevision else {
       return result(.refused(.futureRevision(current: contents.revision)))

@@ -44,12 +44,13 @@ extension Store {
   /// State shared by the steps of one transaction.
   private struct TransactionContext {
     let revision: Revision
-    /// Whether records store the position of their operation.
+    /// Whether each record stores its write's position within the transaction, so that watches can
+    /// report events in that order. True from feature level 4.
     let keepsOrder: Bool
     var writes: UInt16 = 0
     var wrote = false
     /// The remaining page capacity, shared by all range reads.
-    var budget = PageBudget.page
+    var budget = RangeResultBudget.page
     /// How many more keys may be deleted one by one.
     var tombstoneBudget: Int
 

@@ -5,7 +5,7 @@ extension Store {
   /// Puts one key at `revision` and returns its previous value, if requested. The caller must
   /// advance the store's revision.
   mutating func write(_ put: Put, at revision: Revision, order: UInt16 = 0) -> KeyValue? {
-    // Read before the closure, which would copy the whole put otherwise.
+    // Read these fields outside the closure, because capturing `put` would copy the whole struct.
     let (lease, wantsPrevious, origin) = (put.lease?.number ?? 0, put.wantsPrevious, put.origin)
     return put.key.withUnsafeBytes { key in
       put.value.withUnsafeBytes { value in
@@ -39,7 +39,8 @@ extension Store {
     }
   }
 
-  // `old` is the size in bytes of the superseded version, or nil if the key did not exist.
+  // Updates the hash, size counters and history for a newly written record. `old` is the size in
+  // bytes of the version it replaces, or nil if the key did not exist.
   private mutating func account(for record: VersionRecord, replacing old: Int?) {
     contents.recordHash &+= record.stateHash
     contents.liveBytes += record.byteCount
@@ -74,8 +75,9 @@ extension StoreView {
     return admits(put.origin) ? nil : .futureRevision(current: revision)
   }
 
-  /// Whether an imported create revision and version are possible in this store, given that each
-  /// version takes one revision.
+  /// Whether the create revision and version of a key imported from another store are consistent
+  /// with this store's revision. Every write uses a new revision, so the version cannot exceed the
+  /// number of revisions since the key was created.
   func admits(_ origin: KeyOrigin?) -> Bool {
     guard let origin else { return true }
     return origin.createRevision > Revision(1) && origin.createRevision <= revision

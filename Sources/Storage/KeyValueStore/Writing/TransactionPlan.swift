@@ -1,6 +1,7 @@
 internal import ClientProtocol
 
-/// The path through a transaction that its comparisons choose.
+/// The branches of a transaction and its nested transactions that will run, determined by
+/// evaluating their comparisons.
 struct TransactionPlan {
   let succeeded: Bool
   /// The steps of the selected branch.

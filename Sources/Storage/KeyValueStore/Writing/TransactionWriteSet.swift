@@ -20,7 +20,8 @@ struct TransactionWriteSet {
   private(set) var successOrder: [Int]?
   private(set) var failureOrder: [Int]?
 
-  /// - Throws: `duplicateKey`.
+  /// Collects the transaction's writes.
+  /// - Throws: `duplicateKey` if one execution of the transaction could write a key twice.
   init(of transaction: Transaction) throws(StoreRejection) {
     successOrder = try Self.order(ofPuts: transaction.success)
     failureOrder = try Self.order(ofPuts: transaction.failure)
@@ -48,7 +49,8 @@ struct TransactionWriteSet {
     try add(transaction.failure)
   }
 
-  // Everything in a branch runs, so no key may be written by two of its steps.
+  // Adds the writes of one branch. All steps of a branch run together, so this throws if a put
+  // conflicts with another step's put or delete.
   private mutating func add(_ branch: [Transaction.Step]) throws(StoreRejection) {
     let (firstPut, firstDelete) = (puts.count, deletes.count)
     for (number, step) in branch.enumerated() {
@@ -94,7 +96,8 @@ extension KeyOrder {
       let index: Int
     }
     guard let first = keys.first else { return ([], []) }
-    // After the common prefix, eight bytes nearly always decide the order.
+    // Sort by the eight bytes after the prefix that all keys share. These nearly always differ,
+    // which avoids full key comparisons.
     let skip = first.withUnsafeBytes { first in
       keys.reduce(first.count) { skip, key in
         min(skip, key.withUnsafeBytes { commonPrefixLength(first, $0) })

@@ -18,15 +18,18 @@ struct VersionReclaimer: Sendable {
   }
 
   private struct RetiredEpoch {
-    /// Views that retain this epoch or an earlier one may still read the versions in `pending`.
+    /// Views created in this reclamation epoch or an earlier one may still read the versions in
+    /// `pending`.
     var epoch: ReclamationEpoch
     var pending = ChunkedQueue<PendingUnlink?>()
   }
 
-  // Oldest first. After the first, no two consecutive epochs are unreferenced, so the count exceeds
-  // the number of views by at most two.
+  // Past reclamation epochs with versions still to be freed, oldest first. An epoch that no view
+  // references is merged with the next one when that retires, so the count exceeds the number of
+  // views by at most two.
   private var retired: [RetiredEpoch] = []
-  // Unlinks from the current epoch. Completed items are set to nil to release their records.
+  // The versions dropped during the current reclamation epoch and not yet freed. Completed items
+  // are set to nil to release their records.
   private var pending = ChunkedQueue<PendingUnlink?>()
 
   /// The number of versions waiting to be unlinked.
@@ -37,9 +40,9 @@ struct VersionReclaimer: Sendable {
   /// Schedules unlinking the version that `record` superseded, which new views can no longer read.
   mutating func append(_ record: VersionRecord) { pending.append(PendingUnlink(record: record)) }
 
-  /// Unlinks at most `limit` versions that no view can read.
+  /// Frees at most `limit` compacted versions that no view can read any more.
   ///
-  /// - Parameter epoch: the current epoch. Replaced by a new one if views retain it.
+  /// - Parameter epoch: the current reclamation epoch. Replaced by a new one if views retain it.
   mutating func reclaim(_ epoch: inout ReclamationEpoch, limit: Int) {
     if !pending.isEmpty { deferPending(for: &epoch) }
     var budget = limit

@@ -1,12 +1,12 @@
 package import ClientProtocol
 package import RaftTypes
 
-/// Limits how much apply work a caller does at a time. It counts work items rather than time, to
-/// keep simulation deterministic. One item is about a small put, 2 µs. The budget never affects
-/// results.
+/// Limits how much work is spent applying log entries in one batch. It counts work items rather
+/// than time, to keep simulation deterministic. One item is about the cost of a small put, 2 µs.
+/// The budget never affects command results.
 package struct WorkBudget: Sendable {
   /// The result of trying to apply an entry within a budget.
-  package enum Outcome {
+  package enum ApplyResult {
     /// The entry was applied. Carries the result if it was a command.
     case applied(CommandResult?)
     /// The entry alone exceeds the whole budget and was not applied.
@@ -23,10 +23,12 @@ package struct WorkBudget: Sendable {
 
 extension Store {
   /// Applies an entry and charges its work, unless it is too large for the budget.
-  package mutating func apply(_ entry: Entry, within budget: inout WorkBudget) -> WorkBudget.Outcome
+  package mutating func apply(_ entry: Entry, within budget: inout WorkBudget)
+    -> WorkBudget.ApplyResult
   {
     let history = contents.historyCount
-    // Freeing compacted history is part of every entry.
+    // Applying any entry may also free compacted versions, so charge one work item for the entry
+    // plus one per version freed.
     defer { budget.used += 1 + max(0, history - contents.historyCount) }
     guard case .command(let bytes) = entry.payload else { return .applied(apply(entry)) }
     let command = try? Command(decoding: bytes)
@@ -40,7 +42,8 @@ extension Store {
 
 // Upper bounds on the work of operations, each computed in a few tree descents.
 extension StoreView {
-  /// Counting may stop beyond `limit`.
+  /// Estimates the cost of `command` in `WorkBudget` items. Counting may stop early once the cost
+  /// exceeds `limit`.
   @inline(never)
   fileprivate func work(of command: Command?, limit: Int) -> Int {
     guard let command else { return 0 }

@@ -1,0 +1,188 @@
+internal import BinaryCodec
+internal import ClientProtocol
+internal import ClientServices
+internal import Determinism
+internal import NIOCore
+
+/// One call, over gRPC or as JSON. It authenticates the client, passes the messages to the method,
+/// and ends the request's context when either side ends the call.
+final class ActiveRPC: RPCResponseSink {
+  private let method: RPCMethod
+  private var output: (any RPCResponseSink)?
+  private var context: RequestContext?
+  private var handler: (any RPCMessageHandler)?
+  /// Messages received while authentication is in progress.
+  private var backlog: [Bytes] = []
+  private var hasInputEnded = false
+  private let statistics: RPCMethodStatistics
+  private let startTime = NIODeadline.now()
+
+  /// - Parameter timeout: the client's deadline, if it has one.
+  init(
+    _ method: RPCMethod, _ statistics: RPCMethodStatistics, on server: EtcdServer,
+    timeout: TimeSpan?,
+    _ credential: Credential?,
+    to output: any RPCResponseSink
+  ) {
+    self.method = method
+    self.output = output
+    self.statistics = statistics
+    statistics.start()
+    guard method.readsStateDirectly, server.services.isReplayingLog else {
+      authenticate(credential, on: server, timeout: timeout)
+      return
+    }
+    server.services.synchronize(.stale, timeout: timeout.map { min($0, Limits.timeout) }) {
+      result in
+      guard self.output != nil else { return }
+      if case .failure(let error) = result { return self.end(GRPCStatus(error)) }
+      self.authenticate(credential, on: server, timeout: timeout)
+    }
+  }
+
+  private func authenticate(_ credential: Credential?, on server: EtcdServer, timeout: TimeSpan?) {
+    let method = method
+    let isStillNeeded = { self.output != nil }
+    server.services.authenticate(
+      credential, as: method.access, action: method.path, isStillNeeded: isStillNeeded
+    ) { result in
+      guard self.output != nil else { return }
+      switch result {
+      case .success(let caller): self.begin(on: server, as: caller, timeout: timeout)
+      case .failure(let error): self.end(credential == nil ? .noUserName : GRPCStatus(error))
+      }
+    }
+  }
+
+  /// Whether the call may last as long as the client stays connected.
+  var isLongLived: Bool { method.isLongLived }
+
+  /// Whether received messages are buffered instead of being processed immediately.
+  var buffersInput: Bool { handler == nil || handler is UnaryCall }
+
+  private func begin(on server: EtcdServer, as caller: Caller?, timeout: TimeSpan?) {
+    let context = RequestContext(
+      server.services, caller: caller,
+      timeout: isLongLived ? Limits.timeout : min(timeout ?? Limits.timeout, Limits.maxTimeout))
+    if let timeout, !isLongLived { context.limitDuration(to: timeout) }
+    self.context = context
+    handler = method.makeHandler(CallContext(server: server, request: context, output: self), self)
+    let messages = backlog
+    backlog = []
+    for message in messages { handler?.receive(message) }
+    if hasInputEnded { handler?.inputEnded() }
+  }
+
+  func receive(_ message: Bytes) {
+    guard output != nil else { return }
+    if let handler { handler.receive(message) } else { backlog.append(message) }
+  }
+
+  /// The client has half-closed the call, but may still be reading responses.
+  func inputEnded() {
+    hasInputEnded = true
+    // Recheck the caller, because the message may arrive long after the headers were authenticated.
+    if handler is UnaryCall, let context,
+      let denial = context.services.denial(of: context.caller, as: method.access, for: method.path)
+    {
+      return end(GRPCStatus(denial))
+    }
+    handler?.inputEnded()
+  }
+
+  /// Ends the call because the client canceled it or disconnected.
+  func stop() { close(.cancelled) }
+
+  private func close(_ code: GRPCStatus.Code) {
+    if output != nil { statistics.finish(code, after: method.isUnary ? .now() - startTime : nil) }
+    (output, handler, backlog) = (nil, nil, [])
+    context.take()?.end()
+  }
+
+  func send(_ message: [UInt8], onSent: (() -> Void)?) { output?.send(message, onSent: onSent) }
+
+  func send(_ message: ProtobufWriter, onSent: (() -> Void)?) {
+    output?.send(message, onSent: onSent)
+  }
+
+  func reserve(_ bytes: Int, _ body: @escaping () -> Void) { output?.reserve(bytes, body) }
+
+  func end(_ status: GRPCStatus) {
+    let output = output
+    close(status.code)
+    output?.end(status)
+  }
+
+  func abort() {
+    let output = output
+    close(.unavailable)
+    output?.abort()
+  }
+}
+
+/// Handles the incoming messages of one call. Any work it starts is canceled when the call's
+/// context ends.
+protocol RPCMessageHandler: AnyObject {
+  func receive(_ message: Bytes)
+  func inputEnded()
+}
+
+/// The destination of a call's responses: a gRPC stream or the JSON gateway.
+protocol RPCResponseSink: AnyObject {
+  /// - Parameter onSent: Called when the client is ready for more.
+  func send(_ message: [UInt8], onSent: (() -> Void)?)
+  /// Sends a message whose large contents may be held by reference (`ProtobufWriter.Splice`) and
+  /// encoded lazily.
+  func send(_ message: ProtobufWriter, onSent: (() -> Void)?)
+  /// Reserves `bytes` of memory until the call's responses are sent, and then runs `body` unless
+  /// the call has ended. Only a call's first reservation counts, so that it cannot deadlock with
+  /// itself.
+  func reserve(_ bytes: Int, _ body: @escaping () -> Void)
+  /// Ends the call with a status. Nothing is sent afterward.
+  func end(_ status: GRPCStatus)
+  /// Ends the call and discards its unsent responses.
+  func abort()
+}
+
+extension RPCResponseSink {
+  func send(_ message: [UInt8]) { send(message, onSent: nil) }
+
+  /// Ends a unary call with its response or an error.
+  func finish(_ result: Result<[UInt8], GRPCStatus>) {
+    switch result {
+    case .success(let response):
+      send(response)
+      end(.ok)
+    case .failure(let status): end(status)
+    }
+  }
+}
+
+/// A call whose client sends exactly one message.
+final class UnaryCall: RPCMessageHandler {
+  typealias ResponseHandler = (Result<[UInt8], GRPCStatus>) -> Void
+
+  private let output: any RPCResponseSink
+  private let start: (Bytes) throws(GRPCStatus) -> Void
+  private var message: Bytes?
+
+  init(_ output: any RPCResponseSink, start: @escaping (Bytes) throws(GRPCStatus) -> Void) {
+    self.output = output
+    self.start = start
+  }
+
+  func receive(_ message: Bytes) {
+    guard self.message == nil else {
+      return output.end(
+        GRPCStatus(.invalidArgument, "this call takes one message, but the client sent more"))
+    }
+    self.message = message
+  }
+
+  func inputEnded() {
+    guard let message = message.take() else {
+      return output.end(GRPCStatus(.invalidArgument, "the request message is missing"))
+    }
+    do throws(GRPCStatus) { try start(message) } catch { output.end(error) }
+  }
+}

@@ -1,0 +1,210 @@
+package import BinaryCodec
+internal import JSONText
+
+/// A call made through etcd's JSON gateway. The HTTP server pulls each response chunk after the
+/// client has accepted the previous one.
+package final class JSONGatewayCall {
+  /// A part of the HTTP response to a JSON gateway call.
+  package enum Chunk {
+    /// An entire non-streamed response, with its HTTP status.
+    case complete(status: Int, Bytes)
+    /// One line of a streamed response.
+    case line(Bytes)
+    case end(Bytes)
+  }
+
+  private let method: RPCMethod
+  private var call: ActiveRPC?
+  private var chunks: [(chunk: Chunk, taken: (() -> Void)?)] = []
+  private var consumer: ((Chunk) -> Void)?
+  private var hasResponded = false
+  private var isFinished = false
+
+  private let server: EtcdServer
+  private var responsePermit: WeightedSemaphore.Permit?
+  private var documentPermit: WeightedSemaphore.Permit?
+  /// Output deferred while a large message is converted to JSON on another thread. Nil if no
+  /// conversion is running.
+  private var deferred: [() -> Void]?
+
+  init(_ method: RPCMethod, on server: EtcdServer) {
+    self.method = method
+    self.server = server
+  }
+
+  /// Whether the response continues until the client disconnects.
+  package var isStreaming: Bool { call?.isLongLived ?? false }
+
+  /// - Parameter body: One JSON document, or several for a client-streaming method.
+  func begin(_ body: Bytes, _ open: (any RPCResponseSink) throws(GRPCStatus) -> ActiveRPC) {
+    let call: ActiveRPC
+    do throws(GRPCStatus) { call = try open(self) } catch { return end(error) }
+    if !isFinished { self.call = call }
+    do throws(JSONError) {
+      for document in try Self.documents(in: body) {
+        var json = JSONScanner(document)
+        call.receive(try method.request.message(from: &json)[...])
+      }
+    } catch {
+      end(GRPCStatus(.invalidArgument, "\(error)"))
+      return call.stop()
+    }
+    call.inputEnded()
+  }
+
+  private static func documents(in body: Bytes) throws(JSONError) -> [Bytes] {
+    var (json, documents) = (JSONScanner(body), [Bytes]())
+    let isSpace = { (byte: UInt8) in [0x20, 0x09, 0x0a, 0x0d].contains(byte) }
+    while !body.dropFirst(json.offset).allSatisfy(isSpace) {
+      documents.append(try json.skipValue())
+    }
+    return documents.isEmpty ? [Array("{}".utf8)[...]] : documents
+  }
+
+  /// Requests the next chunk. `completion` is called exactly once, unless `stop` is called first.
+  package func next(_ completion: @escaping (Chunk) -> Void) {
+    consumer = completion
+    deliverNextChunk()
+  }
+
+  /// Cancels the call and releases its memory reservations.
+  package func stop() {
+    consumer = nil
+    isFinished = true
+    call?.stop()
+    (call, chunks, deferred) = (nil, [], nil)
+    if let permit = responsePermit.take() { server.responseBudget.release(permit) }
+    if let permit = documentPermit.take() { server.jsonBudget.release(permit) }
+  }
+
+  private func deliverNextChunk() {
+    guard let completion = consumer, !chunks.isEmpty else { return }
+    consumer = nil
+    let (chunk, onSent) = chunks.removeFirst()
+    completion(chunk)
+    onSent?()
+  }
+
+  private func add(_ chunk: Chunk, onSent: (() -> Void)? = nil) {
+    chunks.append((chunk, onSent))
+    deliverNextChunk()
+  }
+}
+
+extension JSONGatewayCall: RPCResponseSink {
+  func send(_ message: [UInt8], onSent: (() -> Void)?) {
+    send(ProtobufWriter(encoded: message), onSent: onSent)
+  }
+
+  func send(_ message: ProtobufWriter, onSent: (() -> Void)?) {
+    guard !isFinished else { return }
+    guard deferred == nil else {
+      return deferred?.append { self.send(message, onSent: onSent) } ?? ()
+    }
+    guard message.size > Limits.chunkBytes else {
+      return add(Self.document(message, of: method), onSent: onSent)
+    }
+    deferred = []
+    let convert = { [self, method] in
+      server.node.offload {
+        Self.document(message, of: method)
+      } _: { [self] document in
+        guard let pending = deferred.take() else { return }
+        add(document, onSent: onSent)
+        for step in pending { step() }
+      }
+    }
+    // Only unary calls reserve memory for the JSON conversion. A streaming call converts one
+    // message at a time, and could hold a reservation indefinitely.
+    guard method.isUnary else { return convert() }
+    let permit = WeightedSemaphore.Permit(weight: 3 * message.size)
+    documentPermit = permit
+    server.jsonBudget.acquire(permit, convert)
+  }
+
+  func reserve(_ bytes: Int, _ body: @escaping () -> Void) {
+    guard !isFinished else { return }
+    guard responsePermit == nil else { return body() }
+    let permit = WeightedSemaphore.Permit(weight: bytes)
+    responsePermit = permit
+    server.responseBudget.acquire(permit, body)
+  }
+
+  private func add(_ document: Result<Bytes, GRPCStatus>, onSent: (() -> Void)?) {
+    switch document {
+    case .failure(let status): end(status)
+    case .success(let bytes):
+      hasResponded = true
+      add(method.isUnary ? .complete(status: 200, bytes) : .line(bytes), onSent: onSent)
+    }
+  }
+
+  private static func document(_ message: ProtobufWriter, of method: RPCMethod) -> Result<
+    Bytes, GRPCStatus
+  > {
+    Result { () throws(GRPCStatus) in
+      let bytes = ChunkedProtobufEncoder.bytes(of: message)[...]
+      var json = JSONWriter(capacity: bytes.count + bytes.count / 2 + 256)
+      guard !method.isUnary else {
+        try method.response.write(bytes, to: &json)
+        return json.bytes[...]
+      }
+      json.beginObject()
+      json.name("result")
+      try method.response.write(bytes, to: &json)
+      json.endObject()
+      return json.bytes[...] + "\n".utf8
+    }
+  }
+
+  func abort() {
+    (chunks, deferred) = ([], nil)
+    end(GRPCStatus(.unavailable, "the client is not reading responses fast enough"))
+  }
+
+  func end(_ status: GRPCStatus) {
+    guard !isFinished else { return }
+    guard deferred == nil else { return deferred?.append { self.end(status) } ?? () }
+    isFinished = true
+    call = nil
+    if method.isUnary, hasResponded { return }
+    guard status != .ok else { return add(.end([])) }
+    guard hasResponded else { return add(.complete(status: status.httpStatus, status.document)) }
+    var json = JSONWriter()
+    json.beginObject()
+    json.name("error")
+    json.value(document: status.document)
+    json.endObject()
+    add(.end(json.bytes[...] + "\n".utf8))
+  }
+}
+
+extension GRPCStatus {
+  /// The JSON error body. Old clients read `error`, and newer ones read `message`.
+  var document: Bytes {
+    var json = JSONWriter()
+    json.beginObject()
+    json.member("error", message)
+    json.member("code", UInt64(code.rawValue))
+    json.member("message", message)
+    json.endObject()
+    return json.bytes[...]
+  }
+
+  var httpStatus: Int {
+    switch code {
+    case .ok: 200
+    case .cancelled: 499
+    case .invalidArgument, .failedPrecondition, .outOfRange: 400
+    case .deadlineExceeded: 504
+    case .notFound: 404
+    case .aborted: 409
+    case .permissionDenied: 403
+    case .unauthenticated: 401
+    case .resourceExhausted: 429
+    case .unimplemented: 501
+    case .unavailable: 503
+    case .unknown, .internalError: 500
+    }
+  }
+}

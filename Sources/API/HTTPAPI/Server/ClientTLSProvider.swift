@@ -1,0 +1,37 @@
+package import ClientProtocol
+package import NIOCore
+
+/// Provides TLS and certificate identities for client connections. Called on the server's event
+/// loop.
+package protocol ClientTLSProvider: AnyObject {
+  /// Whether clients without TLS are also served.
+  var allowsPlaintext: Bool { get }
+  /// Whether clients must present a certificate that was issued to a user.
+  var requiresClientCertificate: Bool { get }
+  func makeTLSHandler(for channel: any Channel) -> any ChannelHandler
+  /// Returns the user name in the client's certificate, or nil if it presented none.
+  func callerName(on channel: any Channel) -> String?
+  /// Consumes a single-use join token. `completion` is called once, asynchronously, on the event
+  /// loop.
+  func redeemJoinToken(
+    _ secret: String, _ completion: @escaping (Result<NodeEnrollment, ClientError>) -> Void)
+  /// Carries out one step of a CA rotation. `completion` is called once, on the event loop.
+  func updateCA(_ text: String, signature: String, _ completion: @escaping (ClientError?) -> Void)
+}
+
+/// The node ID and CA that a joining node receives for its join token.
+package struct NodeEnrollment: Sendable {
+  package let node: UInt64
+  /// The log index of the current cluster configuration.
+  package let membershipIndex: UInt64
+  /// The cluster's CA certificate, in PEM format.
+  package let certificate: String
+  package let key: String
+
+  package init(node: UInt64, membershipIndex: UInt64, certificate: String, key: String) {
+    self.node = node
+    self.membershipIndex = membershipIndex
+    self.certificate = certificate
+    self.key = key
+  }
+}

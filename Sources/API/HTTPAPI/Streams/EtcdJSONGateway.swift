@@ -1,0 +1,99 @@
+package import BinaryCodec
+internal import ClientProtocol
+package import ClientServices
+
+/// The interface to etcd's JSON gateway, which shares the HTTP API's port.
+package protocol EtcdJSONGateway: AnyObject {
+  /// - Parameters:
+  ///   - path: The request path after `/v3`.
+  ///   - credential: Nil if the client presented none.
+  /// - Returns: Nil if the gateway has no such path.
+  func respond(_ path: String, _ body: Bytes, _ credential: Credential?) -> (
+    any EtcdGatewayResponseSource
+  )?
+  /// Returns the HTTP status and body for `/version` or `/health`.
+  func describe(_ endpoint: EtcdInfoEndpoint) -> (status: Int, document: Bytes)
+}
+
+/// etcd's version and health endpoints.
+package enum EtcdInfoEndpoint: Sendable {
+  case version
+  /// etcd's `/health`, which fails without a leader. `nodeHealth` checks only this node.
+  case health
+  case nodeHealth
+}
+
+/// Produces the single or streamed response to one request to etcd's JSON gateway.
+package protocol EtcdGatewayResponseSource: AnyObject {
+  /// Whether the response continues until the client disconnects.
+  var isStreaming: Bool { get }
+  /// Requests the next chunk. `completion` is called once, on the event loop and possibly before
+  /// this method returns, unless `stop` is called first.
+  func next(_ completion: @escaping (EtcdGatewayResponseChunk) -> Void)
+  func stop()
+}
+
+/// A part of a response from etcd's JSON gateway.
+package enum EtcdGatewayResponseChunk {
+  /// An entire non-streamed response.
+  case complete(status: Int, Bytes)
+  case line(Bytes)
+  case end(Bytes)
+}
+
+/// Forwards the output of etcd's JSON gateway to an HTTP client.
+final class EtcdGatewayResponseForwarder: ResponseSource {
+  private let request: Request
+  private let server: HTTPServer
+  private var source: (any EtcdGatewayResponseSource)?
+  private var hasStarted = false
+  /// The unsent part of a large document.
+  private var remainder: Bytes = []
+
+  init(_ request: Request, on server: HTTPServer) {
+    self.request = request
+    self.server = server
+  }
+
+  var endsOnHalfClose: Bool { source?.isStreaming ?? false }
+
+  func next(for connection: any ResponseChunkReceiver) {
+    guard remainder.isEmpty else { return connection.receive(.more(nextSlice(of: remainder))) }
+    let path = "/" + String(decoding: request.key, as: UTF8.self)
+    guard
+      let source = source
+        ?? server.etcdGateway?.respond(path, request.body, request.credential)
+    else {
+      return connection.receive(.complete(.rejection(HTTPRejection(.noSuchRoute(nil)))))
+    }
+    self.source = source
+    source.next { connection.receive(self.responseChunk($0)) }
+  }
+
+  func stop() { source?.stop() }
+
+  /// Returns the next slice of a JSON document, which if sent whole could exceed the server's limit
+  /// on unsent bytes. Slices are kept large, because some clients expect each HTTP chunk to be a
+  /// complete watch message.
+  private func nextSlice(of bytes: Bytes) -> Bytes {
+    let slice = bytes.prefix(max(1, server.limits.unsentBytes / 2))
+    remainder = slice.count < bytes.count ? bytes[slice.endIndex...] : []
+    return slice
+  }
+
+  private func responseChunk(_ chunk: EtcdGatewayResponseChunk) -> ResponseChunk {
+    var head = ResponseHead(header: server.port.header)
+    switch chunk {
+    case .complete(let status, let bytes):
+      head.status = status
+      return .begin(head, length: bytes.count, nextSlice(of: bytes))
+    case .line(let bytes):
+      defer { hasStarted = true }
+      head.content = .jsonStream
+      return hasStarted
+        ? .more(nextSlice(of: bytes)) : .begin(head, length: nil, nextSlice(of: bytes))
+    case .end(let bytes):
+      return hasStarted ? .end(bytes) : .begin(head, length: bytes.count, bytes)
+    }
+  }
+}

@@ -1,0 +1,62 @@
+internal import BinaryCodec
+internal import ClientProtocol
+internal import ClientServices
+internal import Determinism
+
+/// The response to a watch (one line per event) or to a long poll for one change.
+final class WatchResponseSource: ResponseSource {
+  enum Mode {
+    case once(ReplyRenderer)
+    case lines(EventStreamRenderer)
+  }
+
+  private let clientRequest: ClientRequest
+  private let mode: Mode
+  private let request: Request
+  private let server: HTTPServer
+  private let options: WatchSubscription.Options
+  private var context: RequestContext?
+  private var watch: WatchSubscription?
+  private var hasStarted = false
+
+  let endsOnHalfClose = true
+
+  init(
+    _ clientRequest: ClientRequest, _ mode: Mode, for request: Request, on server: HTTPServer
+  ) throws(ClientError) {
+    (self.clientRequest, self.mode, self.request, self.server) = (
+      clientRequest, mode, request, server
+    )
+    var duration = try request.timeout(server.limits)
+    if case .once = mode {
+      let wait = try request.duration(.wait).map { min($0, Limits.keyWaitMilliseconds) }
+      duration = duration ?? wait.map { .milliseconds($0) } ?? server.limits.defaultTimeout
+    }
+    options = WatchSubscription.Options(duration: duration, rejectsFutureRevision: true)
+  }
+
+  func next(for connection: any ResponseChunkReceiver) {
+    if context == nil {
+      let context = request.newContext(on: server)
+      (self.context, watch) = (context, WatchSubscription(clientRequest, options, in: context))
+    }
+    watch?.next { connection.receive(self.chunk(of: $0)) }
+  }
+
+  func stop() { context?.end() }
+
+  private func chunk(of update: WatchUpdate) -> ResponseChunk {
+    switch (update, mode) {
+    case (.reply(let reply), .once(let renderer)): return .complete(.reply(reply, renderer))
+    case (.reply(let reply), .lines(let renderer)):
+      do throws(ClientError) {
+        return renderer.chunk(try renderer.line(of: reply), reply.stamp, hasStarted: &hasStarted)
+      } catch {
+        return renderer.end(error, hasStarted: hasStarted)
+      }
+    case (.end(let error), .once):
+      return .complete(.rejection(HTTPRejection(error ?? .waitTimedOut)))
+    case (.end(let error), .lines(let renderer)): return renderer.end(error, hasStarted: hasStarted)
+    }
+  }
+}

@@ -1,0 +1,231 @@
+package import BinaryCodec
+package import ClientProtocol
+internal import JSONText
+internal import Synchronization
+
+/// Reads an etcd cluster through its JSON gateway.
+package struct EtcdClusterReader: Sendable {
+  /// A key read from etcd, with its value and metadata.
+  package struct KeyValuePair: Sendable {
+    package var key: Bytes = []
+    package var value: Bytes = []
+    /// The ID of the attached lease, or 0 if there is none.
+    package var lease: UInt64 = 0
+    /// The revision of the last write or, in a delete event, of the deletion.
+    package var revision: UInt64 = 0
+    package var createRevision: UInt64 = 0
+    package var version: UInt64 = 0
+  }
+
+  /// One page of a range read.
+  package struct Page: Sendable {
+    package var items: [KeyValuePair] = []
+    /// The etcd cluster's current revision, which may be later than the revision at which the page
+    /// was read.
+    package var revision: UInt64 = 0
+    package var more = false
+  }
+
+  private let client: KeyValueClient
+  private let endpoint: Endpoint
+  private let login: UserCredentials?
+
+  /// The credentials and cached token of an etcd user.
+  package final class UserCredentials: Sendable {
+    fileprivate let body: [UInt8]
+    fileprivate let token = Mutex<String?>(nil)
+
+    package init(user: String, password: String) {
+      var json = JSONWriter()
+      json.beginObject()
+      json.member("name", user)
+      json.member("password", password)
+      json.endObject()
+      body = json.bytes
+    }
+  }
+
+  package init(
+    _ endpoint: Endpoint, deadline: Duration, encryption: ClientEncryption = .init(),
+    login: UserCredentials? = nil
+  ) {
+    self.login = login
+    self.endpoint = endpoint
+    var configuration = ClientConfiguration(endpoints: [endpoint], deadline: deadline)
+    configuration.encryption = encryption
+    configuration.isExternalCluster = true
+    client = KeyValueClient(configuration)
+  }
+
+  /// Logs in to etcd, then caches and returns the new token. Returns nil if no credentials are
+  /// configured.
+  @discardableResult
+  package func authenticate() async throws(ClientError) -> String? {
+    guard let login else { return nil }
+    let token = try await send("/v3/auth/authenticate", login.body, token: nil) {
+      name, scanner, token throws(JSONError) in
+      guard name == "token" else { return false }
+      token = try scanner.readString()
+      return true
+    } into: {
+      ""
+    }
+    login.token.withLock { $0 = token }
+    return token
+  }
+
+  /// Reads up to `limit` keys, beginning at `start`, as of `revision`.
+  package func page(
+    from start: Bytes, at revision: UInt64, limit: Int
+  ) async throws(ClientError) -> Page {
+    let body = """
+      {"key":"\(Self.base64(start))","range_end":"AA==","limit":\(limit),"revision":\(revision)}
+      """
+    return try await range(body)
+  }
+
+  /// Reads a key's current value and metadata. Returns nil if the key does not exist.
+  package func item(_ key: Bytes) async throws(ClientError) -> KeyValuePair? {
+    try await range(#"{"key":"\#(Self.base64(key))"}"#).items.first
+  }
+
+  /// Returns etcd's current revision, using a linearizable read.
+  package func revision() async throws(ClientError) -> UInt64 {
+    try await range(#"{"key":"AA=="}"#).revision
+  }
+
+  private func range(_ body: String) async throws(ClientError) -> Page {
+    let page = try await query("/v3/kv/range", body) { name, scanner, page throws(JSONError) in
+      switch name {
+      case "header": page.revision = try EtcdJSONParser.revision(&scanner)
+      case "more": page.more = try scanner.readBool()
+      case "kvs":
+        try scanner.beginArray()
+        while try scanner.nextElement() { page.items.append(try EtcdJSONParser.item(&scanner)) }
+      default: return false
+      }
+      return true
+    } into: {
+      Page()
+    }
+    guard page.revision > 0, !page.more || !page.items.isEmpty else {
+      throw incompleteResponseError("range")
+    }
+    return page
+  }
+
+  /// The IDs of all leases, including every lease that was granted before the call.
+  package func leases() async throws(ClientError) -> [UInt64] {
+    // An etcd member lists leases from its local state, which may lag. Do a linearizable read first
+    // to make the member catch up.
+    _ = try await revision()
+    let (ids, hasHeader) = try await query("/v3/kv/lease/leases", "{}", wait: Limits.etcdLeaseList)
+    {
+      name, scanner, found throws(JSONError) in
+      if name == "header" { found.1 = true }
+      guard name == "leases" else { return false }
+      try scanner.beginArray()
+      while try scanner.nextElement() {
+        found.0.append(try ReplyReader.member("ID", &scanner, EtcdJSONParser.number))
+      }
+      return true
+    } into: {
+      ([UInt64](), false)
+    }
+    guard hasHeader else { throw incompleteResponseError("lease list") }
+    return ids
+  }
+
+  /// The TTL that a lease was granted with, in seconds; nil if the lease does not exist.
+  ///
+  /// An overdue lease exists until etcd revokes it: it still has its keys, and a leader change
+  /// restarts its TTL.
+  package func timeToLive(of lease: UInt64) async throws(ClientError) -> UInt64? {
+    let (granted, remaining) = try await query(
+      "/v3/kv/lease/timetolive", #"{"ID":"\#(Int64(bitPattern: lease))"}"#
+    ) { name, scanner, found throws(JSONError) in
+      switch name {
+      case "grantedTTL": found.0 = try EtcdJSONParser.number(&scanner)
+      case "TTL": found.1 = Int64(bitPattern: try EtcdJSONParser.number(&scanner))
+      default: return false
+      }
+      return true
+    } into: {
+      (UInt64(0), Int64(0))
+    }
+    if granted > 0 { return granted }
+    guard remaining == -1 else { throw incompleteResponseError("lease TTL") }
+    return nil
+  }
+
+  /// Returns the error for a response that lacks a mandatory field. Since etcd omits empty fields,
+  /// any unrelated JSON object would otherwise be mistaken for an empty result.
+  private func incompleteResponseError(_ request: String) -> ClientError {
+    ClientError(
+      .internalError, "\(endpoint) sent an incomplete \(request) response; is it an etcd server?",
+      outcome: .notApplied, retryable: false)
+  }
+
+  /// Watches all changes after `revision`. Fragmentation is enabled because otherwise etcd sends up
+  /// to 1,000 revisions in one response, regardless of size.
+  package func changes(after revision: UInt64) async throws(ClientError) -> EtcdWatchStream {
+    let body = """
+      {"create_request":{"key":"AA==","range_end":"AA==","start_revision":"\(revision + 1)",\
+      "progress_notify":true,"fragment":true}}
+      """
+    // Get a fresh token first: for a watch, etcd reports an expired token inside the stream instead
+    // of failing the request.
+    let token = try await authenticate()
+    do throws(RequestAttemptError) {
+      let stream = try await HTTPLineStream.open(
+        "/v3/watch", body: Array(body.utf8)[...], at: endpoint, on: client.group,
+        connectTimeout: client.configuration.connectTimeout, timeout: Limits.etcdIdleTimeout,
+        encryption: client.encryption, authorization: token)
+      return EtcdWatchStream(stream, endpoint)
+    } catch {
+      throw error.error
+    }
+  }
+
+  private func query<Response>(
+    _ path: String, _ body: String, wait: Duration = .zero,
+    _ read: (String, inout JSONScanner, inout Response) throws(JSONError) -> Bool,
+    into empty: () -> Response
+  ) async throws(ClientError) -> Response {
+    let (body, token) = (Array(body.utf8), login?.token.withLock { $0 })
+    do throws(ClientError) {
+      return try await send(path, body, token: token, wait: wait, read, into: empty)
+    } catch {
+      // The token may have expired or been invalidated by an etcd restart, so log in again and
+      // retry once.
+      guard login != nil, error.code == .badRequest else { throw error }
+      return try await send(
+        path, body, token: try await authenticate(), wait: wait, read, into: empty)
+    }
+  }
+
+  private func send<Response>(
+    _ path: String, _ body: [UInt8], token: String?, wait: Duration = .zero,
+    _ read: (String, inout JSONScanner, inout Response) throws(JSONError) -> Bool,
+    into empty: () -> Response
+  ) async throws(ClientError) -> Response {
+    var request = HTTPRequest(.post, path, body: body[...])
+    // Send the bare token, because etcd 3.4 does not accept a `Bearer` prefix.
+    if let token { request.headers = [("Authorization", token)] }
+    request.takesTimeout = false
+    request.wait = wait
+    return try await client.perform(request, .read) { reply throws(ReplyDecodingError) in
+      try ReplyReader.document(reply.body) { scanner throws(JSONError) in
+        var response = empty()
+        try ReplyReader.members(&scanner) { name, scanner throws(JSONError) in
+          try read(name, &scanner, &response)
+        }
+        return response
+      }
+    }
+  }
+
+  private static func base64(_ bytes: Bytes) -> String {
+    String(decoding: Base64.encoded(bytes), as: UTF8.self)
+  }
+}

@@ -1,0 +1,117 @@
+internal import AdminSupport
+internal import ChildProcesses
+internal import ClusterBootstrap
+internal import Glibc
+
+/// Controls Quoin's systemd units through systemctl.
+enum SystemdController {
+  static let unit = "quoin-kvnode.service"
+  static let guardUnit = "quoin-vipguard.service"
+  /// The Unix user that kvnode's systemd unit runs as.
+  static let user = "quoin"
+  /// The directories that kvnode's systemd unit may write to without a drop-in file.
+  private static let usualDirectories = ["/var/lib/quoin", "/var/backups/quoin"]
+  static let dropIn = "/etc/systemd/system/\(unit).d/50-directories.conf"
+
+  /// Whether systemd is running, by the same test as sd_booted(3).
+  static var isPresent: Bool { access("/run/systemd/system", F_OK) == 0 }
+
+  /// Writes a systemd drop-in file that lets kvnode write to these directories and delays its start
+  /// until they are mounted.
+  static func allow(
+    _ directories: [String], in transaction: SetupTransaction
+  ) async throws(CommandFailure) {
+    let paths = directories.filter { path in
+      !usualDirectories.contains { path == $0 || path.hasPrefix($0 + "/") }
+    }.joined(separator: " ")
+    guard !paths.isEmpty || access(dropIn, F_OK) == 0 else { return }
+    try await transaction.changeUnitFiles { () throws(CommandFailure) in
+      if paths.isEmpty {
+        try transaction.recordFile(dropIn)
+        unlink(dropIn)
+      } else {
+        try transaction.write(
+          "# Written by kvctl setup.\n[Unit]\nRequiresMountsFor=\(paths)\n\n"
+            + "[Service]\nReadWritePaths=\(paths)\n", to: dropIn)
+      }
+    }
+  }
+
+  /// Starts the node and returns once it is listening. On failure, throws with its last log line.
+  /// - Parameters:
+  ///   - restarting: restart the node if it is already running.
+  ///   - monitor: an interruption ends the wait, but does not cancel the start.
+  static func start(
+    restarting: Bool, monitor: any ProgressMonitor = SilentMonitor()
+  ) async throws(CommandFailure) {
+    let startTime = time(nil)
+    do throws(CommandFailure) {
+      try await control([restarting ? "restart" : "start", unit], monitor: monitor)
+    } catch {
+      guard !monitor.isInterrupted else { throw error }
+      let log = try? await run([
+        "journalctl", "--quiet", "--identifier=kvnode", "--since=@\(startTime)", "--lines=1",
+        "--output=cat",
+      ])
+      guard let line = log?.output, !line.isEmpty else { throw error }
+      throw CommandFailure("the node failed to start: \(line.trimmingPrefix("kvnode: "))")
+    }
+  }
+
+  static func stop() async throws(CommandFailure) { try await control("stop", unit) }
+
+  /// A systemd unit's `ActiveState`, reduced to running, starting or stopped.
+  enum UnitState { case active, activating, inactive }
+
+  static func state(of unit: String) async throws(CommandFailure) -> UnitState {
+    switch try await control(["show", "--property=ActiveState", "--value", "--", unit]) {
+    case "active", "reloading": .active
+    case "activating": .activating
+    default: .inactive
+    }
+  }
+
+  static func isEnabled(_ unit: String) async throws(CommandFailure) -> Bool {
+    try await control(["show", "--property=UnitFileState", "--value", "--", unit]) == "enabled"
+  }
+
+  static func isInstalled(_ unit: String) async throws(CommandFailure) -> Bool {
+    try await run(["systemctl", "cat", "--", unit]).succeeded
+  }
+
+  static func control(_ arguments: String...) async throws(CommandFailure) {
+    try await control(arguments, monitor: SilentMonitor())
+  }
+
+  /// Runs systemctl and returns its output. Throws if the command fails.
+  @discardableResult
+  private static func control(
+    _ arguments: [String], monitor: any ProgressMonitor = SilentMonitor()
+  ) async throws(CommandFailure) -> String {
+    let (succeeded, output) = try await run(["systemctl"] + arguments, monitor: monitor)
+    guard !succeeded else { return output }
+    throw CommandFailure("systemctl \(arguments.joined(separator: " ")) failed: \(output)")
+  }
+
+  private static func run(
+    _ arguments: [String], monitor: any ProgressMonitor = SilentMonitor()
+  ) async throws(CommandFailure) -> (succeeded: Bool, output: String) {
+    let log = "/run/kvctl-\(getpid()).log"
+    defer { unlink(log) }
+    let process: ChildProcess
+    do throws(SpawnError) {
+      process = try ChildProcess(ProcessInvocation(arguments), as: .daemon, log: log)
+    } catch {
+      throw CommandFailure(error.description)
+    }
+    while process.exitStatus() == nil {
+      guard !monitor.isInterrupted else {
+        process.kill()
+        throw CommandFailure("interrupted")
+      }
+      try? await Task.sleep(for: .milliseconds(20))
+    }
+    let lines = ((try? TextInput.contents(of: log)) ?? "").split(separator: "\n")
+    return (process.exitStatus() == .exited(0), lines.joined(separator: " "))
+  }
+}

@@ -1,0 +1,43 @@
+internal import ClientProtocol
+package import KeyValueClient
+package import RaftTypes
+
+// Advertised addresses are valid only in the nodes' own network. From another machine,
+// `0.0.0.0:7379` or `127.0.0.1:7381` reaches a local process, and an address behind a forwarded
+// port is unreachable.
+extension MergedClusterStatus {
+  /// Returns an endpoint that reaches the node from here: its advertised address if that node
+  /// responds there, otherwise the endpoint at which it responded earlier.
+  package func endpoint(of id: NodeID, within timeout: Duration, dialer: Dialer) async -> Endpoint?
+  {
+    if let node = status.nodes.first(where: { $0.id == id }),
+      let advertised = Endpoint(node.clientAddress)?.secured(as: queried[0].endpoint)
+    {
+      let client = dialer.client(advertised, within: timeout)
+      defer { client.close() }
+      if let response = try? await client.node(), isSame(response, node) { return advertised }
+    }
+    return queried.first { $0.node == id }?.endpoint
+  }
+
+  /// Returns the nodes' reachable endpoints, leader first. Falls back to the endpoints that
+  /// responded earlier.
+  package func endpoints(within timeout: Duration, dialer: Dialer) async -> [Endpoint] {
+    let nodes = status.nodes.map(\.id)
+    let found = await withTaskGroup(of: (NodeID, Endpoint?).self) { group in
+      for id in nodes {
+        group.addTask { (id, await endpoint(of: id, within: timeout, dialer: dialer)) }
+      }
+      return await group.reduce(into: [:]) { found, next in found[next.0] = next.1 }
+    }
+    let order = nodes.filter { $0 == status.leader } + nodes.filter { $0 != status.leader }
+    let endpoints = order.compactMap { found[$0] }
+    return endpoints.isEmpty ? queried.map(\.endpoint) : endpoints
+  }
+
+  private func isSame(_ response: NodeInfoResponse, _ node: NodeStatus) -> Bool {
+    response.id == node.id && response.cluster == status.cluster
+      // The reported PID of a node that its peers cannot reach may be stale.
+      && (response.pid == node.pid || !node.reachable)
+  }
+}

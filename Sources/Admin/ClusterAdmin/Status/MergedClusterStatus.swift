@@ -1,0 +1,175 @@
+package import AdminSupport
+package import ClientProtocol
+package import KeyValueClient
+internal import NIOCore
+internal import RaftTypes
+
+/// The cluster's status, merged from the responses of several endpoints.
+package struct MergedClusterStatus {
+  /// The status reported by one endpoint.
+  struct EndpointStatus: Equatable, Sendable {
+    let endpoint: Endpoint
+    let status: ClusterStatus
+    let document: [UInt8]
+    /// The ID of the responding node.
+    var node: NodeID?
+  }
+
+  package let status: ClusterStatus
+  /// The raw JSON of the response chosen as authoritative.
+  package let document: [UInt8]
+  /// The endpoints that responded, in order, each with its node's ID.
+  let queried: [(endpoint: Endpoint, node: NodeID?)]
+  /// A warning for each endpoint that responded but whose cluster ID could not be determined.
+  package private(set) var warnings: [String] = []
+
+  /// Merges the responses; nil if there are none. The response with a leader and the highest term
+  /// is authoritative. For nodes that it reports as unreachable, their own responses are used.
+  ///
+  /// - Parameter responses: in endpoint order, which breaks ties. A response that includes the VIP
+  ///   is preferred to a witness's.
+  init?(_ responses: [EndpointStatus]) {
+    guard
+      let best = responses.indices.max(by: { Self.rank(responses, $0) < Self.rank(responses, $1) })
+    else { return nil }
+    var merged = responses[best].status
+    for index in merged.nodes.indices where !merged.nodes[index].reachable {
+      let node = merged.nodes[index]
+      var own = responses.lazy.filter { $0.endpoint.description == node.clientAddress }
+        .compactMap { $0.status.nodes.first { $0.id == node.id && $0.reachable } }.first
+      // The member status always comes from the authoritative response.
+      own?.standing = node.standing
+      if let own { merged.nodes[index] = own }
+    }
+    status = merged
+    document = responses[best].document
+    queried = responses.map { ($0.endpoint, $0.node) }
+  }
+
+  private static func rank(_ responses: [EndpointStatus], _ index: Int) -> (Int, UInt64, Int, Int) {
+    let status = responses[index].status
+    return (status.leader == nil ? 0 : 1, status.term.number, status.vip == nil ? 0 : 1, -index)
+  }
+}
+
+extension MergedClusterStatus {
+  /// Queries all endpoints concurrently, each within `timeout`.
+  package static func gather(
+    _ endpoints: [Endpoint], timeout: Duration, dialer: Dialer
+  ) async throws(CommandFailure) -> MergedClusterStatus {
+    // Request the cluster IDs concurrently with the statuses, so that an unresponsive host costs
+    // one timeout instead of two.
+    let identities = endpoints.map { dialer.client($0, within: timeout).identifyCluster() }
+    let results = await withTaskGroup(of: (Int, Result<EndpointStatus, ClientError>).self) {
+      group in
+      for (index, endpoint) in endpoints.enumerated() {
+        group.addTask { (index, await query(endpoint, timeout, dialer: dialer)) }
+      }
+      var found: [(Int, Result<EndpointStatus, ClientError>)] = []
+      for await result in group { found.append(result) }
+      return found.sorted { $0.0 < $1.0 }.map(\.1)
+    }
+    let responses = results.compactMap { try? $0.get() }
+    let warnings = try await checkIdentities(endpoints, results, identities)
+    guard var view = MergedClusterStatus(responses) else {
+      for case .failure(let error) in results where error.isSuperseded {
+        throw CommandFailure(error.message, status: .unavailable, cause: error.cause)
+      }
+      for (endpoint, result) in zip(endpoints, results) {
+        guard case .failure(let error) = result, [.timeout, .noQuorum].contains(error.code),
+          let reason = await dialer.client(endpoint, within: timeout).reasonForNoLeader()
+        else { continue }
+        guard !reason.contains(NodeStatus.rejectedWarning) else {
+          throw CommandFailure("no quorum at \(endpoint): \(reason)", status: .unavailable)
+        }
+        throw CommandFailure(
+          "no quorum: the node at \(endpoint) is running, but cannot reach a majority of the "
+            + "voters. Start them, or see kvctl recover if their disks are lost",
+          status: .unavailable)
+      }
+      // A node that rejects the request or is not trusted is still running, so report its error.
+      for case .failure(let error) in results where !error.isNoResponse {
+        throw CommandFailure(
+          error.message, status: CommandFailure.Status(error), cause: error.cause)
+      }
+      let queried = endpoints.map(\.description).joined(separator: ", ")
+      let advice =
+        if InstalledNode.find() != nil {
+          "see systemctl status \(SystemdController.unit),"
+        } else if InstalledNode.isPackaged {
+          "run kvctl setup or kvctl login URL,"
+        } else {
+          "start the cluster (kvctl cluster up)"
+        }
+      throw CommandFailure(
+        "no node responds at \(queried): \(advice) or pass --endpoints", status: .unavailable)
+    }
+    if let response = await view.queryNonWitness(timeout, dialer: dialer) {
+      view = MergedClusterStatus(responses + [response]) ?? view
+    }
+    view.warnings = warnings
+    return view
+  }
+
+  /// Throws if the endpoints belong to different clusters. Endpoints whose status request failed
+  /// are included, because after a split, authentication may fail or time out on one side.
+  /// - Returns: A warning for each responding endpoint whose cluster is unknown.
+  private static func checkIdentities(
+    _ endpoints: [Endpoint], _ results: [Result<EndpointStatus, ClientError>],
+    _ identities: [EventLoopFuture<ClusterID?>]
+  ) async throws(CommandFailure) -> [String] {
+    var found: [(endpoint: Endpoint, cluster: ClusterID)] = []
+    var warnings: [String] = []
+    for (endpoint, (result, identity)) in zip(endpoints, zip(results, identities)) {
+      switch result {
+      case .success(let response): found.append((endpoint, response.status.cluster))
+      case .failure(let error):
+        if let cluster = try? await identity.get() {
+          found.append((endpoint, cluster))
+        } else if !error.isNoResponse, error.code != .starting {
+          // Starting nodes are exempt from this warning, because a node with an empty disk belongs
+          // to no cluster yet.
+          warnings.append("cannot tell which cluster \(endpoint) belongs to: \(error.message)")
+        }
+      }
+    }
+    try checkIsOneCluster(found)
+    return warnings
+  }
+
+  /// Queries a non-witness member if only witnesses have responded, because a witness cannot report
+  /// the VIP settings.
+  private func queryNonWitness(_ timeout: Duration, dialer: Dialer) async -> EndpointStatus? {
+    let others = status.nodes.filter { $0.reachable && $0.details?.isWitness == false }
+    let hasWitness = status.nodes.contains { $0.details?.isWitness == true }
+    guard status.vip == nil, hasWitness,
+      !others.contains(where: { node in queried.contains { $0.node == node.id } }),
+      let node = others.first(where: { $0.id == status.leader }) ?? others.first,
+      let endpoint = await endpoint(of: node.id, within: timeout, dialer: dialer)
+    else { return nil }
+    return try? await Self.query(endpoint, timeout, dialer: dialer).get()
+  }
+
+  private static func query(
+    _ endpoint: Endpoint, _ timeout: Duration, dialer: Dialer
+  ) async -> Result<EndpointStatus, ClientError> {
+    let client = dialer.client(endpoint, within: timeout)
+    do throws(ClientError) {
+      let (status, document) = try await client.statusDocument()
+      let node = try? await client.node().id
+      return .success(
+        EndpointStatus(endpoint: endpoint, status: status, document: document, node: node))
+    } catch {
+      return .failure(error)
+    }
+  }
+}
+
+extension ClientError {
+  /// Whether the request failed without any response from the server. TLS errors count as a
+  /// response.
+  var isNoResponse: Bool {
+    [.connectionLost, .timeout].contains(code)
+      && ![.tlsRejected, .tlsProtocol, .credentialsUnverified].contains(cause)
+  }
+}

@@ -1,0 +1,51 @@
+internal import ArgumentParser
+
+/// Supports options before the subcommand, as in `kvctl --endpoints 10.0.0.1:7379 status`.
+///
+/// The parser accepts an option only after the command that declares it, so leading options are
+/// moved to just after the last subcommand name. They then mean the same in either position,
+/// unsupported ones are reported, and a later repetition overrides them.
+enum LeadingOptionReorderer {
+  /// Returns the arguments with any leading options moved after the subcommand names.
+  /// - Parameter arguments: The command line, excluding the program name.
+  static func moved(
+    _ arguments: [String], below root: any ParsableCommand.Type = Kvctl.self
+  ) -> [String] {
+    // Three dashes start ArgumentParser's internal shell completion request.
+    guard let first = arguments.first, first.hasPrefix("-"), !first.hasPrefix("---"),
+      let start = commandIndex(in: arguments, of: root)
+    else { return arguments }
+    var end = start
+    var command = root
+    while end < arguments.endIndex, let next = subcommand(of: command, arguments[end]) {
+      command = next
+      end += 1
+    }
+    return Array(arguments[start..<end] + arguments[..<start] + arguments[end...])
+  }
+
+  /// Returns the index of the first argument that names a subcommand. An alias that could be an
+  /// option's value is skipped if a full subcommand name follows, as `list` is in `kvctl --user
+  /// list get greeting`.
+  private static func commandIndex(
+    in arguments: [String], of root: any ParsableCommand.Type
+  ) -> Int? {
+    let candidates = arguments.indices.dropFirst().filter {
+      subcommand(of: root, arguments[$0]) != nil
+    }
+    let certain = candidates.first { index in
+      let (word, previous) = (arguments[index], arguments[index - 1])
+      let mayBeValue = previous.hasPrefix("-") && !previous.contains("=")
+      return !mayBeValue || subcommand(of: root, word)?._commandName == word
+    }
+    return certain ?? candidates.first
+  }
+
+  private static func subcommand(
+    of command: any ParsableCommand.Type, _ name: String
+  ) -> (any ParsableCommand.Type)? {
+    command.configuration.subcommands.first {
+      $0._commandName == name || $0.configuration.aliases.contains(name)
+    }
+  }
+}

@@ -1,0 +1,110 @@
+import AddressGuard
+import Glibc
+import NetworkTypes
+
+/// The parsed command-line arguments of vipguard.
+struct CommandLineOptions: Equatable {
+  enum Mode: Equatable {
+    case serve(socket: String, user: uid_t, networks: [IPNetwork])
+    /// Remove the listed IP addresses left behind by an earlier vipguard process, then exit. An
+    /// empty list removes all of them.
+    case clean([IPAddress])
+    /// Run this systemd unit for as long as kvnode, connected on standard input, keeps renewing its
+    /// lease.
+    case hold(String)
+    case help, version
+  }
+
+  let mode: Mode
+  /// The undocumented `--negative-control` disables fencing, address expiry and conflict probes, to
+  /// verify that tests detect the resulting violations.
+  let isNegativeControl: Bool
+
+  static let usage = """
+    vipguard: hold virtual IPs for one kvnode, and release them if it stops renewing
+
+    usage: vipguard --socket PATH [--uid USER] [--networks LIST]
+           vipguard --clean [ADDRESS ...]
+           vipguard --hold UNIT    used by the units that kvctl setup --unit writes
+           vipguard --version
+
+      --socket PATH    Unix socket for kvnode. Only USER and root may connect.
+      --uid USER       Name or ID of the user that runs kvnode. Default: root.
+      --networks LIST  Networks allowed for service addresses, such as
+                       10.77.0.0/24,fd77::/64. Default: none.
+      --clean          Remove the addresses and nftables rules that a killed
+                       vipguard left behind (default: all), and exit. Do not use
+                       it on addresses that a running vipguard holds.
+    """
+
+  init(_ arguments: [String]) throws(SystemError) {
+    var socket: String?
+    var user: uid_t?
+    var networks: [IPNetwork] = []
+    var wantsClean = false
+    var addresses: [IPAddress] = []
+    isNegativeControl = arguments.contains("--negative-control")
+    var rest = arguments.dropFirst().filter { $0 != "--negative-control" }[...]
+    while let argument = rest.popFirst() {
+      switch argument {
+      case "--help", "-h":
+        mode = .help
+        return
+      case "--version":
+        mode = .version
+        return
+      case "--hold":
+        mode = .hold(try Self.value(of: argument, in: &rest))
+        return
+      case "--clean": wantsClean = true
+      case "--socket": socket = try Self.value(of: argument, in: &rest)
+      case "--uid":
+        let text = try Self.value(of: argument, in: &rest)
+        guard let number = Self.user(text) else {
+          throw SystemError(message: "--uid \(text): no such user, see getent passwd")
+        }
+        user = number
+      case "--networks": networks = try Self.networks(try Self.value(of: argument, in: &rest))
+      case _ where wantsClean && IPAddress(argument) != nil:
+        IPAddress(argument).map { addresses.append($0) }
+      case _: throw SystemError(message: "unknown option \(argument); see --help")
+      }
+    }
+    if wantsClean {
+      guard socket == nil, user == nil else {
+        throw SystemError(message: "--clean takes only addresses, and no other option")
+      }
+      mode = .clean(addresses)
+      return
+    }
+    guard let socket else { throw SystemError(message: "--socket PATH is required; see --help") }
+    mode = .serve(socket: socket, user: user ?? 0, networks: networks)
+  }
+
+  /// Parses a user ID or name. `uid_t.max` is rejected because chown(2) reserves it.
+  private static func user(_ text: String) -> uid_t? {
+    if let number = uid_t(text) { return number < uid_t.max ? number : nil }
+    return getpwnam(text)?.pointee.pw_uid
+  }
+
+  private static func networks(_ text: String) throws(SystemError) -> [IPNetwork] {
+    var networks: [IPNetwork] = []
+    for argument in text.split(separator: ",", omittingEmptySubsequences: false) {
+      guard let network = IPNetwork(String(argument)) else {
+        throw SystemError(
+          message: "--networks: \"\(argument)\" is not a network such as 10.77.0.0/24")
+      }
+      networks.append(network)
+    }
+    return networks
+  }
+
+  private static func value(
+    of flag: String, in rest: inout ArraySlice<String>
+  ) throws(SystemError) -> String {
+    guard let value = rest.popFirst(), !value.isEmpty else {
+      throw SystemError(message: "\(flag) needs a value")
+    }
+    return value
+  }
+}

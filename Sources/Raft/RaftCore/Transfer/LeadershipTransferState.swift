@@ -1,0 +1,17 @@
+internal import Determinism
+internal import RaftTypes
+
+/// The state of a leadership transfer (§3.10). Once TimeoutNow is sent, the leader never proposes
+/// or holds a lease again in this term (pitfalls 20, 66).
+enum LeadershipTransferState: Hashable, Sendable {
+  case none
+  /// Proposals are queued in `parked` until the target has the whole log. The transfer is abandoned
+  /// at `deadline`.
+  case catchingUp(to: NodeID, deadline: Instant, parked: [Proposal])
+  /// The lease and virtual IP are permanently released, and the entry recording this must commit
+  /// before the target may lead. Times out like `handedOver`.
+  case releasingAddress(to: NodeID, deadline: Instant, parked: [Proposal])
+  /// TimeoutNow was sent. If the target has not taken over by `deadline`, this node starts an
+  /// election, which invalidates a delayed TimeoutNow.
+  case handedOver(to: NodeID, deadline: Instant, parked: [Proposal])
+}

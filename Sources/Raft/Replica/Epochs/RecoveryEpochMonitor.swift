@@ -1,0 +1,140 @@
+package import ClientProtocol
+package import Determinism
+package import PeerProtocol
+package import RaftTypes
+package import WriteAheadLog
+
+/// Decides how to react to a peer from another recovery epoch (decision 67).
+///
+/// This node is superseded only if a later epoch verifiably responds at a voter's address. Any
+/// other contact could be a recovery drill or a forgery and must not stop a healthy cluster, so it
+/// only raises an alert.
+package struct RecoveryEpochMonitor: Sendable {
+  /// A contact with another recovery epoch that should be logged for operators.
+  package enum Event: Hashable, Sendable {
+    case superseded(SupersedingEpoch)
+    case alert(String)
+  }
+
+  private struct RecentReport: Sendable {
+    let report: EpochMismatchReport
+    let expiry: Instant
+  }
+
+  /// The state that the caller must persist.
+  package private(set) var record: EpochRecord
+  private let node: NodeID
+  private let disk: DiskIncarnation
+  /// Recent handshakes with other recovery epochs: at most one per dialed member, plus
+  /// `Limits.incomingEpochs` from incoming connections.
+  private var recent: [RecentReport] = []
+
+  package init(_ record: EpochRecord, node: NodeID, disk: DiskIncarnation) {
+    (self.record, self.node, self.disk) = (record, node, disk)
+  }
+
+  /// The later recovery epoch that has replaced this node's cluster, if any. While set, the node
+  /// must not take part in Raft.
+  package var supersession: SupersedingEpoch? { record.supersessions.first }
+
+  /// Records a handshake with a node of another recovery epoch. Such handshakes repeat about once a
+  /// second while that node runs.
+  package mutating func observe(
+    _ report: EpochMismatchReport, in membership: Membership?, at now: Instant
+  ) -> Event? {
+    let (own, other) = (record.cluster, report.cluster)
+    guard other.number == own.number, other != own, other.epoch >= own.epoch else { return nil }
+    let wasKnown = recent.contains { $0.report.cluster == other }
+    let isRemembered = remember(report, at: now)
+    // Trust the voter list only if the membership includes this node's current disk. A node that is
+    // catching up replays old memberships, whose voters may since have been demoted.
+    if let membership, membership.members[node]?.incarnation == disk,
+      membership.isVoter(report.node), report.source == .member, other.epoch > own.epoch
+    {
+      let supersession = SupersedingEpoch(by: other, at: report.node)
+      return record.add(supersession) ? .superseded(supersession) : nil
+    }
+    return isRemembered && !wasKnown && state(of: other) == .seen ? .alert(warning(report)) : nil
+  }
+
+  private mutating func remember(_ report: EpochMismatchReport, at now: Instant) -> Bool {
+    let entry = RecentReport(report: report, expiry: now + Limits.epochAlert)
+    let isIncoming = report.source == .incoming
+    let index = recent.firstIndex {
+      $0.report.source == .incoming
+        ? isIncoming && $0.report.cluster == report.cluster
+        : !isIncoming && $0.report.node == report.node
+    }
+    if let index {
+      recent[index] = entry
+    } else if isIncoming,
+      recent.count(where: { $0.report.source == .incoming }) >= Limits.incomingEpochs
+    {
+      return false
+    } else {
+      recent.append(entry)
+    }
+    return true
+  }
+
+  /// Clears the alert for a member that no longer reports a different recovery epoch. If this node
+  /// was already superseded, it stays superseded.
+  package mutating func forget(_ member: NodeID) {
+    recent.removeAll { $0.report.source != .incoming && $0.report.node == member }
+  }
+
+  /// Clears alerts for recovery epochs that have not been seen recently.
+  package mutating func expire(at now: Instant) { recent.removeAll { $0.expiry <= now } }
+
+  /// Records the operator's decision to ignore another recovery epoch. Call this only after the
+  /// decision is stored on disk.
+  package mutating func dismiss(_ epoch: ClusterID) throws(EpochRecord.DismissalError) {
+    try record.dismiss(epoch)
+  }
+
+  // MARK: Reporting
+
+  /// All known recovery epochs other than this node's, without duplicates.
+  package var epochs: [EpochReport.DetectedEpoch] {
+    var all = record.supersessions.map(\.epoch) + record.dismissed
+    for entry in recent where !all.contains(entry.report.cluster) {
+      all.append(entry.report.cluster)
+    }
+    return all.map { EpochReport.DetectedEpoch($0, state(of: $0)) }
+  }
+
+  /// Status warnings, one per conflicting recovery epoch, most serious first.
+  package var warnings: [String] {
+    var shown = record.supersessions.map(\.epoch)
+    var warnings = record.supersessions.map(\.warning)
+    let dialed = recent.map(\.report).filter { $0.source != .incoming }
+    let alerts = (dialed + recent.map(\.report)).filter { state(of: $0.cluster) == .seen }
+    // Include dialed members even if the operator dismissed their recovery epoch, because the
+    // warning explains why they are unreachable.
+    for report in alerts + dialed where !shown.contains(report.cluster) {
+      shown.append(report.cluster)
+      warnings.append(warning(report))
+    }
+    return Array(warnings.prefix(Limits.epochWarnings))
+  }
+
+  private func state(of epoch: ClusterID) -> EpochReport.DetectedEpochState {
+    if record.dismissed.contains(epoch) { return .dismissed }
+    return record.supersessions.contains { $0.epoch == epoch } ? .superseding : .seen
+  }
+
+  private func warning(_ report: EpochMismatchReport) -> String {
+    let (other, number) = (report.cluster, report.node.number)
+    let subject =
+      report.source == .incoming
+      ? "was contacted by node \(number) at \(report.address)"
+      : "\(NodeStatus.rejectedWarning) node \(number)"
+    let fact = "\(subject): it is in recovery \(other.epochText)"
+    guard state(of: other) != .dismissed else {
+      return "\(fact), which was dismissed; rejoin that node, or run kvctl member remove \(number)"
+    }
+    let kind = other.epoch == record.cluster.epoch ? "was recovered separately" : "has its own data"
+    return "\(fact), which \(kind); decide which cluster to keep (docs/guides/RECOVERY.md), and "
+      + "if it is this one, run \(other.dismissCommand)"
+  }
+}

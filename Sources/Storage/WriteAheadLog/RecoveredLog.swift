@@ -1,0 +1,261 @@
+internal import BinaryCodec
+internal import Determinism
+internal import RaftTypes
+
+/// The log state recovered from the segments at startup.
+struct RecoveredLog<Files: FileSystem> {
+  private(set) var segments: [LogSegment] = []
+  let file: Files.File
+  private(set) var batch: RecordBatch
+  private(set) var replay: LogReplay
+  // Records before this location are not replayed. Those in the same segment are only verified;
+  // earlier segments are not read.
+  private let replayStart: RecordLocation
+  // Set when a later record overwrites skipped entries, so the log must be read again from the
+  // start.
+  private var needsFullReplay = false
+  /// Whether the log's last sector is unreadable, so that no record can be appended in it.
+  private(set) var endIsUnreadable = false
+  /// Segments made obsolete by a reset but not yet recycled because of a crash, oldest first.
+  let obsoleteSegments: [LogSegment]
+
+  var last: LogPosition { replay.last }
+
+  var faulty: SortedMap<LogIndex, Term> {
+    SortedMap(
+      replay.slots.lazy.compactMap { slot -> (LogIndex, Term)? in
+        guard case .faulty(let position) = slot else { return nil }
+        return (position.index, position.term)
+      })
+  }
+
+  private struct RecordLocation {
+    let sequence: UInt64
+    let offset: Int
+
+    func isAfter(_ header: RecordHeader) -> Bool {
+      (header.sequence, header.offset) < (sequence, offset)
+    }
+  }
+
+  /// Reads the required segments, then rewrites and syncs the last batch of records.
+  ///
+  /// Earlier segments are not read: the headers give the log's position, and their records matter
+  /// only if the snapshot is corrupt. The scrubber verifies them.
+  ///
+  /// - Parameter covered: the last index covered by a valid snapshot.
+  /// - Parameter tail: how many bytes to load from segments that the snapshot fully covers.
+  static func read(
+    _ files: Files, _ identity: DiskIdentity, covered: LogIndex, tail: Int,
+    _ notes: inout [RecoveryNote]
+  ) throws(LogError) -> RecoveredLog {
+    var attemptNotes = notes
+    var log = try RecoveredLog(files, identity, covered: covered, tail: tail, &attemptNotes)
+    if log.needsFullReplay {
+      attemptNotes = notes
+      log = try RecoveredLog(files, identity, covered: .zero, tail: 0, &attemptNotes)
+    }
+    notes = attemptNotes
+    return log
+  }
+
+  private init(
+    _ files: Files, _ identity: DiskIdentity, covered: LogIndex, tail: Int,
+    _ notes: inout [RecoveryNote]
+  ) throws(LogError) {
+    let headers = try Self.headers(files, identity)
+    let start = headers.lastIndex { $0.isReset } ?? 0
+    obsoleteSegments = headers[..<start].map {
+      LogSegment(sequence: $0.sequence, size: $0.size, highestIndex: $0.base.index)
+    }
+    let live = headers[start...]
+    guard let first = live.first, let end = live.last else {
+      throw .damaged(
+        CorruptionReport(
+          path: OnDiskFormat.logDirectory, offset: 0, finding: "there is no log segment"))
+    }
+    do {
+      file = try files.open(OnDiskFormat.segmentPath(end.sequence))
+    } catch {
+      throw LogError(error)
+    }
+    let replayStart = Self.replayStart(live, covered, tail)
+    self.replayStart = replayStart
+    let unread = live.prefix { $0.sequence < replayStart.sequence }
+    let toRead = live.dropFirst(unread.count)
+    let base = toRead.first?.base ?? first.base
+    replay = LogReplay(base: base, lastSkipped: unread.isEmpty ? .zero : base.index)
+    batch = RecordBatch(sequence: end.sequence, start: OnDiskFormat.firstRecord, chain: 0)
+    // For a segment that is not read, use the next segment's base index as its highest index. Any
+    // higher entries in it were overwritten by later appends.
+    segments = zip(unread, live.dropFirst()).map { header, next in
+      LogSegment(
+        sequence: header.sequence, size: header.size, highestIndex: next.base.index)
+    }
+    var buffer: [UInt8] = []
+    for (header, next) in zip(toRead, toRead.dropFirst().map(Optional.some) + [nil]) {
+      let reader = try SegmentReader(files, header, reusing: &buffer)
+      try read(reader, next, &notes)
+      guard !needsFullReplay else { return }
+      buffer = reader.bytes
+    }
+  }
+
+  private static func replayStart(
+    _ headers: ArraySlice<SegmentHeader>, _ covered: LogIndex, _ tail: Int
+  ) -> RecordLocation {
+    guard var last = headers.lastIndex(where: { $0.base.index < covered }) else {
+      return RecordLocation(sequence: 0, offset: 0)
+    }
+    var missing = tail
+    while missing > 0, last > headers.startIndex {
+      last -= 1
+      missing -= headers[last].size
+    }
+    return RecordLocation(sequence: headers[last].sequence, offset: max(0, -missing))
+  }
+
+  private static func headers(
+    _ files: Files, _ identity: DiskIdentity
+  ) throws(LogError) -> [SegmentHeader] {
+    let names: [String]
+    do {
+      names = try files.list(OnDiskFormat.logDirectory)
+    } catch {
+      throw LogError(error)
+    }
+    var headers: [SegmentHeader] = []
+    for sequence in names.compactMap(OnDiskFormat.segmentSequence).sorted() {
+      let header = try SegmentReader.header(files, sequence, identity)
+      if let previous = headers.last, !header.isReset, previous.sequence + 1 != sequence {
+        throw .damaged(
+          CorruptionReport(
+            path: OnDiskFormat.segmentPath(previous.sequence + 1), offset: 0,
+            finding: "a log segment is missing from the sequence"))
+      }
+      headers.append(header)
+    }
+    return headers
+  }
+
+  private mutating func read(
+    _ reader: SegmentReader, _ next: SegmentHeader?, _ notes: inout [RecoveryNote]
+  ) throws(LogError) {
+    notes += reader.unreadable.map { .unreadableSector(path: reader.path, offset: $0) }
+    var segment = LogSegment(
+      sequence: reader.header.sequence, size: reader.header.size,
+      highestIndex: reader.header.base.index)
+    var scanner = reader.scanner()
+    var durable = OnDiskFormat.firstRecord
+    while let record = try scanner.next() {
+      try apply(record, reader.path, &notes)
+      guard !needsFullReplay else { return }
+      segment.highestIndex = max(segment.highestIndex, record.header.last)
+      durable = record.header.durable
+    }
+    segments.append(segment)
+    if let next {
+      guard next.previous == scanner.chain, next.base == replay.last else {
+        throw Self.gapError(
+          scanner, "the next segment starts with the continuation of a different record")
+      }
+    } else {
+      try recoverTail(reader, scanner, durable: durable, &notes)
+    }
+  }
+
+  private mutating func apply(
+    _ record: SegmentScanner.ScannedRecord, _ path: String, _ notes: inout [RecoveryNote]
+  ) throws(LogError) {
+    let header = record.header
+    if header.kind == .append, replayStart.isAfter(header) {
+      needsFullReplay = !replay.skip(header)
+    } else {
+      try replayRecord(record, path)
+    }
+    if record.body == nil {
+      notes.append(
+        .faultyRecord(
+          path: path, offset: header.offset,
+          first: LogPosition(term: header.term, index: header.first),
+          last: LogPosition(term: header.term, index: header.last)))
+    } else if !record.headIsValid || !record.copyIsValid {
+      let offset = record.headIsValid ? header.copyOffset : header.offset
+      notes.append(.identityRestored(path: path, offset: offset))
+    }
+  }
+
+  private mutating func replayRecord(_ record: SegmentScanner.ScannedRecord, _ path: String)
+    throws(LogError)
+  {
+    let header = record.header
+    var entries: [Entry]?
+    do {
+      entries = try record.body.map { body throws(BinaryDecodingError) in
+        try RecordBody.decode(body, as: header)
+      }
+    } catch {
+      throw .damaged(
+        CorruptionReport(
+          path: path, offset: header.offset, finding: "unsupported record: \(error)",
+          remedy: "run the Quoin version that wrote it"))
+    }
+    // If this record overwrites entries that replay skipped, the log must be replayed again without
+    // skipping.
+    needsFullReplay = header.kind == .append && replay.hasSkipped(header.first)
+    guard !needsFullReplay, !replay.apply(header, entries) else { return }
+    throw .damaged(
+      CorruptionReport(
+        path: path, offset: header.offset,
+        finding:
+          "entries start at index \(header.first), but the preceding log ends at \(replay.last)"))
+  }
+
+  // Prepares the last segment for appending. The last valid record may be followed by zeros, stale
+  // records of a recycled file, or a torn write. Throws if synced data turns out to be unreadable.
+  private mutating func recoverTail(
+    _ reader: SegmentReader, _ scanner: SegmentScanner, durable: Int,
+    _ notes: inout [RecoveryNote]
+  ) throws(LogError) {
+    if let proof = try scanner.evidenceOfDurability() {
+      throw Self.gapError(
+        scanner, "the record at byte \(proof) shows that the unreadable record had been synced")
+    }
+    if try scanner.hasTornWrite() {
+      notes.append(.tornTailCut(path: reader.path, offset: scanner.position))
+    }
+    try rewrite(reader, durable..<scanner.position)
+    let sector = scanner.position / OnDiskFormat.sectorSize * OnDiskFormat.sectorSize
+    endIsUnreadable = reader.unreadable.contains(sector)
+    batch = RecordBatch(
+      sequence: reader.header.sequence, start: scanner.position, chain: scanner.chain)
+  }
+
+  // The data just read may exist only in the page cache: after a failed sync, the kernel marks
+  // pages clean that never reached the disk. Rewriting the last batch makes it durable before
+  // anything relies on it. Unreadable sectors are skipped.
+  private func rewrite(_ reader: SegmentReader, _ range: Range<Int>) throws(LogError) {
+    guard !range.isEmpty else { return }
+    do {
+      var start = range.lowerBound
+      for sector in reader.unreadable where sector + OnDiskFormat.sectorSize > start {
+        guard sector < range.upperBound else { break }
+        if sector > start { try file.write(reader.bytes[start..<sector], at: start) }
+        start = sector + OnDiskFormat.sectorSize
+      }
+      if start < range.upperBound {
+        try file.write(reader.bytes[start..<range.upperBound], at: start)
+      }
+      try file.sync()
+    } catch {
+      throw .poisoned(error)
+    }
+  }
+
+  private static func gapError(_ scanner: SegmentScanner, _ reason: String) -> LogError {
+    .damaged(
+      CorruptionReport(
+        path: scanner.path, offset: scanner.position,
+        finding: "unreadable record, although \(reason)"))
+  }
+}
