@@ -344,13 +344,13 @@ let testTargets: [Target] = [
   example("election", ["Determinism", "RaftCore", "RaftTypes"]),
   example("journal", ["PosixStorage", "RaftTypes", "WriteAheadLog"]),
   example("history", ["ClientProtocol", "KeyValueStore", "RaftTypes"]),
-  // Programs written against the first release, compiled without the project's settings.
+  // Programs written against earlier releases. They use deprecated names on purpose.
   .testTarget(
     name: "ReleasedAPITests",
     dependencies: (base + [
       "ClientProtocol", "KeyValueStore", "KeyValueClient", "PosixStorage", "RaftCore",
       "ServedStore", "TestTraits", "WriteAheadLog",
-    ]).map { .target(name: $0) }),
+    ]).map { .target(name: $0) }, swiftSettings: [.unsafeFlags(["-suppress-warnings"])]),
   tests("Jepsen-style/Tests/HistoriesTests", ["Determinism", "Histories"]),
   tests(
     "Jepsen-style/Tests/LiveClusterTests",
@@ -365,7 +365,7 @@ let testTargets: [Target] = [
     ]),
   tests("Jepsen-style/Tests/MutantsTests", ["Mutants"]),
   tests("Jepsen-style/Tests/SmallWorldsTests", ["SmallWorlds"]),
-  tests("Jepsen-style/Tests/MachineLabTests", base + ["Faults", "SimulatedWorld"]),
+  tests("Jepsen-style/Tests/StateMachineSimulationTests", base + ["Faults", "SimulatedWorld"]),
   tests("Jepsen-style/Tests/PropertiesTests", ["Determinism", "Histories", "Properties"]),
 ]
 

@@ -33,7 +33,8 @@ struct AddressesCommand: AsyncParsableCommand {
         try NetworkLab.down(in: directory)
       } catch let violation as ServiceAddressViolationError {
         printLine(
-          "FAILED: \(violation)\nThe logs are in \(location.data); scripts/lab down removes the lab."
+          "FAILED: \(violation)\nThe logs are in \(location.data); scripts/lab down removes the "
+            + "lab."
         )
         throw ExitCode(1)
       } catch {

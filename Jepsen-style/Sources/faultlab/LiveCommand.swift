@@ -17,9 +17,9 @@ struct LiveCommand: AsyncParsableCommand {
 
   @Option(
     help: """
-      One or several of \(NemesisKind.allNames), or all that this machine can do; or rot, a scenario \
-      of its own: bits flip in log and snapshot of a minority, then of all nodes in turn, and the \
-      time to repair is measured.
+      One or several of \(NemesisKind.allNames), or all that this machine can do; or rot, a \
+      scenario of its own: bits flip in log and snapshot of a minority, then of all nodes in \
+      turn, and the time to repair is measured.
       """)
   var nemesis = "kill,pause,partition"
 

@@ -92,8 +92,8 @@ struct MutationTestSummary: CustomStringConvertible {
     guard !killed.isEmpty else { return "killed 0 of \(results.count)" }
     let killedEarly = killed.filter { $0 <= 1000 }.count
     return """
-      killed \(killed.count) of \(results.count), \(killedEarly) of them within 1,000 seeds; median \
-      \(killed[killed.count / 2]), most \(killed.last ?? 0) seeds
+      killed \(killed.count) of \(results.count), \(killedEarly) of them within 1,000 seeds; \
+      median \(killed[killed.count / 2]), most \(killed.last ?? 0) seeds
       """
   }
 }

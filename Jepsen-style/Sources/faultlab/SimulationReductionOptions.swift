@@ -18,9 +18,9 @@ struct SimulationReductionOptions: ParsableArguments {
   var operations: Int?
 
   @Option(
-    help:
-      "What does not happen: \(SimulationReduction.BackgroundFault.allCases.map(\.rawValue).joined(separator: ","))"
-  )
+    help: ArgumentHelp(
+      "What does not happen: "
+        + SimulationReduction.BackgroundFault.allCases.map(\.rawValue).joined(separator: ",")))
   var tame = ""
 
   func validate() throws {

@@ -16,7 +16,8 @@ struct BadInputTests {
     ("\(validEvent)\n{\"type\":\"ok\",\"f\":\"read\"}", 2),
     ("\(validEvent)\n{\"process\":0,\"type\":\"ok\"}", 2),
     (
-      "\(validEvent)\n{\"process\":0,\"type\":\"ok\",\"f\":\"read\",\"value\":18446744073709551616}",
+      "\(validEvent)\n"
+        + "{\"process\":0,\"type\":\"ok\",\"f\":\"read\",\"value\":18446744073709551616}",
       2
     ),
     ("\(validEvent) \(validEvent)", 1),

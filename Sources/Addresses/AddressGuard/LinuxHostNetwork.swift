@@ -277,7 +277,7 @@ final class LinuxHostNetwork: HostNetwork {
 
   private func state(at entry: GuardHello.InterfaceAddress) -> AddressState {
     guard let state = states.first(where: { $0.entry == entry }) else {
-      preconditionFailure("LinuxMachine: \(entry) was never prepared")
+      preconditionFailure("LinuxHostNetwork: \(entry) was never prepared")
     }
     return state
   }

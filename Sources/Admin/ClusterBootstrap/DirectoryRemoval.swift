@@ -13,7 +13,8 @@ package enum DirectoryRemoval {
       guard unknownFiles.isEmpty else {
         throw CommandFailure(
           "\(path) contains files that do not belong to a node "
-            + "(\(unknownFiles.sorted().joined(separator: ", "))): move them away; nothing was deleted"
+            + "(\(unknownFiles.sorted().joined(separator: ", "))): move them away; nothing was "
+            + "deleted"
         )
       }
     }

@@ -17,7 +17,8 @@ extension LocalCluster {
     guard let file = Self.file(id, like: nodes.map(\.file)) else {
       throw CommandFailure(
         "the addresses of node \(id) cannot be derived from those in \(directory): write "
-          + "\(path)/\(BasicNodeConfiguration.name) by hand, using another node's file as a template",
+          + "\(path)/\(BasicNodeConfiguration.name) by hand, using another node's file as a "
+          + "template",
         status: .usage)
     }
     guard mkdir(path, 0o755) == 0 || errno == EEXIST else {

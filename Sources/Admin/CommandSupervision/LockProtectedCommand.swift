@@ -137,7 +137,8 @@ package struct LockProtectedCommand {
   private func terminateLeftovers(of command: RunningCommand) {
     if !command.isStopping {
       monitor.warn(
-        "\(arguments[0]) has exited; terminating the processes that it left running (see --kill-after)"
+        "\(arguments[0]) has exited; terminating the processes that it left running (see "
+          + "--kill-after)"
       )
     }
     command.terminate()

@@ -11,7 +11,7 @@ public enum LZ4 {
   }
 
   // LZ4's maximum acceleration, which probes only a few positions per 256 KiB for matches.
-  private static let maxAcceleration: Int32 = 65_537
+  private static let highestAcceleration: Int32 = 65_537
 
   /// Returns the compressed block, or nil if it would not be smaller than `bytes`.
   public static func compressBlock(_ bytes: Bytes) -> [UInt8]? {
@@ -77,7 +77,7 @@ public enum LZ4 {
     preferences.frameInfo.contentSize = UInt64(bytes.count)
     preferences.frameInfo.blockSizeID = LZ4F_max256KB
     // A negative level sets LZ4's acceleration: how far to skip ahead when no match is found.
-    if level == .least { preferences.compressionLevel = -maxAcceleration }
+    if level == .least { preferences.compressionLevel = -highestAcceleration }
     let capacity = LZ4F_compressFrameBound(bytes.count, &preferences)
     return [UInt8](unsafeUninitializedCapacity: capacity) { target, written in
       let count = bytes.withUnsafeBytes { source in

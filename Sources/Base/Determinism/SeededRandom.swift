@@ -20,7 +20,7 @@ public struct SeededRandom: Hashable, Sendable {
 
   /// A number in `0 ..< bound`, without bias (Lemire's method).
   public mutating func below(_ bound: UInt64) -> UInt64 {
-    precondition(bound > 0, "Dice.below: bound must be positive")
+    precondition(bound > 0, "SeededRandom.below: bound must be positive")
     var product = next().multipliedFullWidth(by: bound)
     if product.low < bound {
       let threshold = (0 &- bound) % bound

@@ -22,7 +22,7 @@ struct HardStateBarrier: Sendable {
 
   mutating func saved(_ hardState: HardState, _ node: inout ReplicaState) {
     hardStatesInFlight -= 1
-    precondition(hardStatesInFlight >= 0, "BallotBarrier: more ballots saved than given")
+    precondition(hardStatesInFlight >= 0, "HardStateBarrier: more ballots saved than given")
     node.queue.inputs.append(.ballotDurable(hardState))
     guard hardStatesInFlight == 0 else { return }
     // All hard state writes are now durable, so every held message is safe to send.

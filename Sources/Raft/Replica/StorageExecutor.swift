@@ -115,7 +115,8 @@ package struct StorageExecutor<Files: FileSystem> {
       if case .diskFull = error { return false }
       throw error
     }
-    precondition(write.sequence > appended, "LogKeeper: write \(write.sequence) after \(appended)")
+    precondition(
+      write.sequence > appended, "StorageExecutor: write \(write.sequence) after \(appended)")
     appended = write.sequence
     return true
   }

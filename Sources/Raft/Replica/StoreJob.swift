@@ -47,7 +47,9 @@ package struct StoreJob: Sendable {
       return .changesFound(
         tag, Result { () throws(StoreRejection) in try view.changes(after: position, query) })
     case .apply(let entry, let transfer, let job):
-      guard var store = transfer.take() else { preconditionFailure("Scan: job \(job) runs twice") }
+      guard var store = transfer.take() else {
+        preconditionFailure("StoreJob: job \(job) runs twice")
+      }
       let result = store.apply(entry)
       return .applied(job: job, store, result)
     case .free(let transfer):

@@ -11,7 +11,7 @@ enum DedicatedThread {
   /// Runs `body` on a new thread, which exits when it returns.
   /// - Parameter name: The name shown by profilers and `top -H`, at most 15 bytes.
   static func start(_ name: String, _ body: @escaping @Sendable () -> Void) {
-    precondition(name.utf8.count <= 15, "OwnThread: the name \(name) is too long")
+    precondition(name.utf8.count <= 15, "DedicatedThread: the name \(name) is too long")
     let code = process_start_thread(
       name,
       { context in

@@ -60,7 +60,7 @@ struct DirectIOWriter: ~Copyable {
 
   // fcntl.h defines O_DIRECT only with _GNU_SOURCE, and its value depends on the architecture.
   #if arch(arm64)
-    static let passingTheCache = FileDescriptor.OpenOptions(rawValue: 0o200000)
+    static let directIOOption = FileDescriptor.OpenOptions(rawValue: 0o200000)
   #else
     static let directIOOption = FileDescriptor.OpenOptions(rawValue: 0o40000)
   #endif

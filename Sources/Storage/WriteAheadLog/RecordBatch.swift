@@ -61,7 +61,7 @@ struct RecordBatch {
     for entry in chunk.entries { EntryFormat.write(entry, to: &buffer) }
     precondition(
       buffer.count == before + chunk.size,
-      "RecordGroup: \(buffer.count - before) bytes where \(chunk.size) were announced")
+      "RecordBatch: \(buffer.count - before) bytes where \(chunk.size) were announced")
     return true
   }
 
@@ -114,7 +114,7 @@ struct RecordBatch {
 
   /// Starts the next batch once this one is durable, reusing the buffer.
   mutating func finish() {
-    precondition(open == nil, "RecordGroup.finish: a record is open")
+    precondition(open == nil, "RecordBatch.finish: a record is open")
     start += buffer.count
     buffer.truncate(to: 0)
   }

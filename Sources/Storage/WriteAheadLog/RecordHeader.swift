@@ -55,7 +55,7 @@ struct RecordHeader: Equatable {
   /// Encodes this header into the 64 bytes of `block`.
   func write(for magic: MagicNumber, over block: UnsafeMutableRawBufferPointer) {
     precondition(
-      block.count == OnDiskFormat.recordHeaderSize, "RecordIdentity: \(block.count) bytes")
+      block.count == OnDiskFormat.recordHeaderSize, "RecordHeader: \(block.count) bytes")
     var offset = 0
     func write<Field: FixedWidthInteger & BitwiseCopyable>(_ field: Field) {
       block.storeBytes(of: field.littleEndian, toByteOffset: offset, as: Field.self)

@@ -91,7 +91,7 @@ public struct SnapshotFileRepairer<Files: FileSystem> {
   /// `WriteAheadLog.adopt`.
   /// - Precondition: `advance` returned `.whole`.
   public func finish() throws(LogError) -> SnapshotFile {
-    precondition(isComplete, "SnapshotMender: \(position) is right up to byte \(offset) only")
+    precondition(isComplete, "SnapshotFileRepairer: \(position) is right up to byte \(offset) only")
     do {
       try file.write(header[...], at: 0)
       try file.sync()

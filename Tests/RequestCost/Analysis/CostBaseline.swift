@@ -34,7 +34,8 @@ struct CostBaseline: Equatable {
   var text: String {
     let head = """
       # What one request costs on all three nodes together, counted by callgrind: see
-      # docs/decisions/0031-instruction-counts.md. Instructions are held to within 5 %; the calls of the
+      # docs/decisions/0031-instruction-counts.md. Instructions are held to within 5 %; the \
+      calls of the
       # runtime and of the allocator are recorded only. After a change that means it:
       # scripts/instructions --renew
       compiler: \(compiler)

@@ -10,7 +10,7 @@ struct LintExemption: Sendable {
 
   static let all: [LintExemption] = [
     LintExemption(
-      path: "Sources/Raft/RaftTypes/Identities.swift", rule: "file name",
+      path: "Sources/Raft/RaftTypes/Identifiers.swift", rule: "file name",
       reason: "numbers with a type of their own, a few lines each, read together"),
     LintExemption(
       path: "Tests/TestTraits/RealTimeTrait.swift", rule: "no sleep in tests",

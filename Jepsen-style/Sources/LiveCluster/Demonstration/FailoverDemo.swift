@@ -33,7 +33,8 @@ package struct FailoverDemo {
     console.line(
       console.styled("Quoin, profile \(lab.plan.profile): three nodes, one address", .bold))
     console.line(
-      "A client counts at \(endpoint), every 5 ms over a new connection; an observer asks every 10 ms\n"
+      "A client counts at \(endpoint), every 5 ms over a new connection; an observer asks every "
+        + "10 ms\n"
         + "who has the address.\n")
     let run = try FailoverRun(lab, report: directory, seed: 1) { _ in }
     let counter = Task { [console, path = run.probeLogPath] in try await Self.count(path, console) }

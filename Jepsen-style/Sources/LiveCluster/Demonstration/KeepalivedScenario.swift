@@ -50,7 +50,7 @@ struct KeepalivedScenario {
     case .freeze: master.signal(SIGSTOP)
     case .linkDown: try setLink(master.host, "down")
     case .partition, .oneWay, .transfer:
-      preconditionFailure("KeepalivedTrial: no \(kind) is shown")
+      preconditionFailure("KeepalivedScenario: no \(kind) is shown")
     }
   }
 

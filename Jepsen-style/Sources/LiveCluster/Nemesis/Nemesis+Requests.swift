@@ -34,7 +34,8 @@ extension Nemesis {
     let after = await slowIterations()
     for id in nodes.ids where after[id] ?? 0 > before[id] ?? 0 {
       recordProblem(
-        "\(id) took more than \(Limits.maxIterationSeconds) s for a turn: \(summary), \(count) of them"
+        "\(id) took more than \(Limits.maxIterationSeconds) s for a turn: \(summary), \(count) "
+          + "of them"
       )
     }
     let injection: FaultInjectionResult =

@@ -29,8 +29,8 @@ struct SVGWriter {
     from a: (x: Double, y: Double), to b: (x: Double, y: Double), stroke: String = "#ddd"
   ) {
     body +=
-      "<line x1=\"\(a.x.oneDecimal)\" y1=\"\(a.y.oneDecimal)\" x2=\"\(b.x.oneDecimal)\" y2=\"\(b.y.oneDecimal)\" "
-      + "stroke=\"\(stroke)\"/>\n"
+      "<line x1=\"\(a.x.oneDecimal)\" y1=\"\(a.y.oneDecimal)\" x2=\"\(b.x.oneDecimal)\" "
+      + "y2=\"\(b.y.oneDecimal)\" stroke=\"\(stroke)\"/>\n"
   }
 
   mutating func polyline(_ points: [(x: Double, y: Double)], stroke: String) {

@@ -85,8 +85,8 @@ final class StatusAccuracyChecker: Sendable {
       try await longTimeoutClient.put(Array("reserve".utf8)[...], [1], ifUnknown: .sendAgain)
     } catch {
       problem =
-        "the status said that \(status.canLose) more may fail; without \(lost.formatted) no write was "
-        + "accepted within 10 s: \(error.message)"
+        "the status said that \(status.canLose) more may fail; without \(lost.formatted) no "
+        + "write was accepted within 10 s: \(error.message)"
     }
     for id in lost { try nodes.start(id) }
     return problem.map { [$0] } ?? []

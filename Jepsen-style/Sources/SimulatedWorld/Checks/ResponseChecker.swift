@@ -70,7 +70,8 @@ struct ResponseChecker {
     let expected = store.read(query, newest: newest)
     guard result == expected else {
       throw SimulationViolation(
-        "answers: \(stamp.node) at \(stamp.index) finds \(result) for \(query), right is \(expected)"
+        "answers: \(stamp.node) at \(stamp.index) finds \(result) for \(query), right is "
+          + "\(expected)"
       )
     }
   }

@@ -127,7 +127,8 @@ extension SimulatedCluster {
     }
     guard watchers[index].partialEvents == expected else {
       throw SimulationViolation(
-        "watch: w\(index) is told \(watchers[index].partialEvents) of \(number), right is \(expected)"
+        "watch: w\(index) is told \(watchers[index].partialEvents) of \(number), right is "
+          + "\(expected)"
       )
     }
     watchers[index].partialEvents = []

@@ -60,7 +60,7 @@ struct EventQueue<Event> {
       siftDown()
     }
     guard let event = slots[first.slot].take() else {
-      preconditionFailure("Agenda: an empty slot")
+      preconditionFailure("EventQueue: an empty slot")
     }
     free.append(first.slot)
     return (Instant(nanoseconds: first.time), event)

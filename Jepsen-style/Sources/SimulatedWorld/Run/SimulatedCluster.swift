@@ -85,21 +85,7 @@ final class SimulatedCluster {
     let all = (1...UInt64(parameters.nodes + parameters.spares)).map { NodeID($0) }
     let ids = Array(all.prefix(parameters.nodes))
     faults = FaultGenerator(parameters, nodes: all, random.split())
-    var limits = RaftCore.Limits()
-    limits.appendBytes = parameters.appendBytes
-    limits.appendsInFlight = parameters.appendsInFlight
-    limits.tailBytes = parameters.tailBytes
-    limits.bodyBytes = parameters.tailBytes
-    limits.recallBytes = parameters.appendBytes
-    limits.turnBytes = parameters.tailBytes == 0 ? parameters.appendBytes : 1 << 20
-    limits.turnBytesBehind = min(limits.turnBytes, 32 << 10)
-    do throws(Settings.Fault) {
-      settings = try Settings(
-        heartbeat: parameters.heartbeat, electionLeast: parameters.electionLeast,
-        electionMost: parameters.electionMost, limits: limits)
-    } catch {
-      throw SimulationViolation("the swarm's times do not fit together: \(error)")
-    }
+    settings = try Self.raftSettings(parameters)
     // Keep at most two spare log segments, so that runs exercise segment deletion as well as
     // recycling.
     logOptions = LogOptions(
@@ -139,6 +125,26 @@ final class SimulatedCluster {
     try oracle.recordEntries(initialEntries, after: .origin, in: ids[0])
     for node in nodes { try bootstrap(node) }
     scheduleInitialEvents()
+  }
+
+  private static func raftSettings(
+    _ parameters: SwarmConfiguration
+  ) throws(SimulationViolation) -> Settings {
+    var limits = RaftCore.Limits()
+    limits.appendBytes = parameters.appendBytes
+    limits.appendsInFlight = parameters.appendsInFlight
+    limits.tailBytes = parameters.tailBytes
+    limits.bodyBytes = parameters.tailBytes
+    limits.recallBytes = parameters.appendBytes
+    limits.turnBytes = parameters.tailBytes == 0 ? parameters.appendBytes : 1 << 20
+    limits.turnBytesBehind = min(limits.turnBytes, 32 << 10)
+    do throws(Settings.ValidationError) {
+      return try Settings(
+        heartbeat: parameters.heartbeat, electionLeast: parameters.electionLeast,
+        electionMost: parameters.electionMost, limits: limits)
+    } catch {
+      throw SimulationViolation("the swarm's times do not fit together: \(error)")
+    }
   }
 
   // Staggers the clients' start times and schedules the first fault.

@@ -28,7 +28,7 @@ public struct StateMachineSimulation<Workload: StateMachineWorkload> {
 
   /// - Parameter nodes: The number of voters, from 1 to 7.
   public init(seed: UInt64, nodes: Int = 3, profile: FaultProfile = .swarm, _ workload: Workload) {
-    precondition((1...7).contains(nodes), "MachineLab: \(nodes) nodes")
+    precondition((1...7).contains(nodes), "StateMachineSimulation: \(nodes) nodes")
     self.seed = seed
     self.nodes = nodes
     self.profile = profile

@@ -8,7 +8,7 @@ public struct ConnectivityGraph: Hashable, Sendable {
   /// Creates a graph with no links.
   /// - Precondition: At most 8 nodes, so that all pairs fit in 64 bits.
   public init(none count: Int) {
-    precondition((1...8).contains(count), "Links: \(count) nodes")
+    precondition((1...8).contains(count), "ConnectivityGraph: \(count) nodes")
     self.count = count
     bits = 0
   }

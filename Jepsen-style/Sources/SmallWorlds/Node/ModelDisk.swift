@@ -66,7 +66,7 @@ struct ModelDisk: Hashable, Sendable {
 
   static func entries(of write: LogWrite) -> [Entry] {
     guard case .append(let entries) = write.change else {
-      preconditionFailure("SmallDisk: \(write), in a world without snapshots and rot")
+      preconditionFailure("ModelDisk: \(write), in a world without snapshots and rot")
     }
     return entries
   }

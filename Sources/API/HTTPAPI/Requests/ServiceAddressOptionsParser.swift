@@ -70,8 +70,8 @@ struct ServiceAddressOptionsParser {
     else {
       throw .badRequest(
         """
-        group must list at most \(ServiceAddressOptions.maxGroupedAddresses) additional addresses, each once, \
-        and not the service address itself
+        group must list at most \(ServiceAddressOptions.maxGroupedAddresses) additional \
+        addresses, each once, and not the service address itself
         """
       )
     }
@@ -119,8 +119,8 @@ struct ServiceAddressOptionsParser {
       backends.allSatisfy({ $0.address.family == address.family && $0.address != address })
     else {
       throw .badRequest(
-        "backends must be at most \(LoadBalancerConfig.maxBackends) distinct servers of the address's "
-          + "IP version, and not the service address itself"
+        "backends must be at most \(LoadBalancerConfig.maxBackends) distinct servers of the "
+          + "address's IP version, and not the service address itself"
       )
     }
     var balancer = LoadBalancerConfig(on: address, port: port, isUDP: kind == "udp")

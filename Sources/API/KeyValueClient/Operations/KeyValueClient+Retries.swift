@@ -46,8 +46,7 @@ extension KeyValueClient {
       do throws(RequestAttemptError) {
         let response = try await attempt(
           request.withIdempotencyKey(idempotencyKey).withAuthorization(sentAuthorization),
-          at: endpoint,
-          until: deadline, decode)
+          at: endpoint, until: deadline, decode)
         preferredEndpoint.recordSuccess(endpoint, at: clock.now)
         logInIfDue(with: credentials, at: endpoint)
         outage.end()
@@ -55,13 +54,7 @@ extension KeyValueClient {
       } catch let caught {
         failure = caught
       }
-      if failure.error.code == .unauthenticated, sentAuthorization != credentials?.authorization {
-        tokens.discard(sentAuthorization)
-        continue
-      }
-      if configuration.reloadsCredentials(after: failure.error, used: sentAuthorization) {
-        continue
-      }
+      if renewsAuthorization(sentAuthorization, of: credentials, after: failure.error) { continue }
       if idempotencyKey != nil, !isUnknown, failure.mayBeIdempotencyKeyRejection {
         idempotencyKeys.recordRejection(at: clock.now)
         idempotencyKey = nil
@@ -81,8 +74,7 @@ extension KeyValueClient {
       let skipsBackoff = rotation.isHinted && !failure.isOverload
       let wait =
         skipsBackoff
-        ? .zero
-        : configuration.backoff.wait(before: attempts, floor: failure.retryAfter, &random)
+        ? .zero : configuration.backoff.wait(before: attempts, floor: failure.retryAfter, &random)
       // An attempt that outlasted the normal timeouts was blocked on a working node, for example
       // waiting for a lock. Do not count that time as an outage.
       if clock.now - startTime > configuration.deadline + Limits.watchIdleTimeout { outage.end() }
@@ -98,6 +90,18 @@ extension KeyValueClient {
         }
       }
     }
+  }
+
+  /// Discards a rejected token, or reloads rejected credentials.
+  /// - Returns: whether the next attempt will send a different `Authorization` header.
+  private func renewsAuthorization(
+    _ sent: String?, of credentials: ClientCredentials?, after error: ClientError
+  ) -> Bool {
+    if error.code == .unauthenticated, sent != credentials?.authorization {
+      tokens.discard(sent)
+      return true
+    }
+    return configuration.reloadsCredentials(after: error, used: sent)
   }
 
   /// Performs a request that changes nothing, and returns its JSON response, parsed and raw.

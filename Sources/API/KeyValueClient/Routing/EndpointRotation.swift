@@ -16,7 +16,7 @@ struct EndpointRotation: Sendable {
 
   /// - Precondition: `endpoints` is not empty.
   init(_ endpoints: [Endpoint], preferred: Endpoint? = nil) {
-    precondition(!endpoints.isEmpty, "Itinerary: no endpoints")
+    precondition(!endpoints.isEmpty, "EndpointRotation: no endpoints")
     self.endpoints = endpoints
     current = preferred ?? endpoints[0]
     // The preferred endpoint may come from an earlier leader hint and not be in the list. A cursor

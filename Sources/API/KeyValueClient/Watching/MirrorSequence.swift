@@ -69,11 +69,7 @@ extension KeyValueClient {
   /// Mirrors a range: yields all its current keys, then all of them again after each change. Each
   /// copy is a consistent view of one revision, and revisions never decrease.
   ///
-  ///     for try await workers in client.mirror(.prefix("workers/")) {
-  ///       print(workers.count, "work;", workers["workers/7"]?.valueText ?? "7 does not")
-  ///     }
-  ///
-  /// Like `watch`, it continues across failovers.
+  /// Like `watch`, it continues across failovers. docs/guides/LIBRARIES.md has an example.
   public func mirror(_ range: KeyRange) -> MirrorSequence {
     MirrorSequence(client: self, range: range)
   }

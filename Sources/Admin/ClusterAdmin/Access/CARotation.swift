@@ -35,7 +35,8 @@ package struct CARotation {
   package func current() throws -> CertificateAuthority {
     guard let ca = try certificateDirectory.ca() else {
       throw CommandFailure(
-        "CA private key not found in \(certificateDirectory.path); run this command on another member"
+        "CA private key not found in \(certificateDirectory.path); run this command on another "
+          + "member"
       )
     }
     return ca

@@ -70,7 +70,7 @@ package struct RecoveryExecutor {
     _ copy: SurvivingReplica, _ descriptor: SnapshotDescriptor
   ) throws(CommandFailure) {
     guard let member = descriptor.membership.members[copy.node] else {
-      preconditionFailure("RecoveryApplication: \(copy.node) is no member of the new epoch")
+      preconditionFailure("RecoveryExecutor: \(copy.node) is no member of the new epoch")
     }
     let identity = DiskIdentity(
       cluster: descriptor.cluster, node: copy.node, incarnation: member.incarnation)

@@ -49,8 +49,8 @@ package enum SnapshotRequest: Equatable {
     }
     guard !monitor.isInterrupted else { throw CommandFailure("interrupted") }
     throw CommandFailure(
-      "no snapshot was written within \(NumberFormat.seconds(timeout / .seconds(1))): see the leader's "
-        + "log, or raise --timeout", status: .unavailable)
+      "no snapshot was written within \(NumberFormat.seconds(timeout / .seconds(1))): see the "
+        + "leader's log, or raise --timeout", status: .unavailable)
   }
 
   /// Describes the disk failures that prevent a snapshot, or returns nil if there are none. A

@@ -83,7 +83,7 @@ package struct SnapshotRestorer {
     _ files: some FileSystem, _ directory: String, _ node: UInt64
   ) throws(CommandFailure) {
     guard let identity = plan.disk(of: node) else {
-      preconditionFailure("Restoration: node \(node) is not among the members")
+      preconditionFailure("SnapshotRestorer: node \(node) is not among the members")
     }
     do throws(LogError) {
       try state.format(files, identity, descriptor)

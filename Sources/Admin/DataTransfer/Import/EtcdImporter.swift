@@ -126,7 +126,8 @@ package struct EtcdImporter: Sendable {
     }
     guard following else { return }
     try report(
-      "replicated \(NumberFormat.grouped(replicatedChanges)) changes; up to date with etcd revision \(revision)"
+      "replicated \(NumberFormat.grouped(replicatedChanges)) changes; up to date with etcd "
+        + "revision \(revision)"
     )
   }
 
@@ -176,8 +177,8 @@ package struct EtcdImporter: Sendable {
   private static func checkSizes(_ pass: ReconciliationPass) throws(CommandFailure) {
     guard pass.oversized > 0 else { return }
     throw CommandFailure(
-      "the copy is incomplete: skipped \(NumberFormat.counted(pass.oversized, "key")) over the size "
-        + "limits; shorten or delete each in etcd, and repeat the import")
+      "the copy is incomplete: skipped \(NumberFormat.counted(pass.oversized, "key")) over the "
+        + "size limits; shorten or delete each in etcd, and repeat the import")
   }
 
   // MARK: Continuous replication
@@ -297,7 +298,8 @@ package struct EtcdImporter: Sendable {
       } else {
         let count = await leases.count
         return try report(
-          "verified \(NumberFormat.counted(pass.copied, "key")) and \(NumberFormat.counted(count, "lease"))"
+          "verified \(NumberFormat.counted(pass.copied, "key")) and "
+            + "\(NumberFormat.counted(count, "lease"))"
         )
       }
     }
@@ -311,8 +313,8 @@ package struct EtcdImporter: Sendable {
   private func checkNoLaterWrites() async throws {
     let newest = try await source.revision()
     let failure = CommandFailure(
-      "etcd is \(NumberFormat.counted(newest - min(newest, revision), "revision")) ahead: a client is "
-        + "still writing to it; stop that client, and repeat the import")
+      "etcd is \(NumberFormat.counted(newest - min(newest, revision), "revision")) ahead: a "
+        + "client is still writing to it; stop that client, and repeat the import")
     try await Self.readChanges(of: source, after: revision, through: newest) { batch in
       let isExpiry = try await batch.changes.concurrentMap { [source, writer] change -> Bool in
         guard case .delete(let key) = change else { return false }

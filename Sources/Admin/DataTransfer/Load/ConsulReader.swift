@@ -42,8 +42,8 @@ struct ConsulReader: RecordReader {
     scope = record.scope
     if warning == nil, let flags = record.flags, flags != 0 {
       warning =
-        "\(WriteBatch.KeyWrite.quoted(record.key)) has the Consul flags \(flags); Quoin has no flags, "
-        + "so those of all keys are dropped"
+        "\(WriteBatch.KeyWrite.quoted(record.key)) has the Consul flags \(flags); Quoin has no "
+        + "flags, so those of all keys are dropped"
     }
     return (record.key, record.value)
   }

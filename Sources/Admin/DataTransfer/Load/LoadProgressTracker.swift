@@ -29,7 +29,8 @@ struct LoadProgressTracker {
 
   mutating func start(_ record: LoadRecord) {
     let isNew = inFlightKeys.insert(record.key).inserted
-    precondition(isNew, "LoadLedger: two records of one key in flight (record \(record.number))")
+    precondition(
+      isNew, "LoadProgressTracker: two records of one key in flight (record \(record.number))")
     inFlightBytes += record.bytes
   }
 
@@ -57,8 +58,8 @@ struct LoadProgressTracker {
       case (0, let others): "only \(others) of the first \(others + failed) records were written"
       case (let first, 0): "only the first \(NumberFormat.grouped(first)) records were written"
       case (let first, let others):
-        "the first \(NumberFormat.grouped(first)) records and \(others) of the next \(others + failed) "
-          + "were written"
+        "the first \(NumberFormat.grouped(first)) records and \(others) of the next "
+          + "\(others + failed) were written"
       }
     return unknown == 0 ? written : written + "; \(unknown) more may have been written"
   }

@@ -61,8 +61,8 @@ struct ClusterSecureCommand: AsyncParsableCommand {
     try await rollout.finish(with: finalModes)
     try printLines([
       "TLS is enabled",
-      "clients need https:// and the CA certificate \(nodes[0].certificateDirectory.caFile); kvctl on "
-        + "this machine finds it automatically",
+      "clients need https:// and the CA certificate \(nodes[0].certificateDirectory.caFile); "
+        + "kvctl on this machine finds it automatically",
     ])
   }
 

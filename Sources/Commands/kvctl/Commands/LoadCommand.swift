@@ -113,8 +113,9 @@ struct LoadCommand: AsyncParsableCommand {
       let skipped =
         result.skipped > 0 ? ", skipped \(NumberFormat.grouped(result.skipped)) already loaded" : ""
       try printer.line(
-        "loaded \(NumberFormat.grouped(result.loaded)) records, \(NumberFormat.bytes(result.bytes)), in "
-          + "\(NumberFormat.seconds(seconds)) (\(NumberFormat.grouped(Int(rate)))/s)\(skipped)")
+        "loaded \(NumberFormat.grouped(result.loaded)) records, "
+          + "\(NumberFormat.bytes(result.bytes)), in \(NumberFormat.seconds(seconds)) "
+          + "(\(NumberFormat.grouped(Int(rate)))/s)\(skipped)")
     case .json:
       var writer = JSONWriter()
       writer.beginObject()

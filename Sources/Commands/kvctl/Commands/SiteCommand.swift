@@ -83,8 +83,8 @@ struct SiteCommand: AsyncParsableCommand {
       let local = try LocalNode.all(in: dataDirectory.memberDirectory)
       guard let node = local.first(where: { named.contains(NodeID($0.id)) }) ?? local.first else {
         throw CommandFailure(
-          "no node data in \(dataDirectory.memberDirectory); run this on a surviving machine, or specify "
-            + "the parent of the data directory with --data", status: .usage)
+          "no node data in \(dataDirectory.memberDirectory); run this on a surviving machine, "
+            + "or specify the parent of the data directory with --data", status: .usage)
       }
       // With TLS, this process authenticates as root using the node's CA.
       try dialer.encrypt(asStartingNodeIn: node.data)

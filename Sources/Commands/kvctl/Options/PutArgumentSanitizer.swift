@@ -66,8 +66,8 @@ enum PutArgumentSanitizer {
 
   private static func rejection(_ command: String, _ argument: String) -> CommandFailure {
     CommandFailure(
-      "\(argument) looks like an option, so nothing was written: put options before the key, and -- "
-        + "before a key or value that begins with -, as in kvctl \(command) -- KEY VALUE",
+      "\(argument) looks like an option, so nothing was written: put options before the key, "
+        + "and -- before a key or value that begins with -, as in kvctl \(command) -- KEY VALUE",
       status: .usage)
   }
 }

@@ -41,8 +41,8 @@ struct BenchReport {
       + "\(NumberFormat.seconds(Double(results.longestPauseEnd) / 1e9))"
     let machine =
       "the machine running the benchmark paused for up to "
-      + "\(NumberFormat.latency(results.longestMachinePause)); longest wait excluding those pauses: "
-      + "\(NumberFormat.latency(results.longestServerPause))"
+      + "\(NumberFormat.latency(results.longestMachinePause)); longest wait excluding those "
+      + "pauses: \(NumberFormat.latency(results.longestServerPause))"
     return [pause, machine] + counts
   }
 

@@ -109,8 +109,8 @@ extension RecoveryPlan {
       let count = copies[best].last.index.distance(from: firstLost.index) + 1
       lines.append(
         Terminal.styled(
-          "lost       \(NumberFormat.grouped(count)) entries starting at \(Self.describe(firstLost)): no "
-            + "directory has an intact copy of that entry", .red))
+          "lost       \(NumberFormat.grouped(count)) entries starting at "
+            + "\(Self.describe(firstLost)): no directory has an intact copy of that entry", .red))
     }
     if mayLoseMore {
       lines.append(

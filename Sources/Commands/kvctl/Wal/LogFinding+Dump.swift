@@ -21,7 +21,8 @@ extension LogFinding {
     case .snapshot(let file):
       let hash = NumberFormat.hash(file.descriptor.stateHash)
       return [
-        "snapshot  \(file.descriptor.position) \(NumberFormat.bytes(UInt64(file.size))) state \(hash)"
+        "snapshot  \(file.descriptor.position) \(NumberFormat.bytes(UInt64(file.size))) state "
+          + "\(hash)"
       ]
     case .segment(let segment):
       let reset = segment.isReset ? ", supersedes earlier segments" : ""

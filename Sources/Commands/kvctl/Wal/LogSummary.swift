@@ -37,8 +37,8 @@ struct LogSummary: Equatable {
     var lines = [identity]
     let span = first.flatMap { first in last.map { "\(first) to \($0)" } } ?? "empty"
     lines.append(
-      "log       \(NumberFormat.grouped(entries)) entries in \(NumberFormat.grouped(records)) records and "
-        + "\(segments) segments: \(span)")
+      "log       \(NumberFormat.grouped(entries)) entries in \(NumberFormat.grouped(records)) "
+        + "records and \(segments) segments: \(span)")
     lines.append("snapshots \(snapshots)")
     if let tornTail { lines.append("torn tail \(tornTail): the next start truncates it") }
     lines += problems.map { Terminal.styled($0, .red) }

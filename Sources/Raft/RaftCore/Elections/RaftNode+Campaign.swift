@@ -89,7 +89,7 @@ extension RaftNode {
     case (.pending, _), (_, .follower), (_, .leader): break
     case (.won, .preCandidate): self.campaign(isTransfer: false)
     case (.won, .candidate(let winner)): becomeLeader(lastLeaderContact: winner.lastLeaderContact)
-    case (.lost, .preCandidate) where isEarlyElection || isStarting: break  // pre-vote is retried soon
+    case (.lost, .preCandidate) where isEarlyElection || isStarting: break  // retried soon
     case (.lost, .preCandidate), (.lost, .candidate):
       let deadline =
         isEarlyElection || isStarting ? shortElectionDeadline() : nextElectionDeadline()

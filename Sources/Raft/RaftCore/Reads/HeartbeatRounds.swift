@@ -45,7 +45,8 @@ public struct HeartbeatRounds: Hashable, Sendable {
   /// Records that a quorum has acknowledged heartbeat `round` or a later one.
   mutating func confirm(_ round: UInt64) {
     guard round > confirmed else { return }
-    precondition(round <= newest, "Rounds: round \(round) was never sent (newest \(newest))")
+    precondition(
+      round <= newest, "HeartbeatRounds: round \(round) was never sent (newest \(newest))")
     confirmed = round
     if let sent = sentAt(round) { confirmedSentAt = max(confirmedSentAt, sent) }
     let late = recentRounds.prefix { $0.round + Self.lateLimit < round }

@@ -41,7 +41,8 @@ struct GenerationalSlotMap<Value> {
   /// Puts back the value that was removed last.
   mutating func restore(_ value: Value, as tag: UInt64) {
     let index = free.removeLast()
-    precondition(self.tag(at: index) == tag, "TagTable: \(tag) was not the last to be removed")
+    precondition(
+      self.tag(at: index) == tag, "GenerationalSlotMap: \(tag) was not the last to be removed")
     slots[index].value = value
   }
 

@@ -285,7 +285,7 @@ struct RequestCoordinator: Sendable {
       return delegatedWork.append(.serviceRequest(request, call.origin))
     }
     guard case .read(let query, _) = call.call.request else {
-      preconditionFailure("Requests: \(requestID) is not a read, but \(call.stage)")
+      preconditionFailure("RequestCoordinator: \(requestID) is not a read, but \(call.stage)")
     }
     guard !node.store.isScan(query) else {
       calls.restore(call, as: requestID)
@@ -310,7 +310,7 @@ struct RequestCoordinator: Sendable {
 
   mutating func scanned(_ requestID: RequestID, _ reply: ClientReply, _ node: inout ReplicaState) {
     scans -= 1
-    precondition(scans >= 0, "Requests: more scans finished than started")
+    precondition(scans >= 0, "RequestCoordinator: more scans finished than started")
     guard calls.stage(of: requestID) == .scanning else { return }
     guard node.core.stateIsSound else { return fail(requestID, .corruptState, &node) }
     guard let call = calls.remove(requestID) else { return }

@@ -204,7 +204,8 @@ struct SnapshotCoordinator: Sendable {
   /// Replaces the state by that of a received snapshot.
   mutating func install(_ snapshot: SnapshotDescriptor, _ node: inout ReplicaState) {
     guard let (_, store) = received.first(where: { $0.0 == snapshot }) else {
-      preconditionFailure("Snapshots: \(snapshot.position) is to be installed but not loaded")
+      preconditionFailure(
+        "SnapshotCoordinator: \(snapshot.position) is to be installed but not loaded")
     }
     received = []
     node.replaceStore(with: store)

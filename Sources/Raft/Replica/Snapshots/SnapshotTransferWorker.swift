@@ -42,7 +42,7 @@ package struct SnapshotTransferWorker<Files: FileSystem> {
   package mutating func perform(_ job: SnapshotJob) -> Outcome {
     var outcome = Outcome()
     switch job {
-    case .write: preconditionFailure("SnapshotMover: own snapshots are written elsewhere")
+    case .write: preconditionFailure("SnapshotTransferWorker: own snapshots are written elsewhere")
     case .send(let send): read(send, &outcome)
     case .store(let chunk): store(chunk, &outcome)
     case .invalidate(let index): invalidate(index, &outcome)

@@ -93,9 +93,7 @@ final class Node: RunningNode {
       eventLoop: loop,
       replica: Replica(
         settings: settings, recovered: RecoveredRaftState(disk.recovery, after: disk.shutdown),
-        store: disk.store,
-        seed: random.next(), at: BootClock.now(),
-        since: disk.startTime),
+        store: disk.store, seed: random.next(), at: BootClock.now(), since: disk.startTime),
       port: port, links: hub, storage: storage, snapshots: snapshots, scans: scans,
       address: address, log: log)
     let replicaLoop = replica

@@ -39,7 +39,8 @@ struct LoadedTLSState: Sendable {
     events = current.refresh(since: since, hosts: hosts, at: Date())
     guard modes.members == .off || current.hasCA else {
       throw CertificateManagementError(
-        "tls.members needs the cluster's CA in \(directory.path): create it with kvctl cluster secure"
+        "tls.members needs the cluster's CA in \(directory.path): create it with kvctl cluster "
+          + "secure"
       )
     }
     certificates = current

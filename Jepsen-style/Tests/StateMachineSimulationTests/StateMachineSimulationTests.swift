@@ -4,7 +4,7 @@ import TestTraits
 import Testing
 
 @Suite("Somebody else's state machine under faults")
-struct MachineLabTests {
+struct StateMachineSimulationTests {
   private static func lab<Machine: ReplicatedStateMachine>(
     _ seed: UInt64, nodes: Int = 3, _ profile: FaultProfile = .swarm, of machine: Machine.Type
   ) -> StateMachineSimulation<QueueWorkload<Machine>> {
