@@ -51,6 +51,10 @@ struct LoadProgressTrackerTests {
     try state.write(file.path)
     #expect(try LoadCheckpoint.read(file.path) == state)
     #expect(try LoadCheckpoint.read(file.path + ".none") == nil)
+    // A name that is too long cannot be opened even by root.
+    #expect(throws: CommandFailure.self) {
+      try LoadCheckpoint.read(file.path + String(repeating: "x", count: 300))
+    }
     #expect(LoadCheckpoint.parse(Array(#"{"records":1}"#.utf8)[...]) == nil)
     #expect(LoadCheckpoint.parse(Array(#"{"cluster":"1.1","records":-1}"#.utf8)[...]) == nil)
   }

@@ -19,7 +19,7 @@ package struct LoadCheckpoint: Equatable {
   /// Reads the checkpoint file at `path`. Returns nil if the file does not exist or cannot be
   /// opened.
   package static func read(_ path: String) throws(CommandFailure) -> LoadCheckpoint? {
-    guard (try? FileDescriptor.open(FilePath(path), .readOnly).close()) != nil else { return nil }
+    guard try Paths.exists(path) else { return nil }
     let text = try InputFile(path, monitor: SilentMonitor()).readAll(limit: 4096)
     guard let state = parse(text) else {
       throw CommandFailure(
