@@ -41,7 +41,7 @@ struct ClusterCommand: AsyncParsableCommand {
       abstract: "Stop a local cluster.",
       discussion: """
         Stops every kvnode that uses these data directories, however it was started. Sends \
-        SIGTERM, then SIGKILL after 10 seconds.
+        SIGTERM, then SIGKILL after 15 seconds.
 
         Examples:
           kvctl cluster down
