@@ -58,11 +58,7 @@ final class RawConnection {
         connect(socket, $0, socklen_t(MemoryLayout<sockaddr_in>.size))
       }
     }
-    guard result == 0 else {
-      let code = errno
-      close(socket)
-      throw SystemCallError(call: "connect", code: code)
-    }
+    guard result == 0 else { throw SystemCallError(call: "connect", code: errno) }
   }
 
   deinit { close(socket) }
