@@ -102,7 +102,9 @@ class SiteDrill:
         rejected(s6, "kvctl site promote 4,5,6 --yes", "epoch 2")
         print("==> An independent promotion to the same epoch is rejected", flush=True)
         s6.must("systemctl stop quoin-kvnode")
-        s6.must("kvctl recover apply /var/lib/quoin/n6 --yes && systemctl start quoin-kvnode")
+        recover = "kvctl recover apply /var/lib/quoin/n6 --yes"
+        rejected(s6, recover, "would split the cluster")
+        s6.must(f"{recover} --ignore-running && systemctl start quoin-kvnode")
         # Not through the VIP, where node 4 answers.
         queries = [(node, f"kvctl status -o json --endpoints {node.address}") for node in (s4, s6)]
         wait_until("both to lead", lambda: all(n.run(line).status == 0 for n, line in queries))
