@@ -171,19 +171,19 @@ struct CertificateDirectoryTests {
       let token = try directory.makeToken(for: 4, at: "a:1", now)
       // One update is signed by an untrusted CA; the other drops the CA that is still in use.
       for update in [
-        try CAUpdate(trusting: both, by: new),
-        try CAUpdate(trusting: [both[0]], by: old),
+        try CARotationStep(trusting: both, by: new),
+        try CARotationStep(trusting: [both[0]], by: old),
       ] {
         #expect(throws: CertificateManagementError.self) { try node.apply(update, at: now) }
       }
-      _ = try node.apply(CAUpdate(trusting: both, by: old), at: now)
+      _ = try node.apply(CARotationStep(trusting: both, by: old), at: now)
       #expect(try contents(directory).presented.chain[0].issuer == old.certificate.subject)
-      _ = try node.apply(CAUpdate(trusting: both, signingWith: new, by: old), at: now)
+      _ = try node.apply(CARotationStep(trusting: both, signingWith: new, by: old), at: now)
       #expect(try contents(directory).presented.chain[0].issuer == new.certificate.subject)
       #expect(try directory.redeem(token.secret, at: now) == nil)
-      _ = try node.apply(CAUpdate(trusting: [both[0]], by: new), at: now)
+      _ = try node.apply(CARotationStep(trusting: [both[0]], by: new), at: now)
       #expect(throws: CertificateManagementError.self) {
-        try node.apply(CAUpdate(trusting: both, by: old), at: now)
+        try node.apply(CARotationStep(trusting: both, by: old), at: now)
       }
     }
   }

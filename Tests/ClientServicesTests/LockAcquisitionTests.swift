@@ -26,14 +26,14 @@ struct LockAcquisitionTests {
       return .written(store.apply(command, at: store.appliedIndex.next, time: .zero))
     }
 
-    mutating func run(_ lock: inout LockAcquisition) -> LockAcquisition.Step {
+    mutating func run(_ lock: inout LockAcquisition) -> LockAcquisition.NextAction {
       let first = lock.start()
       return run(&lock, from: first)
     }
 
     /// Advances the acquisition until it is granted, fails or has to wait.
-    mutating func run(_ lock: inout LockAcquisition, from first: LockAcquisition.Step)
-      -> LockAcquisition.Step
+    mutating func run(_ lock: inout LockAcquisition, from first: LockAcquisition.NextAction)
+      -> LockAcquisition.NextAction
     {
       var step = first
       while case .submit(let request) = step { step = lock.handle(execute(request)) }

@@ -133,7 +133,7 @@ extension APIScenario {
     #expect(settings.contains { $0.key.text == "history.keep" && !$0.value.text.isEmpty })
     let ca = try #require(try directory.ca())
     func update(signedBy signer: CertificateAuthority) async throws -> JSON {
-      let step = try CAUpdate(trusting: [CACertificate(ca)], by: signer)
+      let step = try CARotationStep(trusting: [CACertificate(ca)], by: signer)
       return try await rootHTTP.call(
         "POST", "/v1/cluster/ca", ["pem": step.text, "signature": step.signature])
     }

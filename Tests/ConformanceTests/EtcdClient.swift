@@ -53,12 +53,12 @@ struct EtcdClient: APIClient {
     }
   }
 
-  static func encode(_ request: [String: Any], as form: MessageSchema) throws -> [UInt8] {
+  static func encode(_ request: [String: Any], as form: ProtobufMessageSchema) throws -> [UInt8] {
     var scanner = JSONScanner(try JSON.encode(request)[...])
     return try form.message(from: &scanner)
   }
 
-  private static func decode(_ message: [UInt8], as form: MessageSchema) throws -> JSON {
+  private static func decode(_ message: [UInt8], as form: ProtobufMessageSchema) throws -> JSON {
     var writer = JSONWriter()
     try form.write(message[...], to: &writer)
     return JSON(writer.bytes)

@@ -83,7 +83,7 @@ struct RequestFuzzer {
   }
 
   /// Builds a message with extreme values in a random subset of its fields.
-  private mutating func message(_ form: MessageSchema, depth: Int) -> [String: Any] {
+  private mutating func message(_ form: ProtobufMessageSchema, depth: Int) -> [String: Any] {
     var members: [String: Any] = [:]
     // Hashing a password takes too long.
     for field in form.fields where depth < 4 && field.names[0] != "password" {

@@ -46,14 +46,14 @@ final class SingleNodePort: ClientCallPort, EtcdNodeDelegate {
     if offloaded == nil { completion(work()) } else { offloaded?.append { completion(work()) } }
   }
 
-  private struct FakeSnapshotContent: SnapshotContent {
+  private struct FakeSnapshotContent: SnapshotByteSource {
     let estimatedSize = 0
     var rest: ArraySlice<[UInt8]>
 
     mutating func next() -> [UInt8]? { rest.popFirst() }
   }
 
-  func snapshot(of view: StoreView) -> (any SnapshotContent)? {
+  func snapshot(of view: StoreView) -> (any SnapshotByteSource)? {
     FakeSnapshotContent(rest: snapshotChunks[...])
   }
   func didSendSnapshot() { snapshotsSent += 1 }
@@ -73,7 +73,7 @@ final class SingleNodePort: ClientCallPort, EtcdNodeDelegate {
     return status
   }
 
-  func submit(_ call: ClientCall, from receiver: any ReplyReceiver, tag: UInt64) {
+  func submit(_ call: ClientCall, from receiver: any ClientReplyReceiver, tag: UInt64) {
     beforeRequest(call.request)
     let body = perform(call.request, as: call.caller)
     receiver.deliver(ClientReply(stamp: header, body: body), tag: tag)
@@ -108,7 +108,7 @@ final class SingleNodePort: ClientCallPort, EtcdNodeDelegate {
     }
   }
 
-  func subscribe(_ call: ClientCall, for subscriber: any Subscriber) -> any Subscription {
+  func subscribe(_ call: ClientCall, for subscriber: any SubscriptionConsumer) -> any Subscription {
     let watch = StoreWatch(call.request, self, subscriber)
     watches.append(watch)
     return watch
@@ -119,7 +119,8 @@ final class SingleNodePort: ClientCallPort, EtcdNodeDelegate {
 
 extension EtcdServer {
   convenience init(on loop: any EventLoop, port: SingleNodePort, settings: EtcdSettings = .init()) {
-    let services = ClientRequestDispatcher(port: port, environment: EventLoopEnvironment(loop))
+    let services = ClientRequestDispatcher(
+      port: port, environment: EventLoopTimeAndRandomSource(loop))
     self.init(on: loop, port: port, services: services, settings: settings)
   }
 }

@@ -5,13 +5,13 @@ import KeyValueStore
 final class StoreWatch: Subscription {
   private let request: ClientRequest
   private unowned let port: SingleNodePort
-  private let subscriber: any Subscriber
+  private let subscriber: any SubscriptionConsumer
   private var position: WatchPosition
   private var hasStarted = false
   private var hasDemand = false
   private var isProgressRequested = false
 
-  init(_ request: ClientRequest, _ port: SingleNodePort, _ subscriber: any Subscriber) {
+  init(_ request: ClientRequest, _ port: SingleNodePort, _ subscriber: any SubscriptionConsumer) {
     self.request = request
     self.port = port
     self.subscriber = subscriber

@@ -48,7 +48,7 @@ struct WireFormatTests {
     _ = try? TxnRequest(bytes[...])
     _ = try? WatchRequest(bytes[...])
     var json = JSONWriter()
-    try? MessageSchema.txnRequest.write(bytes[...], to: &json)
+    try? ProtobufMessageSchema.txnRequest.write(bytes[...], to: &json)
     var decoder = GRPCMessageDecoder()
     decoder.add(ByteBuffer(bytes: bytes))
     _ = try? decoder.next()

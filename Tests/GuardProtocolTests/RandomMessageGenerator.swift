@@ -83,7 +83,7 @@ struct RandomMessageGenerator {
     }
   }
 
-  private mutating func rejection() throws -> GuardRejection {
+  private mutating func rejection() throws -> AddressClaimRejection {
     switch random.below(4) {
     case 0: .staleTerm(known: term())
     case 1: .late

@@ -66,7 +66,9 @@ final class EmbeddedHTTPConnection {
   }
 
   /// Queues a response streamed from `source`, bypassing request parsing and routing.
-  func stream(_ source: any ResponseSource, _ delivery: ResponseWriter.DeliveryOptions = .init())
+  func stream(
+    _ source: any StreamingResponseSource, _ delivery: ResponseWriter.DeliveryOptions = .init()
+  )
     throws
   {
     guard let connection = listener.connections.values.first else { return }

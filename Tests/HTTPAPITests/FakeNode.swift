@@ -8,7 +8,7 @@ final class FakeNode: ClientCallPort, HTTPNodeDelegate {
   let leader: NodeID? = NodeID(1)
   struct PendingCall {
     let call: ClientCall
-    let receiver: any ReplyReceiver
+    let receiver: any ClientReplyReceiver
     let tag: UInt64
   }
 
@@ -20,12 +20,12 @@ final class FakeNode: ClientCallPort, HTTPNodeDelegate {
   /// A subscription whose updates are emitted by the test.
   final class FakeSubscription: Subscription {
     let call: ClientCall
-    private let subscriber: any Subscriber
+    private let subscriber: any SubscriptionConsumer
     /// The number of updates that the subscriber has requested but not yet received.
     private(set) var demand = 0
     private(set) var isCancelled = false
 
-    init(_ call: ClientCall, _ subscriber: any Subscriber) {
+    init(_ call: ClientCall, _ subscriber: any SubscriptionConsumer) {
       (self.call, self.subscriber) = (call, subscriber)
     }
 
@@ -55,7 +55,7 @@ final class FakeNode: ClientCallPort, HTTPNodeDelegate {
 
   func announceAddress() { announcements += 1 }
 
-  var epochReport: EpochReport?
+  var epochReport: RecoveryEpochReport?
   private(set) var dismissed: [ClusterID] = []
 
   func dismiss(_ epoch: ClusterID, _ completion: @escaping (ClientError?) -> Void) {
@@ -74,12 +74,12 @@ final class FakeNode: ClientCallPort, HTTPNodeDelegate {
       leader: LeaderHint(id: NodeID(1), client: "127.0.0.1:7381"), checks: checks)
   }
 
-  func submit(_ call: ClientCall, from receiver: any ReplyReceiver, tag: UInt64) {
+  func submit(_ call: ClientCall, from receiver: any ClientReplyReceiver, tag: UInt64) {
     pendingCalls.append(PendingCall(call: call, receiver: receiver, tag: tag))
     if let response { reply(response) }
   }
 
-  func subscribe(_ call: ClientCall, for subscriber: any Subscriber) -> any Subscription {
+  func subscribe(_ call: ClientCall, for subscriber: any SubscriptionConsumer) -> any Subscription {
     subscriptions.append(FakeSubscription(call, subscriber))
     return subscriptions[subscriptions.count - 1]
   }

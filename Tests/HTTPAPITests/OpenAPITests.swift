@@ -60,7 +60,7 @@ struct OpenAPITests {
 
   @Test("requests reject unknown fields, responses allow them, and unknown types are errors")
   func notation() throws {
-    let notation = SchemaNotation(requests: [:], responses: [:])
+    let notation = SchemaShorthandExpander(requests: [:], responses: [:])
     let type: JSONTree = ["a": "string", "b?": "boolean[]"]
     let request = try notation.expand(type, .request)
     #expect(request["required"]?.formatted() == #"["a"]"#)

@@ -8,7 +8,7 @@ import Testing
 @testable import HTTPAPI
 
 /// A response source whose chunks are emitted by the test.
-private final class FakeResponseSource: ResponseSource {
+private final class FakeResponseSource: StreamingResponseSource {
   let endsOnHalfClose: Bool
   private(set) var requestCount = 0
   private(set) var stopCount = 0

@@ -23,7 +23,7 @@ struct WatchResponseTests {
   }
 
   private func subscribe(
-    _ form: WatchResponseSource.Mode
+    _ form: WatchResponseSource.LongPollOrStream
   ) throws -> (http: EmbeddedHTTPConnection, subscription: FakeNode.FakeSubscription) {
     let http = try EmbeddedHTTPConnection()
     let target = try RequestTarget(Bytes("/v1/watch".utf8))

@@ -17,7 +17,7 @@ struct ImportedKeyTests {
 
   private func put(_ key: String, created: UInt64, version: UInt64) -> Command.Operation {
     var put = Put(key: bytes(key), value: [])
-    put.origin = KeyOrigin(createRevision: Revision(created), version: version)
+    put.origin = ImportedKeyMetadata(createRevision: Revision(created), version: version)
     return .put(put)
   }
 

@@ -8,15 +8,16 @@ extension KernelTests {
     /// Runs the ip(8) commands in `changes` on a new host and returns its report.
     private func report(
       on address: String = "10.77.0.100", interface: String = "eth0", after changes: String...
-    ) async throws -> HostReport {
+    ) async throws -> HostVIPDiagnostics {
       let address = try #require(IPAddress(address))
       return try await NamespaceLab.run(hosts: 1) { lab in
         try lab.hosts[0].ip(changes)
-        return try lab.hosts[0].withNamespace { HostReport(for: address, on: interface) }
+        return try lab.hosts[0].withNamespace { HostVIPDiagnostics(for: address, on: interface) }
       }
     }
 
-    private func severity(of subject: String, in report: HostReport) -> HostReport.CheckResult
+    private func severity(of subject: String, in report: HostVIPDiagnostics) -> HostVIPDiagnostics
+      .CheckResult
       .Severity?
     {
       report.results.first { $0.subject == subject }?.severity
@@ -34,7 +35,7 @@ extension KernelTests {
       let unusedAddress = try #require(IPAddress("192.0.2.1"))
       let isLeft = try await NamespaceLab.run(hosts: 1) { lab in
         try lab.hosts[0].withNamespace {
-          _ = HostReport(for: unusedAddress, on: "eth0")
+          _ = HostVIPDiagnostics(for: unusedAddress, on: "eth0")
           return try AddressFence.removeLeftovers(of: unusedAddress)
         }
       }

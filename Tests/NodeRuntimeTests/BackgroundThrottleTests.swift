@@ -49,10 +49,10 @@ struct BackgroundThrottleTests {
     let options = LogOptions(segmentSize: 4 << 20, reserveSize: 0, spareLimit: 1)
     let log = try disk.newLog(options)
     let job = try #require(log.orderSpare())
-    let maker = SpareSegmentWorker(files: disk, growth: LogGrowthCounter())
+    let maker = WALSegmentPreallocator(files: disk, growth: LogGrowthCounter())
     let startTime = BootClock.now()
     let isDone = await withCheckedContinuation { ended in
-      let storage = WorkerThread<StorageTask>("log") { tasks, worker in
+      let storage = WorkerThread<WALTask>("log") { tasks, worker in
         guard case .spareJobFinished(_, let isDone) = tasks.first else { return }
         worker.stop()
         ended.resume(returning: isDone)

@@ -75,7 +75,7 @@ struct RecoveredRaftStateTests {
   @Test("a lost snapshot keeps its descriptor and the log after it")
   func lost() {
     let descriptor = snapshot(5).descriptor
-    let lost = LostSnapshot(position: position(1, 5), descriptor: descriptor)
+    let lost = UnrestorableSnapshot(position: position(1, 5), descriptor: descriptor)
     let found = recovered((6...8).map(entry), state: .lost(lost))
     #expect(!found.stateIsSound && found.snapshot == descriptor)
     #expect(found.base == position(1, 5) && found.slots == (6...8).map(entry))
@@ -83,7 +83,7 @@ struct RecoveredRaftStateTests {
 
   @Test("the last corrupt slot covered by a lost snapshot becomes the base")
   func lostTail() {
-    let lost = LostSnapshot(position: position(1, 5), descriptor: nil)
+    let lost = UnrestorableSnapshot(position: position(1, 5), descriptor: nil)
     let corrupt = LogSlot.faulty(position(1, 4))
     let found = recovered([entry(3), corrupt, entry(5), entry(6)], state: .lost(lost))
     #expect(!found.stateIsSound && found.snapshot == nil)

@@ -161,14 +161,14 @@ struct FrameDecoderTests {
     var decoder = FrameDecoder(limit: Limits.frameBody)
     decoder.feed([UInt8](repeating: 1, count: 16)[...])
     #expect(throws: PeerError.damagedHeader) { try decoder.next() }
-    decoder.feed(encoded([.forward(PeerCall(id: 1, bytes: []))])[...])
+    decoder.feed(encoded([.forward(PeerRPCMessage(id: 1, bytes: []))])[...])
     #expect(decoder.pendingBytes == 0)
     #expect(throws: PeerError.damagedHeader) { try decoder.next() }
   }
 
   @Test("a frame before a damaged one is still given out")
   func beforeDamage() throws {
-    let good = PeerFrame.forward(PeerCall(id: 1, bytes: [1, 2, 3]))
+    let good = PeerFrame.forward(PeerRPCMessage(id: 1, bytes: [1, 2, 3]))
     var decoder = FrameDecoder(limit: Limits.frameBody)
     decoder.feed((encoded([good]) + [UInt8](repeating: 0, count: 16))[...])
     #expect(try decoder.next().map { try PeerFrame($0) } == good)
@@ -241,7 +241,7 @@ struct FrameDecoderTests {
   @Test("at most one partial frame and one chunk are buffered")
   func boundedMemory() throws {
     let command = [UInt8](repeating: 1, count: 100_000)[...]
-    let stream = encoded((0..<50).map { .forward(PeerCall(id: $0, bytes: command)) })
+    let stream = encoded((0..<50).map { .forward(PeerRPCMessage(id: $0, bytes: command)) })
     var decoder = FrameDecoder(limit: Limits.frameBody)
     var rest = stream[...]
     var count = 0

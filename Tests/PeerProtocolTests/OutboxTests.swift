@@ -50,7 +50,7 @@ struct OutboxTests {
   }
 
   private func call(_ id: UInt64, _ bytes: Bytes = []) -> PeerFrame {
-    .forward(PeerCall(id: id, bytes: bytes))
+    .forward(PeerRPCMessage(id: id, bytes: bytes))
   }
 
   @Test("every offer and every frame agree with a plain model over random traffic")
@@ -116,10 +116,10 @@ struct OutboxTests {
   func responses() {
     var outbox = Outbox()
     let oversized = [UInt8](repeating: 0, count: Limits.frameBody + 1)[...]
-    #expect(outbox.offer(.forwardReply(PeerCall(id: 0, bytes: oversized))) == false)
+    #expect(outbox.offer(.forwardReply(PeerRPCMessage(id: 0, bytes: oversized))) == false)
     var taken = 0
     for id in 1...60 as ClosedRange<UInt64>
-    where outbox.offer(.forwardReply(PeerCall(id: id, bytes: Self.large))) { taken += 1 }
+    where outbox.offer(.forwardReply(PeerRPCMessage(id: id, bytes: Self.large))) { taken += 1 }
     #expect(taken == 51)
   }
 

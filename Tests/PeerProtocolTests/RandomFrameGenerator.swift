@@ -154,7 +154,9 @@ struct RandomFrameGenerator {
         message: message(kind)))
   }
 
-  mutating func call() -> PeerCall { PeerCall(id: random.next(), bytes: bytes(upTo: 400)) }
+  mutating func call() -> PeerRPCMessage {
+    PeerRPCMessage(id: random.next(), bytes: bytes(upTo: 400))
+  }
 
   private mutating func address(_ family: IPAddress.Family) -> IPAddress {
     let bytes = (0..<family.byteCount).map { _ in UInt8(truncatingIfNeeded: random.next()) }
@@ -172,9 +174,9 @@ struct RandomFrameGenerator {
     }
   }
 
-  mutating func update() -> FlowUpdate {
+  mutating func update() -> VIPConnectionUpdate {
     let isWhole = random.chance(1, in: 2)
-    return FlowUpdate(
+    return VIPConnectionUpdate(
       term: Term(number()), sequence: number(), isFullUpdate: isWhole, opened: flows(),
       closed: isWhole ? [] : flows())
   }

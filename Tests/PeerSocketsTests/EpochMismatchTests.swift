@@ -11,7 +11,7 @@ struct EpochMismatchTests {
   /// Has node 1 dial a node in a later epoch, and returns each side's first mismatch report.
   private func handshake(
     _ own: TestPeerTLS?, _ other: TestPeerTLS?
-  ) async throws -> (dialer: EpochMismatchReport, acceptor: EpochMismatchReport) {
+  ) async throws -> (dialer: RecoveryEpochMismatch, acceptor: RecoveryEpochMismatch) {
     let old = try await TestPeerNode(1, security: own)
     let new = try await TestPeerNode(2, cluster: later, security: other)
     try await old.setPeers(members([1: try await old.listen(), 2: try await new.listen()]))

@@ -46,16 +46,16 @@ struct FrameDeliveryTests {
       try await nodes[1].withHub { _, recorder in
         recorder.respond = { hub, frame, peer in
           guard case .forward(let call) = frame else { return }
-          hub.send(.forwardReply(PeerCall(id: call.id, bytes: [1])), to: peer)
+          hub.send(.forwardReply(PeerRPCMessage(id: call.id, bytes: [1])), to: peer)
         }
       }
       try await nodes[0].withHub { hub, _ in
-        #expect(hub.send(.forward(PeerCall(id: 3, bytes: body)), to: NodeID(2)))
+        #expect(hub.send(.forward(PeerRPCMessage(id: 3, bytes: body)), to: NodeID(2)))
         hub.flush()
       }
       try await nodes[0].waitForEvents { $0.received.count == 1 }
       let reply = try await nodes[0].withHub { $1.received[0].frame }
-      #expect(reply == .forwardReply(PeerCall(id: 3, bytes: [1])))
+      #expect(reply == .forwardReply(PeerRPCMessage(id: 3, bytes: [1])))
       let isIntact = try await nodes[1].withHub { _, recorder in
         guard case .forward(let call) = recorder.received[0].frame else { return false }
         return call.id == 3
@@ -71,7 +71,7 @@ struct FrameDeliveryTests {
       try await nodes[0].withHub { hub, _ in
         hub.flush()
         for id in 0..<3 as Range<UInt64> {
-          hub.send(.forward(PeerCall(id: id, bytes: [1])), to: NodeID(2))
+          hub.send(.forward(PeerRPCMessage(id: id, bytes: [1])), to: NodeID(2))
         }
         #expect(hub.traffic(to: NodeID(2), .messages)?.counters.sent == 0)
         hub.flush()
@@ -87,7 +87,7 @@ struct FrameDeliveryTests {
   func noConnection() async throws {
     let node = try await TestPeerNode(1)
     try await node.withHub { hub, _ in
-      let call = PeerFrame.forward(PeerCall(id: 1, bytes: []))
+      let call = PeerFrame.forward(PeerRPCMessage(id: 1, bytes: []))
       #expect(!hub.send(call, to: NodeID(2)))
       hub.setPeers(members([1: 1, 2: 1]), configuration: LogIndex(1))
       #expect(!hub.send(call, to: NodeID(2)))
@@ -172,7 +172,9 @@ struct FrameDeliveryTests {
       var accepted: [UInt64] = []
       let body = [UInt8](repeating: 1, count: 1 << 20)[...]
       for id in 0..<100 as Range<UInt64> {
-        if hub.send(.forward(PeerCall(id: id, bytes: body)), to: NodeID(2)) { accepted.append(id) }
+        if hub.send(.forward(PeerRPCMessage(id: id, bytes: body)), to: NodeID(2)) {
+          accepted.append(id)
+        }
         hub.flush()
       }
       let sent = hub.traffic(to: NodeID(2), .messages)?.counters.sent ?? 0

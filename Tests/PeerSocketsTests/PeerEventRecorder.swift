@@ -4,7 +4,7 @@ import PeerSockets
 import RaftTypes
 
 /// Records a hub's delegate callbacks and lets tests wait for conditions on them.
-final class PeerEventRecorder: PeerHubDelegate {
+final class PeerEventRecorder: PeerConnectionDelegate {
   var received: [(peer: NodeID, frame: PeerFrame)] = []
   var bursts = 0
   var connected: [NodeID] = []
@@ -13,59 +13,60 @@ final class PeerEventRecorder: PeerHubDelegate {
   var handshakes: [(peer: NodeID, disk: DiskIncarnation)] = []
   var clusters: [ClusterID] = []
   var duplicates: [NodeID] = []
-  var epochMismatches: [EpochMismatchReport] = []
+  var epochMismatches: [RecoveryEpochMismatch] = []
   /// Called on the event loop for each received frame, so that a test can reply.
-  var respond: ((PeerHub, PeerFrame, NodeID) -> Void)?
+  var respond: ((PeerConnectionManager, PeerFrame, NodeID) -> Void)?
   private var waiting: [(condition: (PeerEventRecorder) -> Bool, promise: EventLoopPromise<Void>)] =
     []
 
-  func peerHub(_ hub: PeerHub, received frame: PeerFrame, from peer: NodeID) {
+  func peerHub(_ hub: PeerConnectionManager, received frame: PeerFrame, from peer: NodeID) {
     received.append((peer, frame))
     respond?(hub, frame, peer)
   }
 
-  func peerHubFinishedReading(_ hub: PeerHub) {
+  func peerHubFinishedReading(_ hub: PeerConnectionManager) {
     bursts += 1
     hub.flush()
     wake()
   }
 
-  func peerHub(_ hub: PeerHub, connectedTo peer: NodeID) {
+  func peerHub(_ hub: PeerConnectionManager, connectedTo peer: NodeID) {
     connected.append(peer)
     wake()
   }
 
-  func peerHubChangedGuardedSockets(_ hub: PeerHub) { wake() }
+  func peerHubChangedGuardedSockets(_ hub: PeerConnectionManager) { wake() }
 
-  func peerHub(_ hub: PeerHub, disconnectedFrom peer: NodeID, _ loss: PeerDisconnect) {
+  func peerHub(_ hub: PeerConnectionManager, disconnectedFrom peer: NodeID, _ loss: PeerDisconnect)
+  {
     losses.append((peer, loss))
     wake()
   }
 
-  func peerHub(_ hub: PeerHub, cannotReach peer: NodeID, _ failure: PeerLinkError) {
+  func peerHub(_ hub: PeerConnectionManager, cannotReach peer: NodeID, _ failure: PeerLinkError) {
     failures.append((peer, failure))
     wake()
   }
 
   func peerHub(
-    _ hub: PeerHub, identified peer: NodeID, on disk: DiskIncarnation,
+    _ hub: PeerConnectionManager, identified peer: NodeID, on disk: DiskIncarnation,
     supporting level: FeatureLevel
   ) {
     handshakes.append((peer, disk))
     wake()
   }
 
-  func peerHub(_ hub: PeerHub, foundDuplicateOf node: NodeID, at address: String) {
+  func peerHub(_ hub: PeerConnectionManager, foundDuplicateOf node: NodeID, at address: String) {
     duplicates.append(node)
     wake()
   }
 
-  func peerHub(_ hub: PeerHub, foundOtherEpoch report: EpochMismatchReport) {
+  func peerHub(_ hub: PeerConnectionManager, foundOtherEpoch report: RecoveryEpochMismatch) {
     epochMismatches.append(report)
     wake()
   }
 
-  func peerHub(_ hub: PeerHub, admittedTo cluster: ClusterID) {
+  func peerHub(_ hub: PeerConnectionManager, admittedTo cluster: ClusterID) {
     clusters.append(cluster)
     wake()
   }

@@ -95,9 +95,9 @@ struct PeerTLSTests {
         let frame = PeerFrame.addressReleased(Term(8))
         var decoder = FrameDecoder(limit: 1024)
         decoder.feed(notice[...])
-        let first = try SignedReleaseNotice(try #require(try decoder.next()))
+        let first = try SignedAddressReleaseNotice(try #require(try decoder.next()))
         var writer = ByteWriter()
-        SignedReleaseNotice(frame, signature: first.signature).write(to: &writer)
+        SignedAddressReleaseNotice(frame, signature: first.signature).write(to: &writer)
         bytes = writer.bytes
       }
       #expect(write(guardSocket, bytes, bytes.count) == bytes.count)

@@ -8,11 +8,11 @@ import PeerSockets
 import RaftTypes
 import Testing
 
-/// Wraps a `PeerHub` and its event loop for use from async tests.
+/// Wraps a `PeerConnectionManager` and its event loop for use from async tests.
 final class TestPeerNode: Sendable {
   let id: NodeID
   let loop: any EventLoop
-  private let state: NIOLoopBoundBox<(hub: PeerHub, recorder: PeerEventRecorder)?>
+  private let state: NIOLoopBoundBox<(hub: PeerConnectionManager, recorder: PeerEventRecorder)?>
 
   static let cluster = ClusterID(7, epoch: 1)
 
@@ -24,7 +24,7 @@ final class TestPeerNode: Sendable {
     loop = MultiThreadedEventLoopGroup.singleton.next()
     state = NIOLoopBoundBox.makeEmptyBox(eventLoop: loop)
     try await loop.submit { [id, loop, state] in
-      let hub = PeerHub(
+      let hub = PeerConnectionManager(
         on: loop,
         as: Handshake.Identity(
           cluster: cluster, node: id, incarnation: DiskIncarnation(number),
@@ -41,7 +41,7 @@ final class TestPeerNode: Sendable {
   /// Runs `body` on the loop with the hub and its recorder.
   @discardableResult
   func withHub<Result: Sendable>(
-    _ body: @escaping @Sendable (PeerHub, PeerEventRecorder) throws -> Result
+    _ body: @escaping @Sendable (PeerConnectionManager, PeerEventRecorder) throws -> Result
   ) async throws -> Result {
     try await loop.submit { [state] in
       guard let (hub, recorder) = state.value else { throw ClosedError() }
@@ -60,7 +60,7 @@ final class TestPeerNode: Sendable {
   }
 
   /// Waits until the hub satisfies `condition`, which is rechecked after each hub event.
-  func waitForHub(_ condition: @escaping @Sendable (PeerHub) -> Bool) async throws {
+  func waitForHub(_ condition: @escaping @Sendable (PeerConnectionManager) -> Bool) async throws {
     try await loop.flatSubmit { [state, loop] () -> EventLoopFuture<Void> in
       guard let (hub, recorder) = state.value else { return loop.makeFailedFuture(ClosedError()) }
       return recorder.wait(on: loop) { _ in condition(hub) }

@@ -14,7 +14,7 @@ final class BootstrapTests {
   private let directory = "/tmp/quoin-bootstrap-\(UUID().uuidString)"
   private let ports: (client: LoopbackPortReservation, peer: LoopbackPortReservation)
   private var servers: [Int: Server] = [:]
-  private var secret: ClusterSecret { ClusterSecret(directory + "/secret") }
+  private var secret: ClusterSecretDirectory { ClusterSecretDirectory(directory + "/secret") }
 
   init() throws {
     ports = (try LoopbackPortReservation(), try LoopbackPortReservation())
@@ -102,7 +102,7 @@ final class BootstrapTests {
 
   @Test("a replica with a different secret prevents the bootstrap")
   func otherSecret() async throws {
-    let other = ClusterSecret(directory + "/other")
+    let other = ClusterSecretDirectory(directory + "/other")
     _ = try other.create()
     try await start(1, 2)
     try await start(3, settings: ["cluster.secret": other.directory])

@@ -18,7 +18,7 @@ final class CommandVIPHarness: Sendable {
   private static let ports = Atomic<UInt16>(UInt16(31_000 + getpid() % 1000))
   private let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
   private let driver: NIOLoopBound<CommandVIPDriver>
-  private let events = Mutex<[AddressEvent]>([])
+  private let events = Mutex<[VIPOwnershipEvent]>([])
   private let reportedProblems = Mutex<[String?]>([])
   let program: String
   let invocationLog: String
@@ -45,7 +45,7 @@ final class CommandVIPHarness: Sendable {
       log.logLevel = .critical
       let driver = CommandVIPDriver(
         binding, program: program,
-        server: HTTPServer(on: loop, port: try UninitializedNodePort.forTesting()),
+        server: HTTPServer(on: loop, port: try UninitializedNodeResponder.forTesting()),
         on: loop,
         log: log)
       return NIOLoopBound(driver, eventLoop: loop)
@@ -70,7 +70,7 @@ final class CommandVIPHarness: Sendable {
   var problems: [String?] { reportedProblems.withLock { $0 } }
 
   /// Performs `action`. For a release, waits until it has completed.
-  func perform(_ action: AddressAction) async throws {
+  func perform(_ action: VIPHostAction) async throws {
     let loop = group.next()
     try await loop.flatSubmit {
       self.driver.value.perform(action) ?? loop.makeSucceededVoidFuture()
@@ -78,7 +78,7 @@ final class CommandVIPHarness: Sendable {
   }
 
   /// Waits for the first event. Returns nil after about three seconds without one.
-  func firstEvent() async throws -> AddressEvent? {
+  func firstEvent() async throws -> VIPOwnershipEvent? {
     for _ in 0..<3000 {
       if let first = events.withLock({ $0.first }) { return first }
       usleep(1000)

@@ -176,7 +176,7 @@ struct ConfigurationTests {
   func severalValues(history: String) throws {
     let lists = "\nhttp:\n  names: [kv.example.com, kv]\nhistory:\n  keep: \(history)\n"
     let configuration = try load(Self.fullConfig + lists)
-    #expect(configuration.history == HistoryLimit(age: .seconds(86_400), revisions: 1000))
+    #expect(configuration.history == HistoryRetentionLimit(age: .seconds(86_400), revisions: 1000))
   }
 
   @Test("a host name that resolves to loopback is reported as the cause")

@@ -45,8 +45,8 @@ struct InterfaceVIPDriverTests {
     return (node, vipguard)
   }
 
-  private func waitFor(_ event: AddressEvent, at node: InterfaceVIPHarness) async throws {
-    var received: [AddressEvent] = []
+  private func waitFor(_ event: VIPOwnershipEvent, at node: InterfaceVIPHarness) async throws {
+    var received: [VIPOwnershipEvent] = []
     for _ in 0..<2000 where !received.contains(event) {
       received += try await node.takeEvents()
       usleep(1000)
@@ -186,10 +186,10 @@ struct InterfaceVIPDriverTests {
   @Test(
     "guard rejections are mapped to address rejections",
     arguments: [
-      (GuardRejection.late, AddressRejection.busy), (.staleTerm(known: Term(9)), .busy),
+      (AddressClaimRejection.late, VIPClaimRejection.busy), (.staleTerm(known: Term(9)), .busy),
       (.unavailable("x"), .unavailable("x")),
     ])
-  func rejections(_ rejection: GuardRejection, _ expected: AddressRejection) async throws {
+  func rejections(_ rejection: AddressClaimRejection, _ expected: VIPClaimRejection) async throws {
     let (node, vipguard) = try await connectedNode("refused\("\(rejection)".utf8.count)")
     try await node.perform(.claim(Term(1), until: node.now + .seconds(60))).get()
     vipguard.send(.refused(Term(1), rejection))

@@ -22,7 +22,7 @@ final class InterfaceVIPHarness: Sendable {
   private static let ports = Atomic<UInt16>(UInt16(20_000 + getpid() % 10_000))
   private let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
   private let address: NIOLoopBound<InterfaceVIPDriver>
-  private let events = Mutex<[AddressEvent]>([])
+  private let events = Mutex<[VIPOwnershipEvent]>([])
   private let policies = Mutex<[AddressLeasePolicy]>([])
   private let reportedProblems = Mutex<[String?]>([])
   let path: String
@@ -32,7 +32,7 @@ final class InterfaceVIPHarness: Sendable {
     self.path = path
     let loop = group.next()
     address = try await loop.submit {
-      let port = try UninitializedNodePort.forTesting()
+      let port = try UninitializedNodeResponder.forTesting()
       let interfaceAddress = GuardHello.InterfaceAddress(
         address: IPAddress("10.255.77.100") ?? .unspecified(.v4), interface: "eth0")
       let hello = GuardHello(
@@ -63,7 +63,7 @@ final class InterfaceVIPHarness: Sendable {
   var now: Instant { BootClock.now() }
 
   /// Removes and returns the events that the driver has emitted so far.
-  func takeEvents() async throws -> [AddressEvent] {
+  func takeEvents() async throws -> [VIPOwnershipEvent] {
     try await group.next().submit {}.get()
     return events.withLock { events in
       defer { events = [] }
@@ -78,7 +78,7 @@ final class InterfaceVIPHarness: Sendable {
   func start() -> EventLoopFuture<Void> { group.next().flatSubmit { self.address.value.start() } }
 
   /// Performs `action`. For a release, the future completes when the VIP is released.
-  func perform(_ action: AddressAction) -> EventLoopFuture<Void> {
+  func perform(_ action: VIPHostAction) -> EventLoopFuture<Void> {
     let loop = group.next()
     return loop.flatSubmit { self.address.value.perform(action) ?? loop.makeSucceededVoidFuture() }
   }
@@ -86,14 +86,14 @@ final class InterfaceVIPHarness: Sendable {
   func stop() async throws { try await group.next().flatSubmit { self.address.value.stop() }.get() }
 }
 
-extension UninitializedNodePort {
+extension UninitializedNodeResponder {
   /// Returns a placeholder for a server that receives no requests.
-  static func forTesting() throws -> UninitializedNodePort {
+  static func forTesting() throws -> UninitializedNodeResponder {
     let configuration = try NodeConfiguration.load(
       [
         "kvnode", "--node-id", "1", "--node-data", "/tmp/a", "--listen-client", "127.0.0.1:1",
         "--listen-peer", "127.0.0.1:2",
       ], environment: [:])
-    return UninitializedNodePort(configuration, DiskIncarnation(1))
+    return UninitializedNodeResponder(configuration, DiskIncarnation(1))
   }
 }

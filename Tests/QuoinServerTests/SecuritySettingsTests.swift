@@ -6,7 +6,7 @@ import Testing
 @Suite("Security settings of kvnode")
 struct SecuritySettingsTests {
   private static let pair = ["--tls-certificate", "/c", "--tls-key", "/k"]
-  private static let cases: [([String], [TLSModes.Mode])] = [
+  private static let cases: [([String], [TLSModes.EnforcementLevel])] = [
     ([], [.off, .both, .on]),
     (["--tls-ask", "no"], [.off, .both, .on]),
     (["--tls-ask", "required"], [.on]),
@@ -20,13 +20,13 @@ struct SecuritySettingsTests {
   ]
 
   @Test("are accepted only in the states of a cluster in which they take effect", arguments: cases)
-  func states(flags: [String], accepted: [TLSModes.Mode]) throws {
+  func states(flags: [String], accepted: [TLSModes.EnforcementLevel]) throws {
     let node = [
       "kvnode", "--node-id", "1", "--node-data", "/tmp/quoin/1", "--listen-client", "127.0.0.1:1",
       "--listen-peer", "127.0.0.1:2",
     ]
     let settings = try NodeConfiguration.load(node + flags, environment: [:]).security
-    let found = TLSModes.Mode.allCases.filter { state in
+    let found = TLSModes.EnforcementLevel.allCases.filter { state in
       let modes = settings.modes(wanted: TLSModes(clients: state, members: state))
       return (try? settings.validate(for: modes)) != nil
     }

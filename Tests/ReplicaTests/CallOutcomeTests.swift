@@ -220,9 +220,9 @@ struct CallOutcomeTests {
     var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
     let peer = NodeID(UInt64(followers[0]))
     let effects = replicas.step(
-      leader, .frame(.forward(PeerCall(id: 77, bytes: [0xff, 0x01])), from: peer))
+      leader, .frame(.forward(PeerRPCMessage(id: 77, bytes: [0xff, 0x01])), from: peer))
     let reply = try #require(
-      effects.frames.compactMap { outbound -> PeerCall? in
+      effects.frames.compactMap { outbound -> PeerRPCMessage? in
         if case .forwardReply(let reply) = outbound.frame { reply } else { nil }
       }.first)
     guard case .failed(let error) = try ClientReply(decoding: reply.bytes).body else {

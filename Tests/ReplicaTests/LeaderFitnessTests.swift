@@ -110,7 +110,7 @@ struct LeaderFitnessTests {
   }
 
   /// The terms in which the VIP was claimed, renewed or announced.
-  private static func terms(_ actions: ArraySlice<AddressAction>) -> [Term] {
+  private static func terms(_ actions: ArraySlice<VIPHostAction>) -> [Term] {
     actions.compactMap { action in
       switch action {
       case .claim(let term, until: _), .renew(let term, until: _), .announce(let term): term

@@ -250,7 +250,7 @@ struct HardStateBarrierTests {
   }
 }
 
-extension AddressAction {
+extension VIPHostAction {
   /// The term of a claim.
   fileprivate var term: Term? { if case .claim(let term, _) = self { term } else { nil } }
 }

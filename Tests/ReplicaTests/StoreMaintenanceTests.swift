@@ -82,7 +82,9 @@ struct StoreMaintenanceTests {
 
   @Test("history beyond the revision limit is compacted automatically", .optimized)
   func byNumber() {
-    var (replicas, _) = Self.overwritten(2000) { $0.history = HistoryLimit(revisions: 320) }
+    var (replicas, _) = Self.overwritten(2000) {
+      $0.history = HistoryRetentionLimit(revisions: 320)
+    }
     replicas.advance(.seconds(2))
     for number in 1...3 {
       let store = replicas[number].replica.store
@@ -93,7 +95,9 @@ struct StoreMaintenanceTests {
 
   @Test("history beyond the age limit is compacted without a write", .optimized)
   func byAge() {
-    var (replicas, leader) = Self.overwritten(50) { $0.history = HistoryLimit(age: .seconds(64)) }
+    var (replicas, leader) = Self.overwritten(50) {
+      $0.history = HistoryRetentionLimit(age: .seconds(64))
+    }
     replicas.advance(.seconds(30))
     let first = replicas[leader].replica.store.revision
     for i in 0..<50 { _ = replicas.call(leader, .put("k", "later \(i)")) }

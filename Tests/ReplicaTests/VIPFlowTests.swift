@@ -28,7 +28,7 @@ struct VIPFlowTests {
   }
 
   private func updates(_ replicas: ReplicaTestCluster, since start: Int, to peer: Int)
-    -> [FlowUpdate]
+    -> [VIPConnectionUpdate]
   {
     replicas.sent[start...].compactMap { _, outbound in
       guard case .flows(let update) = outbound.frame, outbound.to == NodeID(UInt64(peer)) else {
@@ -153,7 +153,7 @@ struct VIPFlowTests {
     var (replicas, holder, followers) = ReplicaTestCluster.withLeader()
     let from = NodeID(UInt64(holder))
     func sendUpdate(_ term: UInt64, _ sequence: UInt64, _ isWhole: Bool, _ port: Int) {
-      let update = FlowUpdate(
+      let update = VIPConnectionUpdate(
         term: Term(term), sequence: sequence, isFullUpdate: isWhole, opened: [flow(port)])
       for number in followers { replicas.step(number, .frame(.flows(update), from: from)) }
     }

@@ -40,7 +40,7 @@ final class InMemoryNode: ClientCallPort, HTTPNodeDelegate {
 
   func writeMetrics(to page: inout MetricsPage) {}
 
-  func submit(_ call: ClientCall, from receiver: any ReplyReceiver, tag: UInt64) {
+  func submit(_ call: ClientCall, from receiver: any ClientReplyReceiver, tag: UInt64) {
     requestCount += 1
     let deliver = { (body: ClientReply.Body) in
       receiver.deliver(ClientReply(stamp: self.header, body: body), tag: tag)

@@ -7,7 +7,7 @@ import VirtualIP
 private struct FakeNetworkSegment: Hashable {
   var holder: Int?
 
-  mutating func perform(_ action: AddressAction, _ node: Int) -> AddressEvent? {
+  mutating func perform(_ action: VIPHostAction, _ node: Int) -> VIPOwnershipEvent? {
     switch action {
     case .claim(let term, _):
       guard holder == nil || holder == node else { return .refused(term, .busy) }
@@ -26,10 +26,10 @@ private struct TwoNodeModel: Hashable {
   // One long lease: here only the orders of events matter.
   private static let lease = TimeSpan(nanoseconds: 1 << 60)
   var nodes = [
-    AddressOwnership(lease: lease, at: Instant(nanoseconds: 0)),
-    AddressOwnership(lease: lease, at: Instant(nanoseconds: 0)),
+    VIPOwnershipStateMachine(lease: lease, at: Instant(nanoseconds: 0)),
+    VIPOwnershipStateMachine(lease: lease, at: Instant(nanoseconds: 0)),
   ]
-  var responses: [[AddressEvent]] = [[], []]
+  var responses: [[VIPOwnershipEvent]] = [[], []]
   var segment = FakeNetworkSegment()
   var leader: Int?
   var term: UInt64 = 0
@@ -67,11 +67,11 @@ private struct TwoNodeModel: Hashable {
     leader = nil
   }
 
-  private mutating func handle(_ node: Int, _ event: AddressEvent) {
+  private mutating func handle(_ node: Int, _ event: VIPOwnershipEvent) {
     if let action = nodes[node].step(event, at: Instant(nanoseconds: 0)) { perform(action, node) }
   }
 
-  private mutating func perform(_ action: AddressAction, _ node: Int) {
+  private mutating func perform(_ action: VIPHostAction, _ node: Int) {
     if let deliverResponse = segment.perform(action, node) {
       responses[node].append(deliverResponse)
     }

@@ -161,9 +161,9 @@ struct IncarnationRenewalTests {
   func inspection() throws {
     let disk = try diskWithLostHardState()
     let before = disk.steps
-    var found: [LogFinding] = []
+    var found: [LogInspectionResult] = []
     try LogInspection(disk).run { found.append($0) }
     #expect(found.contains(.ballot(nil, lostCopies: [0, 1])) && disk.steps == before)
-    #expect(LogFinding.ballot(nil, lostCopies: [0, 1]).isTrouble)
+    #expect(LogInspectionResult.ballot(nil, lostCopies: [0, 1]).isTrouble)
   }
 }

@@ -5,8 +5,8 @@ import Testing
 
 @Suite("Data directory inspection")
 struct InspectionTests {
-  private func findings(_ disk: CrashableDisk) throws -> [LogFinding] {
-    var found: [LogFinding] = []
+  private func findings(_ disk: CrashableDisk) throws -> [LogInspectionResult] {
+    var found: [LogInspectionResult] = []
     try LogInspection(disk).run { found.append($0) }
     return found
   }

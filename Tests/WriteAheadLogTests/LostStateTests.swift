@@ -27,7 +27,7 @@ struct LostStateTests {
   }
 
   private let lost = RecoveredState.lost(
-    LostSnapshot(position: target.position, descriptor: target))
+    UnrestorableSnapshot(position: target.position, descriptor: target))
 
   @Test("pitfall 35: without a fallback the state is lost, but later entries are kept")
   func keepsTheLog() throws {
@@ -64,7 +64,7 @@ struct LostStateTests {
     let descriptor = LogFixtures.snapshot(1, 50)
     #expect(
       recovery.state
-        == .lost(LostSnapshot(position: descriptor.position, descriptor: descriptor)))
+        == .lost(UnrestorableSnapshot(position: descriptor.position, descriptor: descriptor)))
     #expect(recovery.damaged.map(\.index.number) == [50, 20])
     #expect(recovery.slots.first.map { $0.position.index <= LogIndex(20) } == true)
     #expect(recovery.entries.last == LogFixtures.entry(1, 60))
@@ -91,7 +91,7 @@ struct LostStateTests {
       let recovery = try LogFixtures.recover(damaged)
       #expect(recovery.faulty == [LogFixtures.position(1, index)])
       if isLost {
-        let lost = LostSnapshot(position: newest.position, descriptor: newest)
+        let lost = UnrestorableSnapshot(position: newest.position, descriptor: newest)
         #expect(recovery.state == .lost(lost))
       } else {
         #expect(recovery.snapshot?.descriptor == LogFixtures.snapshot(1, 10))
@@ -112,7 +112,7 @@ struct LostStateTests {
     disk.flip(Self.path, bit: 40)
     disk.flip(Self.path, bit: tail * 8)
     let state = RecoveredState.lost(
-      LostSnapshot(position: Self.target.position, descriptor: nil))
+      UnrestorableSnapshot(position: Self.target.position, descriptor: nil))
     #expect(try LogFixtures.recover(disk).state == state)
   }
 
@@ -127,7 +127,8 @@ struct LostStateTests {
       disk.flip(file.path, bit: (SnapshotFormat.header(target).count + 20) * 8)
       let (again, recovery) = try LogFixtures.open(disk)
       #expect(
-        recovery.state == .lost(LostSnapshot(position: target.position, descriptor: target)))
+        recovery.state == .lost(UnrestorableSnapshot(position: target.position, descriptor: target))
+      )
       #expect(recovery.slots.isEmpty && again.last == target.position)
       let later = try LogFixtures.recover(disk)
       #expect(later.state == recovery.state && later.slots.isEmpty)
@@ -170,7 +171,7 @@ struct LostStateTests {
     #expect(
       recovery.state
         == .lost(
-          LostSnapshot(
+          UnrestorableSnapshot(
             position: Self.target.position, descriptor: Self.target, isRepairable: false)))
     #expect(recovery.damaged.isEmpty && recovery.entries == LogFixtures.entries(5, 13...20))
     // A valid snapshot at the same position replaces the condemned one.

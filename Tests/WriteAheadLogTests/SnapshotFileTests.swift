@@ -81,7 +81,7 @@ struct SnapshotFileTests {
       if !isWritable { disk.unwritable = [path] }
       let recovery = try LogFixtures.open(disk).recovery
       #expect(recovery.snapshot?.descriptor == LogFixtures.snapshot(1, 9))
-      let note = RecoveryNote.copyRewritten(path: path, copy: 1)
+      let note = LogRecoveryDiagnostic.copyRewritten(path: path, copy: 1)
       #expect(recovery.notes.contains(isWritable ? note : .copyLost(path: path, copy: 1)))
     }
   }

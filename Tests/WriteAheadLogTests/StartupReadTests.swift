@@ -93,7 +93,7 @@ struct StartupReadTests {
     disk.flip(location.path, bit: location.offset * 8)
     let recovery = try LogFixtures.open(disk, Self.noReadTail).recovery
     #expect(recovery.faulty.isEmpty && recovery.notes.isEmpty)
-    let corrupted = try Scrub(disk).rottenRecords(inSegment: 1).records
+    let corrupted = try LogScrubber(disk).rottenRecords(inSegment: 1).records
     #expect(corrupted.map(\.first.index) == [LogIndex(3)])
   }
 

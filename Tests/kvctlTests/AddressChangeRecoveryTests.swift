@@ -25,7 +25,7 @@ struct AddressChangeRecoveryTests {
       configured(1, "new1:1"), configured(2, "h2:1"), configured(3, "h3:2"),
     ])
     #expect(plan.moved.map(\.member.id) == [NodeID(1), NodeID(3)])
-    let text = plan.lines(try ReplayedState(plan)).joined(separator: "\n")
+    let text = plan.lines(try RecoveredStoreState(plan)).joined(separator: "\n")
     #expect(text.contains("node 1 listens at new1:1, but the others expect it at h1:1"))
     #expect(!text.contains("start their nodes"))
     #expect(
@@ -37,7 +37,7 @@ struct AddressChangeRecoveryTests {
     let same = try RecoveryPlan([configured(1, "0.0.0.0:1"), configured(2, "10.0.0.2:1")])
     #expect(same.moved.isEmpty)
     #expect(
-      same.lines(try ReplayedState(same)).contains {
+      same.lines(try RecoveredStoreState(same)).contains {
         $0.contains("their peer addresses")
       })
   }

@@ -23,8 +23,8 @@ struct AddressHolderTrackerTests {
   private func probe(
     _ tracker: inout AddressHolderTracker, from start: UInt64, to end: UInt64,
     _ responders: (UInt64) -> [HardwareAddress]
-  ) -> [AddressHolderTracker.HolderEvent] {
-    var observations: [AddressHolderTracker.HolderEvent] = []
+  ) -> [AddressHolderTracker.HolderChangeEvent] {
+    var observations: [AddressHolderTracker.HolderChangeEvent] = []
     for now in stride(from: start, to: end, by: 10) {
       tracker.recordProbe()
       for holder in responders(now) {

@@ -13,7 +13,7 @@ private func plan(_ store: ServedStore, _ workload: BenchmarkPlan.Workload, requ
 {
   var plan = BenchmarkPlan(
     endpoints: [Endpoint(host: "127.0.0.1", port: store.port)], timeout: .seconds(30),
-    encryption: TLSConnector(ClientEncryption()), monitor: SilentMonitor())
+    encryption: TLSConnector(ClientEncryption()), monitor: NoOpProgressMonitor())
   (plan.work, plan.length, plan.connections) = (workload, .requests(requests), 8)
   (plan.keys, plan.prefix, plan.valueSize) = (300, Array("b/".utf8)[...], 10)
   return plan

@@ -30,7 +30,7 @@ struct BulkLoaderTests {
     let file = try TemporaryFile(Self.input)
     let resuming: LoadCheckpoint? = try state.flatMap { path in try LoadCheckpoint.read(path) }
     var loader = try BulkLoader(
-      client, RecordSource(try TextInput(file.path)), inFlight: inFlight,
+      client, InputRecordStream(try TextFileReader(file.path)), inFlight: inFlight,
       cluster: ClusterID(cluster, epoch: 1), statePath: state, resuming: resuming)
     return try await loader.run()
   }

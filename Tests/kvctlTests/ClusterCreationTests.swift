@@ -43,8 +43,8 @@ private func creation(_ directory: String, nodes: Int = 3) -> ClusterCreation {
     })
 }
 
-private func findings(_ directory: String) throws -> [LogFinding] {
-  var found: [LogFinding] = []
+private func findings(_ directory: String) throws -> [LogInspectionResult] {
+  var found: [LogInspectionResult] = []
   try LogInspection(PosixFileSystem(root: directory, access: .readOnly)).run { found.append($0) }
   return found
 }

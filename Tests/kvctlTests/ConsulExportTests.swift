@@ -30,7 +30,7 @@ struct ConsulExportTests {
     _ options: RecordParsingOptions = RecordParsingOptions()
   ) throws -> [String] {
     let file = try TemporaryFile(Array(text.utf8), suffix: suffix)
-    var source = RecordSource(try TextInput(file.path), options, monitor: warnings)
+    var source = InputRecordStream(try TextFileReader(file.path), options, monitor: warnings)
     try source.check()
     var found: [String] = []
     while let record = try source.next() {
@@ -117,10 +117,10 @@ struct ConsulExportTests {
       decoding: Base64.encoded(Bytes(repeating: 0xff, count: 200_000)), as: UTF8.self)
     let records = (0..<8).map { #"{"key":"ü\#($0)","flags":0,"value":"\#(value)"}"# }
     let file = try TemporaryFile(Array("[\(records.joined(separator: ","))]".utf8), suffix: ".json")
-    var first = RecordSource(try TextInput(file.path), RecordParsingOptions())
+    var first = InputRecordStream(try TextFileReader(file.path), RecordParsingOptions())
     var position = InputPosition()
     for _ in 0..<7 { position = try first.next()?.end ?? position }
-    var second = RecordSource(try TextInput(file.path), RecordParsingOptions())
+    var second = InputRecordStream(try TextFileReader(file.path), RecordParsingOptions())
     try second.skip(to: position)
     let last = try second.next()
     #expect(last?.key == Bytes("ü7".utf8) && last?.value.count == 200_000)

@@ -11,8 +11,8 @@ private func read(
 ) throws -> [String] {
   let file = try TemporaryFile(bytes, suffix: suffix)
   let format = options.format ?? RecordFormat(fileName: file.path)
-  var source = RecordSource(
-    try TextInput(file.path, encoding: encoding),
+  var source = InputRecordStream(
+    try TextFileReader(file.path, encoding: encoding),
     RecordParsingOptions(format: format, separator: options.separator, hasHeader: options.hasHeader)
   )
   try source.check(RecordSizeLimits(keyBytes: 100, valueBytes: 1000))
@@ -55,7 +55,7 @@ struct LoadFileFormatTests {
     let values = (0..<300).map { String(repeating: "ü😀x", count: 200 + $0 % 7) }
     let text = zip(0..., values).map { "\($0)\t\($1)\n" }.joined()
     let file = try TemporaryFile(utf16(text))
-    var source = RecordSource(try TextInput(file.path))
+    var source = InputRecordStream(try TextFileReader(file.path))
     for value in values { #expect(try source.next().map { Array($0.value) } == Array(value.utf8)) }
     #expect(try source.next() == nil)
   }
@@ -78,7 +78,7 @@ struct LoadFileFormatTests {
   @Test("--encoding bytes takes a file as it is")
   func bytes() throws {
     let file = try TemporaryFile([0xff, 0xfe, 0x09, 0xfc, 0x0a])
-    var source = RecordSource(try TextInput(file.path, encoding: .bytes))
+    var source = InputRecordStream(try TextFileReader(file.path, encoding: .bytes))
     try source.check()
     let record = try #require(try source.next())
     #expect(Array(record.key) == [0xff, 0xfe] && Array(record.value) == [0xfc])

@@ -7,7 +7,8 @@ import Testing
 
 private func records(_ text: String, _ format: RecordFormat) throws -> [LoadRecord] {
   let file = try TemporaryFile(text)
-  var source = RecordSource(try TextInput(file.path), RecordParsingOptions(format: format))
+  var source = InputRecordStream(
+    try TextFileReader(file.path), RecordParsingOptions(format: format))
   var found: [LoadRecord] = []
   while let record = try source.next() { found.append(record) }
   return found
@@ -72,12 +73,12 @@ struct RecordSourceTests {
     let all = try records(input, .tsv)
     for record in all {
       let file = try TemporaryFile(input)
-      var source = RecordSource(try TextInput(file.path))
+      var source = InputRecordStream(try TextFileReader(file.path))
       try source.skip(to: record.end)
       #expect(try source.next()?.number == (record.number < 2 ? record.number + 1 : nil))
       let changed = try TemporaryFile("a\t9\nb\t2\n\nc\t3\n")
       #expect(throws: CommandFailure.self) {
-        var other = RecordSource(try TextInput(changed.path))
+        var other = InputRecordStream(try TextFileReader(changed.path))
         try other.skip(to: record.end)
       }
     }
@@ -91,8 +92,8 @@ struct RecordSourceTests {
     ] as [(String, Bool?, Int)])
   func header(row: String, hasHeader: Bool?, warnings: Int) throws {
     let (file, monitor) = (try TemporaryFile(row + "\nid\tname\n"), WarningRecorder())
-    var source = RecordSource(
-      try TextInput(file.path), RecordParsingOptions(format: .tsv, hasHeader: hasHeader),
+    var source = InputRecordStream(
+      try TextFileReader(file.path), RecordParsingOptions(format: .tsv, hasHeader: hasHeader),
       monitor: monitor)
     try source.check()
     var count = 0

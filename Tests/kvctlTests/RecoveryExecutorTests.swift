@@ -17,7 +17,7 @@ struct RecoveryExecutorTests {
     _ cluster: StoppedCluster, _ nodes: [UInt64], keeping kept: [UInt64]? = nil
   ) throws -> RecoveryExecutor {
     let plan = try RecoveryPlan(cluster.replicas(nodes))
-    var executor = try RecoveryExecutor(plan, ReplayedState(plan), keeping: kept)
+    var executor = try RecoveryExecutor(plan, RecoveredStoreState(plan), keeping: kept)
     executor.options = StoppedCluster.options
     return executor
   }
@@ -30,7 +30,7 @@ struct RecoveryExecutorTests {
     let plan = try RecoveryPlan(cluster.replicas([1, 2]))
     #expect(plan.firstLost == nil && plan.kept == RecoveryFixtures.position(1, 20))
     #expect(!plan.repairs.isEmpty)
-    let store = try ReplayedState(plan).store
+    let store = try RecoveredStoreState(plan).store
     for index in UInt64(2)...20 {
       let found = try store.read(RangeQuery(range: .key(Bytes("k\(index)".utf8))))
       #expect(found.items.map(\.value) == [Bytes("v\(index)".utf8)], "k\(index)")
@@ -44,7 +44,7 @@ struct RecoveryExecutorTests {
     try cluster.write(1, through: 9)
     try cluster.corrupt(1, 4)
     let before = try cluster.fingerprint(1)
-    _ = try ReplayedState(try RecoveryPlan(cluster.replicas([1])))
+    _ = try RecoveredStoreState(try RecoveryPlan(cluster.replicas([1])))
     #expect(try cluster.fingerprint(1) == before)
   }
 
@@ -108,10 +108,10 @@ struct RecoveryExecutorTests {
     try executor.prepare()
     try RecoveryExecutor.finish(cluster.directory(1))
     let directories = try [1, 2].map {
-      try StagedRecovery.DataDirectoryState(reading: cluster.directory($0))
+      try RecoveryResumePlanner.DataDirectoryState(reading: cluster.directory($0))
     }
     #expect(directories.map(\.cluster?.epoch) == [4, 3])
-    #expect(try StagedRecovery.decide(directories) == .finish([cluster.directory(2)]))
+    #expect(try RecoveryResumePlanner.decide(directories) == .finish([cluster.directory(2)]))
     try RecoveryExecutor.finish(cluster.directory(2))
     #expect(
       try cluster.recovery(1).snapshot?.descriptor == cluster.recovery(2).snapshot?.descriptor)
@@ -124,9 +124,9 @@ struct RecoveryExecutorTests {
     let first = try Self.executor(cluster, [1, 2])
     try first.prepare(first.survivors[0], first.descriptor())
     let directories = try [1, 2].map {
-      try StagedRecovery.DataDirectoryState(reading: cluster.directory($0))
+      try RecoveryResumePlanner.DataDirectoryState(reading: cluster.directory($0))
     }
-    #expect(try StagedRecovery.decide(directories) == .restart)
+    #expect(try RecoveryResumePlanner.decide(directories) == .restart)
     #expect(try cluster.replicas([1])[0].last == RecoveryFixtures.position(1, 9))
     try Self.executor(cluster, [1, 2]).run()
     #expect(

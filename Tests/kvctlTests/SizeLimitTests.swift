@@ -76,7 +76,7 @@ struct SizeLimitTests {
       lines += json.bytes + [0x0a]
     }
     let file = try TemporaryFile(lines, suffix: ".ndjson")
-    var source = RecordSource(try TextInput(file.path))
+    var source = InputRecordStream(try TextFileReader(file.path))
     try source.check()
     var found: [[Bytes]] = []
     while let record = try source.next() { found.append([record.key, record.value]) }

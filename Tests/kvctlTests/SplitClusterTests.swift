@@ -57,16 +57,18 @@ struct SplitClusterTests {
   @Test("a dismissal finds the epoch's ID and the cluster to keep, and never guesses")
   func dismissal() throws {
     let superseded = (
-      cluster: Self.old, epochs: [EpochReport.DetectedEpoch(Self.new, .superseding)]
+      cluster: Self.old, epochs: [RecoveryEpochReport.DetectedRecoveryEpoch(Self.new, .superseding)]
     )
-    let recovered = (cluster: Self.new, epochs: [EpochReport.DetectedEpoch]())
-    let alerted = (cluster: Self.old, epochs: [EpochReport.DetectedEpoch(Self.sibling, .seen)])
-    let byNumber = EpochDismissal(epoch: 2, id: nil)
+    let recovered = (cluster: Self.new, epochs: [RecoveryEpochReport.DetectedRecoveryEpoch]())
+    let alerted = (
+      cluster: Self.old, epochs: [RecoveryEpochReport.DetectedRecoveryEpoch(Self.sibling, .seen)]
+    )
+    let byNumber = RecoveryEpochDismissal(epoch: 2, id: nil)
     #expect(try byNumber.choose([recovered, superseded]) == (Self.new, Self.old))
     for nodes in [[superseded, alerted], [recovered]] {
       #expect(throws: CommandFailure.self) { try byNumber.choose(nodes) }
     }
-    let byID = EpochDismissal(epoch: 2, id: 6)
+    let byID = RecoveryEpochDismissal(epoch: 2, id: 6)
     #expect(try byID.choose([superseded, alerted]) == (Self.sibling, Self.old))
     #expect(throws: CommandFailure.self) { try byID.choose([superseded, recovered]) }
   }

@@ -6,7 +6,7 @@ import Testing
 
 @Suite("An interrupted recovery")
 struct StagedRecoveryTests {
-  typealias NodeDirectory = StagedRecovery.DataDirectoryState
+  typealias NodeDirectory = RecoveryResumePlanner.DataDirectoryState
 
   static let old = RecoveryFixtures.cluster
   static let next = ClusterID(old.number, epoch: old.epoch + 1)
@@ -26,7 +26,7 @@ struct StagedRecoveryTests {
   @Test("starts over if nothing is staged")
   func fresh() throws {
     #expect(
-      try StagedRecovery.decide([Self.directory(1, Self.old), Self.directory(2, Self.old)])
+      try RecoveryResumePlanner.decide([Self.directory(1, Self.old), Self.directory(2, Self.old)])
         == .restart)
   }
 
@@ -34,7 +34,7 @@ struct StagedRecoveryTests {
   func unprepared() throws {
     let decision = Self.decision([1, 2])
     let directories = [Self.directory(1, Self.old, decision), Self.directory(2, Self.old)]
-    #expect(try StagedRecovery.decide(directories) == .restart)
+    #expect(try RecoveryResumePlanner.decide(directories) == .restart)
   }
 
   @Test("is completed once all survivors are staged")
@@ -44,17 +44,20 @@ struct StagedRecoveryTests {
     for second in [
       Self.directory(2, Self.old, decision), Self.directory(2, nil, decision),
     ] {
-      #expect(try StagedRecovery.decide([whole, second]) == .finish(["n1", "n2"]))
+      #expect(try RecoveryResumePlanner.decide([whole, second]) == .finish(["n1", "n2"]))
     }
-    #expect(try StagedRecovery.decide([whole, Self.directory(2, Self.next)]) == .finish(["n1"]))
+    #expect(
+      try RecoveryResumePlanner.decide([whole, Self.directory(2, Self.next)]) == .finish(["n1"]))
     let half = [Self.directory(1, nil, decision)]
-    #expect(try StagedRecovery.decide(half) == .finish(["n1"]), "the other may be done and running")
+    #expect(
+      try RecoveryResumePlanner.decide(half) == .finish(["n1"]), "the other may be done and running"
+    )
   }
 
   @Test("cannot be decided from one of two staged survivors")
   func oneOfTwo() {
     let failure = #expect(throws: CommandFailure.self) {
-      try StagedRecovery.decide([Self.directory(1, Self.old, Self.decision([1, 2]))])
+      try RecoveryResumePlanner.decide([Self.directory(1, Self.old, Self.decision([1, 2]))])
     }
     #expect(failure?.message.contains("for nodes 1, 2") == true)
   }
@@ -62,13 +65,13 @@ struct StagedRecoveryTests {
   @Test("directories of two recoveries, or of old and new without a decision, are refused")
   func contradictions() {
     #expect(throws: CommandFailure.self) {
-      try StagedRecovery.decide([
+      try RecoveryResumePlanner.decide([
         Self.directory(1, Self.old, Self.decision([1, 2], 1)),
         Self.directory(2, Self.old, Self.decision([1, 2], 2)),
       ])
     }
     let failure = #expect(throws: CommandFailure.self) {
-      try StagedRecovery.decide([
+      try RecoveryResumePlanner.decide([
         Self.directory(1, nil, Self.decision([1, 2])), Self.directory(2, Self.old),
       ])
     }

@@ -6,7 +6,7 @@ import Testing
 
 @Suite("The command line of vipguard")
 struct FlagsTests {
-  private func mode(_ arguments: String...) throws -> CommandLineOptions.Mode {
+  private func mode(_ arguments: String...) throws -> CommandLineOptions.RunMode {
     try CommandLineOptions(["vipguard"] + arguments).mode
   }
 

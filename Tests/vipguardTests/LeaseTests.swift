@@ -116,7 +116,7 @@ struct LeaseTests {
       let harness = try GuardHarness(tier: tier)
       try harness.acquire(1, for: GuardFixtures.ms(300))
       harness.host.failing = Set(failing)
-      #expect(throws: GuardPolicy<FakeHostNetwork>.ReleaseError.self) {
+      #expect(throws: GuardPolicy<FakeHostNetwork>.AddressReleaseError.self) {
         try harness.policy.receive(.release(Term(1)))
       }
     }

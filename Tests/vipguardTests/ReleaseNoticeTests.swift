@@ -68,9 +68,9 @@ struct ReleaseNoticeTests {
     let length = process_receive_passed(guarded[1], &bytes, bytes.count, &passed, &count)
     #expect(try GuardRequest(packet: bytes[..<length]) == .releaseNotice([7, 8]) && count == 1)
     do {
-      let recipients = ReleaseNoticeSockets()
-      recipients.sockets = passed.prefix(Int(count)).map { PassedSocket($0) }
-      ReleaseNotice([7, 8], to: recipients).broadcast()
+      let recipients = ReleaseNoticePeerSockets()
+      recipients.sockets = passed.prefix(Int(count)).map { ReceivedSocketDescriptor($0) }
+      AddressReleaseNotice([7, 8], to: recipients).broadcast()
     }
     var received = [UInt8](repeating: 0, count: 8)
     #expect(read(peers[1], &received, 8) == 2 && received.prefix(2) == [7, 8])

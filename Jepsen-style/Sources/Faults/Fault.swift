@@ -73,7 +73,8 @@ public enum Fault: Hashable, Sendable {
   case jumpWallClock(NodeID, milliseconds: Int64)
   /// An operator requests a leadership transfer from this node.
   case transfer(NodeID)
-  /// Like `transfer`, but the node is suspended during the transfer.
+  /// An operator requests a leadership transfer from this node, and the node's process is suspended
+  /// while the transfer is in progress.
   case freezeInTransfer(NodeID, after: TimeSpan, TimeSpan)
   /// An operator requests a snapshot on this node.
   case snapshot(NodeID)

@@ -18,8 +18,8 @@ public enum FaultClass: Int, CaseIterable, Sendable {
   // The process reaches its memory limit.
   case shortMemory
 
-  /// The classes that are injected as individual events, chosen by weight. The others follow from
-  /// the rates in `SwarmConfiguration`.
+  /// The fault classes that are injected as individual events, each picked by a weighted random
+  /// choice. Other classes, such as message loss, occur at the rates set in `SwarmConfiguration`.
   static let weighted: [FaultClass] = [
     .kill, .powerLoss, .pause, .restart, .cut, .oneWayCut, .heal, .clog, .swizzle, .reset,
     .bitRot, .misdirectedWrite, .staleBlock, .readError, .writeError, .syncError, .stall,
@@ -27,7 +27,8 @@ public enum FaultClass: Int, CaseIterable, Sendable {
   ]
 
   /// Fault classes whose weights are drawn from a separate random generator. Adding a class here
-  /// changes only the runs of seeds that enable that class.
+  /// does not shift the main random sequence, so an existing seed still reproduces the same
+  /// simulation unless it enables the new class.
   static let separatelyWeighted: [FaultClass] = [.oldCopy, .shortMemory]
 }
 

@@ -86,7 +86,8 @@ public struct FaultGenerator: Sendable {
     }
   }
 
-  // Resets one connection, or all of the leader's, as if its process had died.
+  // Returns faults that reset either a single connection or all of the leader's connections. To its
+  // peers, the second case looks as if the leader's process had died.
   private mutating func resets(_ leader: NodeID?) -> [Fault] {
     guard let leader, random.chance(1, in: 3) else {
       return randomPath().map { [.reset($0.from, $0.to)] } ?? []

@@ -11,7 +11,8 @@ public struct FaultWeights: Hashable, Sendable {
     draw(FaultClass.weighted, profile, &random)
   }
 
-  /// Chooses the weights of the classes that use a separate random generator.
+  /// Chooses random weights for the fault classes in `FaultClass.separatelyWeighted`. They use
+  /// their own random generator so that they do not shift the random sequence of existing seeds.
   mutating func drawSeparateWeights(_ profile: FaultProfile, _ random: inout SeededRandom) {
     draw(FaultClass.separatelyWeighted, profile, &random)
   }
@@ -49,9 +50,9 @@ public struct FaultWeights: Hashable, Sendable {
     zip(Self.order, weights).contains { $0 == .oldCopy && $1 > 0 }
   }
 
-  // The maximum weight of a fault class. Healing has the same maximum as partitioning, so that
-  // partitions do not accumulate. Disk faults have low weights so that they do not mask other
-  // faults.
+  // The maximum weight (relative frequency) of a fault class. `heal`, which ends network
+  // partitions, has the same maximum as the fault that creates them, so that partitions do not
+  // accumulate. Disk faults have low weights so that they do not mask other faults.
   private static func weightLimit(_ fault: FaultClass) -> UInt64 {
     switch fault {
     case .cut, .heal: 8

@@ -9,7 +9,7 @@ public enum PartitionShape: CaseIterable, Sendable {
   case minority
   /// The leader is isolated, if one is known.
   case leaderAlone
-  /// The leader is in a minority partition, whose members keep following it.
+  /// The leader and some followers, together a minority, are cut off from the other nodes.
   case leaderAndFew
   /// Each node reaches only its neighbors on a ring, so each sees a different majority.
   case majoritiesRing
@@ -56,8 +56,9 @@ public enum PartitionShape: CaseIterable, Sendable {
     }
   }
 
-  /// Makes a partition one-way by blocking only one direction per pair of nodes: from the first
-  /// node, to the first node, or at random for each pair.
+  /// Turns a two-way partition into a one-way partition, by keeping only one blocked direction for
+  /// each pair of nodes. It randomly picks one of three variants: block traffic from the first node
+  /// in `cut`, block traffic to that node, or choose a direction separately for each pair.
   public static func halved(_ cut: [NetworkPath], _ random: inout SeededRandom) -> [NetworkPath] {
     guard let first = cut.first?.from else { return [] }
     let mode = random.below(3)

@@ -38,8 +38,8 @@ public struct SwarmConfiguration: Hashable, Sendable {
   // The minimum and mean one-way network delay.
   public var delayLeast: TimeSpan
   public var delayMean: TimeSpan
-  /// Raft messages lost per thousand. Forwarded calls use streams, where loss appears as a broken
-  /// connection.
+  /// The number of Raft messages lost per thousand. Client requests forwarded between nodes are not
+  /// dropped individually: they travel over streams, where loss appears as a broken connection.
   public var lossPerMille: UInt64
   public var copyPerMille: UInt64
   public var reorders: Bool
@@ -48,7 +48,7 @@ public struct SwarmConfiguration: Hashable, Sendable {
 
   // The mean duration of a disk sync.
   public var syncMean: TimeSpan
-  /// How much slower snapshots are written and read, on each machine.
+  /// For each machine, the factor by which snapshot reads and writes are slower than log I/O.
   public var snapshotFactors: [UInt64]
   public var segmentBytes: Int
   public var reserveBytes: Int
@@ -82,27 +82,28 @@ public struct SwarmConfiguration: Hashable, Sendable {
   /// Which nodes offer lease reads.
   public var leaseReads: LeaseReadMode
 
-  // The clients.
+  // The number of simulated clients.
   public var clients: Int
   public var operationsPerSecond: UInt64
   public var keys: UInt64
   public var clientTimeout: TimeSpan
   public var sessionsPerMille: UInt64
 
-  /// How long faults are injected.
+  /// The duration of the simulation phase in which faults are injected.
   public var safety: TimeSpan
   /// The mean interval between faults, or nil if none are injected.
   public var faultEvery: TimeSpan?
   /// The classes of faults this seed uses, with their weights.
   public var weights: FaultWeights
-  /// Whether the leader at the end of fault injection must bring all followers up to date without
-  /// another election.
+  /// Whether the simulation forbids another election after fault injection ends. If true, the node
+  /// that leads at that moment must bring all followers up to date.
   public var keepsLeader: Bool
   /// The number of keys that large requests cover, or 0 for no large requests.
   public var manyKeys: UInt64
   /// The number of watch clients.
   public var watchers: Int
-  /// The cluster's feature level during the run.
+  /// The feature level (cluster-wide behavior version) at which the cluster starts, and whether it
+  /// is raised during the simulation.
   public var levels: FeatureLevelScenario
   /// The number of service addresses (additional floating IPs). They require the vipguard helper
   /// and the newest feature level.
@@ -112,7 +113,8 @@ public struct SwarmConfiguration: Hashable, Sendable {
   /// Whether the first service address has an address group and a systemd unit, and the second has
   /// a hook command.
   public var hasServiceOptions = false
-  /// The node index of the witness: a voter that holds no address and transfers leadership away.
+  /// The index of the witness node, or nil if there is none. A witness votes, but never holds a
+  /// floating IP, and transfers leadership to another node if it is elected.
   public var witness: Int?
 
   public init(_ profile: FaultProfile, nodes: Int, _ random: inout SeededRandom) {
@@ -169,8 +171,8 @@ public struct SwarmConfiguration: Hashable, Sendable {
     levels = [.newest, .newest, .newest, .newest, .newest, .first, .raised, .raised].pick(
       &separateRandom)
     let addressCount = [0, 0, 2, 6].pick(&separateRandom) as UInt64
-    // Runs with service addresses also crash the vipguard helper and drain nodes, so the fault-free
-    // `calm` profile has no service addresses.
+    // The fault-free `calm` profile gets no service addresses (floating IPs), because enabling them
+    // also injects faults: vipguard helper crashes and node drains.
     services = hasGuards && levels == .newest && profile != .calm ? Int(addressCount) : 0
     hasUsers = levels == .newest && profile != .calm && separateRandom.chance(1, in: 4)
     drawRoles(profile, &separateRandom)

@@ -127,7 +127,9 @@ struct EDNParser {
 
   private mutating func token() -> String {
     let start = position
-    // A character literal is a backslash plus at least one byte, which may be a bracket.
+    // Skip the token's first byte, or two bytes if it starts with a backslash. A backslash begins a
+    // character literal, whose next byte belongs to the token even if it is a delimiter such as a
+    // bracket.
     position = min(position + (peek() == UInt8(ascii: "\\") ? 2 : 1), bytes.count)
     while let byte = peek(), !byte.isBlank, !Self.delimiters.contains(byte) { position += 1 }
     return String(decoding: bytes[start..<position], as: UTF8.self)

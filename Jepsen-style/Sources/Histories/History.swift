@@ -24,8 +24,8 @@ public struct History: Sendable {
 
   /// Appends an event. `line` is used in error messages.
   ///
-  /// An operation that never completes has an unknown outcome. Nemesis events occupy a position but
-  /// create no operation.
+  /// An operation that never completes has an unknown outcome. Fault-injection (nemesis) events
+  /// count toward event indexes, but create no operation.
   public mutating func append(
     _ event: HistoryEvent, line: Int
   ) throws(HistoryError) {

@@ -64,8 +64,9 @@ extension HistoryProcess {
 }
 
 extension HistoryValue {
-  /// The transaction with its micro-operation names converted to keywords, so that JSON and EDN
-  /// input are equivalent.
+  /// This transaction value, with the name of each read or write step (a Jepsen micro-operation)
+  /// converted from a string to an EDN keyword. JSON has no keywords, so this makes JSON and EDN
+  /// input produce equal values.
   fileprivate var withMicroOperationKeywords: HistoryValue {
     guard let operations = list else { return self }
     return .list(

@@ -40,8 +40,8 @@ public struct HistoryEvent: Hashable, Sendable {
   }
 }
 
-/// The source of an event: a logical client thread with at most one open operation, or a named
-/// process.
+/// The source of an event. It is either a numbered client, which runs one operation at a time, or a
+/// named process such as the fault injector.
 public enum HistoryProcess: Hashable, Sendable {
   case client(Int64)
   case named(String)

@@ -11,8 +11,8 @@ public enum HistoryFormat: Hashable, Sendable, CaseIterable {
 
   /// Detects the format from the first non-blank characters. Returns nil if more input is needed.
   ///
-  /// After `{`, JSON has a quote and EDN a colon. Unrecognized input is treated as a Jepsen log,
-  /// whose parser reports the bad line.
+  /// Input that starts with `{"` is JSON, and input that starts with `{:` is EDN. Unrecognized
+  /// input is treated as a Jepsen log, so that the Jepsen log parser reports the invalid line.
   static func recognized(in head: [UInt8]) -> HistoryFormat? {
     var significant = head.drop { $0.isBlank || $0 == UInt8(ascii: ",") }
     guard let first = significant.popFirst() else { return nil }

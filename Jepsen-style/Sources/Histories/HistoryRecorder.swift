@@ -1,7 +1,9 @@
-/// Records the events of a test run. Use it from one thread, so that call order is event order.
+/// Records the events of a test run. Use it from one thread, so that events are recorded in the
+/// order of the calls.
 ///
-/// Call `invoke` before sending a request and `complete` after receiving the response. Recorded
-/// intervals may be longer than the real ones, but shorter ones could cause false violations.
+/// Call `invoke` before sending a request and `complete` after receiving the response. The recorded
+/// interval must enclose the real operation. Otherwise a consistency checker could report a
+/// violation that did not occur.
 public struct HistoryRecorder: Sendable {
   public private(set) var events: [HistoryEvent] = []
 
@@ -9,7 +11,8 @@ public struct HistoryRecorder: Sendable {
 
   public init() {}
 
-  /// Whether there is no room for another operation. Open operations can still be completed.
+  /// Whether starting another operation would exceed `Limits.events`. Operations already in
+  /// progress can still be completed.
   public var isFull: Bool { events.count + open.count + 2 > Limits.events }
 
   /// Records that a process is about to send a request.
@@ -27,10 +30,10 @@ public struct HistoryRecorder: Sendable {
     events.append(event)
   }
 
-  /// Records the outcome of a process's request. If `result` is nil, the argument is repeated, as
-  /// Jepsen does for writes.
+  /// Records the outcome of a process's request. If `result` is nil, the request's argument is
+  /// recorded as the result, as Jepsen does for writes.
   ///
-  /// - Precondition: The process has an open operation.
+  /// - Precondition: The process has an operation in progress.
   public mutating func complete(
     _ process: HistoryProcess, _ outcome: HistoryOperation.Outcome, _ result: HistoryValue? = nil,
     at time: UInt64? = nil, error: String? = nil

@@ -41,7 +41,8 @@ extension HistoryValue {
     let start = scanner.offset
     let digits = String(decoding: try scanner.skipValue(), as: UTF8.self)
     if let integer = Int64(digits) { return .integer(integer) }
-    // Reject integers beyond 64 bits: as doubles, distinct values could compare equal.
+    // Reject integers that do not fit in 64 bits. Converting them to `Double` would lose precision
+    // and could make different values compare equal.
     let isFraction = digits.utf8.contains { byte in
       byte == UInt8(ascii: ".") || byte | 0x20 == UInt8(ascii: "e")
     }

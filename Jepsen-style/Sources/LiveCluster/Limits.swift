@@ -3,7 +3,8 @@ enum Limits {
   /// The maximum number of bytes that the proxy buffers per direction before it applies
   /// backpressure. Comparable to the kernel buffers of a high-latency link.
   static let proxyBufferBytes = 8 << 20
-  /// The maximum peer frame size. Data that declares a greater length is forwarded unparsed.
+  /// The maximum size of a peer protocol frame. If a frame header declares a greater length, the
+  /// proxy forwards the data without parsing it.
   static let frameBytes = 32 << 20
   /// The delay for a simulated packet loss, in nanoseconds: Linux's minimum TCP retransmission
   /// timeout.
@@ -22,7 +23,8 @@ enum Limits {
   static let rawResponseBytes = 1 << 20
   /// The maximum replication lag of a node that reports itself as ready, in nanoseconds.
   static let readyLag: UInt64 = 2_000_000_000
-  /// The number of keys that the `large` fault deletes or compares in a single request.
+  /// The number of keys that the large-request fault (`NemesisKind.large`) deletes or compares in a
+  /// single request.
   static let largeRequestKeys = 100_000
   /// The longest event-loop iteration that one request may cause. Must be a bucket bound of
   /// `quoin_loop_turn_seconds`.

@@ -2,13 +2,14 @@ import Faults
 import Glibc
 import SimulatedWorld
 
-/// The executable that `faultlab mutants` builds from the mutated sources. It runs seeds until one
-/// violates an invariant, printing a line before each seed and one for the result. It must have no
-/// external dependencies.
+/// The executable that `faultlab mutants` builds from the mutated sources. It runs one simulation
+/// per seed until an invariant is violated, and prints a line before each seed and one for the
+/// result. It must have no external dependencies.
 ///
-/// Arguments: the seed count, the first seed, a preferred profile (or "any") and a preferred node
-/// count (or 0). An `ExhaustiveSearch` name in place of the profile runs that search first. A seed
-/// count of 0 traces the first seed with exactly those settings.
+/// The arguments are the seed count, the first seed, a preferred fault profile (or "any") and a
+/// preferred node count (or 0). If the profile argument names an `ExhaustiveMutantCheck`, that
+/// search runs first. If the seed count is 0, the program prints a trace of the first seed, using
+/// exactly the given profile and node count.
 @main
 struct MutantSeedRunner {
   static func main() {
@@ -28,7 +29,7 @@ struct MutantSeedRunner {
           seed: first, nodes: nodes == 0 ? nil : nodes,
           profile: FaultProfile(rawValue: arguments[3]) ?? .swarm))
     }
-    if let search = ExhaustiveSearch(rawValue: arguments[3]) {
+    if let search = ExhaustiveMutantCheck(rawValue: arguments[3]) {
       writeLine("tries \(search.replay)")
       if let failure = search.run() {
         writeLine("broken \(failure)")

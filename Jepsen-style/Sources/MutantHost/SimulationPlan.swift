@@ -1,8 +1,8 @@
 import Faults
 import SimulatedWorld
 
-/// Chooses each seed's fault profile and cluster size. Even seeds use the mutant's preferred
-/// settings, and odd seeds rotate through all combinations.
+/// Chooses the fault profile and cluster size for each simulation seed. Even-numbered seeds use the
+/// settings that expose the mutant fastest, and odd-numbered seeds rotate through all combinations.
 struct SimulationPlan {
   let profile: FaultProfile?
   let nodes: Int?

@@ -62,7 +62,8 @@ struct CommentAndStringMasker {
     }
   }
 
-  // An interpolation may contain nested literals but declares no functions, so all of it is masked.
+  // Replaces a whole string interpolation with spaces, including nested literals. Nothing is lost,
+  // because an interpolation declares no functions.
   private mutating func maskInterpolation() {
     var depth = 0
     repeat {

@@ -47,7 +47,8 @@ struct FunctionBodyLocator {
   private static let memberKeywords = ["func", "init", "subscript", "var", "let"]
   private static let accessors = ["get", "set", "willSet", "didSet"]
 
-  // The last declaration keyword before a brace determines whether it opens a type.
+  // Whether `header`, the text before an opening brace, declares a type. The last declaration
+  // keyword in it decides.
   private static func declaresType(_ header: ArraySlice<UInt8>) -> Bool {
     let keyword = words(header).last { typeKeywords.contains($0) || memberKeywords.contains($0) }
     return keyword.map(typeKeywords.contains) ?? false

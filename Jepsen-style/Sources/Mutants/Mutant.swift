@@ -20,7 +20,8 @@ public struct Mutant: Hashable, Sendable {
   public let profile: String?
   /// The number of voters that exposes the bug fastest, or nil for any.
   public let nodes: Int?
-  /// The test that kills the mutant, as `Target.Suite/function`. Nil if the simulator kills it.
+  /// The test that must detect the mutant, as `Target.Suite/function`. Nil if the simulator must
+  /// detect it instead.
   public let test: String?
   public let hunks: [Hunk]
 }

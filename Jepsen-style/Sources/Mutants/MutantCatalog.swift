@@ -27,9 +27,9 @@ public struct MutantCatalog: Sendable {
   }
 
   /// Returns each mutated source file with all of its mutants inserted. Throws if a mutant no
-  /// longer applies.
-  /// - Parameter tested: True selects the mutants that name a test, and false those for the
-  ///   simulator.
+  /// longer matches the source.
+  /// - Parameter tested: If true, inserts the mutants that a named test must detect. If false,
+  ///   inserts those that the simulator must detect.
   public func instrumentedSources(tested: Bool) throws(MutantError) -> [(
     path: String, text: String
   )] {

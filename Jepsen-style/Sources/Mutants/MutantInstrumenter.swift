@@ -1,17 +1,17 @@
 /// Inserts mutants into a source file so that one can be selected at run time.
 ///
-/// Each mutated function body becomes a `switch` on the active mutant, with one copy per mutant and
-/// the original as the default. Mutants of the same lines are therefore independent, and a hunk can
-/// change anything inside a function.
+/// Each mutated function body becomes a `switch` on the active mutant. Each case contains a
+/// modified copy of the body, and the default case contains the original. Mutants that change the
+/// same lines therefore do not conflict, and a mutant can change anything inside a function.
 struct MutantInstrumenter {
-  private struct Change {
+  private struct SourceMutation {
     let number: Int
     let range: Range<Int>
     let replacement: String
   }
   private struct FunctionBody {
     let range: Range<Int>
-    var changes: [Change] = []
+    var changes: [SourceMutation] = []
   }
 
   private let path: String
@@ -51,7 +51,7 @@ struct MutantInstrumenter {
         mutant: mutant.name, source: path, first: first, occurrences: occurrences.count)
     }
     let change = Self.narrowed(
-      Change(number: number, range: range, replacement: hunk.replacement), hunk)
+      SourceMutation(number: number, range: range, replacement: hunk.replacement), hunk)
     guard let body = locator.body(around: change.range) else {
       throw .outsideFunction(mutant: mutant.name, source: path, first: first)
     }
@@ -62,9 +62,9 @@ struct MutantInstrumenter {
     }
   }
 
-  // Trims the common prefix and suffix, so that a change to a one-line function falls inside its
-  // body.
-  private static func narrowed(_ change: Change, _ hunk: Mutant.Hunk) -> Change {
+  // Narrows a change by dropping the prefix and suffix that the old and new text share. A change to
+  // a one-line function then lies entirely inside the function's body.
+  private static func narrowed(_ change: SourceMutation, _ hunk: Mutant.Hunk) -> SourceMutation {
     let (old, new) = (Array(hunk.original.utf8), Array(hunk.replacement.utf8))
     let shorterLength = min(old.count, new.count)
     var front = 0
@@ -73,7 +73,7 @@ struct MutantInstrumenter {
     while back < shorterLength - front, old[old.count - 1 - back] == new[new.count - 1 - back] {
       back += 1
     }
-    return Change(
+    return SourceMutation(
       number: change.number,
       range: change.range.lowerBound + front..<change.range.upperBound - back,
       replacement: String(decoding: new[front..<new.count - back], as: UTF8.self))

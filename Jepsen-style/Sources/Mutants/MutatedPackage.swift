@@ -119,9 +119,9 @@ public struct MutatedPackage: Sendable {
 
     """
 
-  /// Returns the code to append to the copied Package.swift, which adds the mutant selection
-  /// module. The simulator build also drops external dependencies, since QUOIN_EXECUTABLES keeps
-  /// only the targets that `MutantHost` needs.
+  /// Returns code that is appended to the copied Package.swift to add the module that selects the
+  /// active mutant. For the simulator build, the code also drops external dependencies. They are
+  /// unused there, because QUOIN_EXECUTABLES keeps only the targets that `MutantHost` needs.
   private static func manifestSuffix(_ modules: [String], tested: Bool) -> String {
     """
 

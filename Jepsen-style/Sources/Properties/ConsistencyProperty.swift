@@ -24,8 +24,8 @@ extension ConsistencyProperty {
           self = .listAppend
           return
         }
-        // A read-only transaction fits both properties. Assume list-append until a transaction that
-        // writes settles the question.
+        // A read-only transaction could belong to either a `.transactions` or a `.listAppend`
+        // history. Assume `.listAppend` until a transaction with a write is found.
         self = names.contains { $0 != "r" } ? .transactions : .listAppend
         if self == .transactions { return }
       case "write", "cas":

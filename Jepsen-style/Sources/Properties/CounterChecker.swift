@@ -1,11 +1,12 @@
 public import Histories
 
-/// Checks counters with `add n` and `read` operations. Each read must lie between the sum
-/// definitely added before it began and the sum possibly added before it ended. Without decrements,
-/// reads must also be monotonic.
+/// Checks counters with `add n` and `read` operations. The lower bound for a read is the sum of the
+/// additions that definitely took effect before the read began. The upper bound is the sum of those
+/// that may have taken effect before it ended. If there are no decrements, reads must also be
+/// monotonic.
 ///
-/// A lost or duplicated increment is detected by the next read with no concurrent additions. A
-/// wrong value within the bounds is not detected.
+/// A lost or duplicated increment is detected by the next read that overlaps no addition. A wrong
+/// value within the bounds is not detected.
 public enum CounterChecker {
   public static let functions = ["add", "read"]
 

@@ -11,7 +11,7 @@ struct CounterHistory {
   }
 
   // Sums of the additions, split by sign and by whether they definitely took effect.
-  private struct AdditionTotals {
+  private struct CounterDeltaSums {
     var definiteIncrease: Int64 = 0
     var possibleIncrease: Int64 = 0
     var definiteDecrease: Int64 = 0
@@ -52,8 +52,8 @@ struct CounterHistory {
   }
 
   func violation() throws(CounterOverflowError) -> PropertyViolation? {
-    var now = AdditionTotals()
-    var atBegin: [Int: AdditionTotals] = [:]
+    var now = CounterDeltaSums()
+    var atBegin: [Int: CounterDeltaSums] = [:]
     var highest: (value: Int64, read: Int)?
     var highestAtBegin: [Int: (value: Int64, read: Int)] = [:]
     for (_, entry) in timeline {

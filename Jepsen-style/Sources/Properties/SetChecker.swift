@@ -1,11 +1,12 @@
 public import Histories
 
-/// Checks linearizability of grow-only sets, with `add v` (each element once) and `read` (all
-/// elements).
+/// Checks linearizability of grow-only sets. `add v` adds an element, each at most once, and `read`
+/// returns all elements.
 ///
-/// Reads are ordered by inclusion, and each add precedes the first read that contains its element.
-/// That fixes the order up to ties, so only real-time order has to be checked. No search is needed,
-/// and the result is never undecided.
+/// Each read must contain all elements of earlier reads, and each add must precede the first read
+/// that contains its element. These rules determine the order of operations, apart from ties, so
+/// the checker only has to compare that order with real time. No search is needed, and the result
+/// is never undecided.
 public enum SetChecker {
   public static let functions = ["add", "read"]
 

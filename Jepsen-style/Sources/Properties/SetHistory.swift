@@ -31,9 +31,9 @@ struct SetHistory {
     }
   }
 
-  // Returns a linearizability violation, if any. Reads are sorted by size and given odd step
-  // numbers; each add gets the even step before the first read that contains its element. This
-  // order is then checked against real time.
+  // Returns a linearizability violation, if any. To infer the order of operations, the reads are
+  // sorted by result size and placed at odd positions. Each add is placed at the even position just
+  // before the first read that contains its element. This order is then checked against real time.
   func violation() -> PropertyViolation? {
     let order = reads.indices.sorted {
       (reads[$0].elements.count, $0) < (reads[$1].elements.count, $1)
@@ -82,8 +82,8 @@ struct SetHistory {
     return nil
   }
 
-  // Checks the inferred order against real time: an operation must not be ordered before one that
-  // completed before it began.
+  // Checks the inferred order against real time: if operation A completed before operation B began,
+  // B must not be ordered before A.
   private func realTimeViolation(
     _ steps: [(step: Int, operation: HistoryOperation)]
   ) -> PropertyViolation? {

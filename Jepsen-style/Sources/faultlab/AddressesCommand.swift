@@ -2,7 +2,8 @@ internal import ArgumentParser
 import Glibc
 internal import LiveCluster
 
-/// `faultlab addresses`: runs the service address scenarios in the network lab.
+/// `faultlab addresses`: tests service addresses (floating IPs) on a local cluster in network
+/// namespaces.
 struct AddressesCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "addresses",
@@ -13,24 +14,25 @@ struct AddressesCommand: AsyncParsableCommand {
       """,
     subcommands: [Kinds.self, Faults.self, Many.self, Conflict.self, Service.self])
 
-  struct LabSetupOptions: ParsableArguments {
-    @OptionGroup var location: LabCommand.LabDirectoryOptions
+  struct TestClusterSetupOptions: ParsableArguments {
+    @OptionGroup var location: LabCommand.ClusterDirectoryOptions
     @Option(help: "lan or lan-fast.") var profile = "lan-fast"
 
     func run(watching count: Int, _ scenario: (ServiceAddressTestHarness) async throws -> Void)
       async throws
     {
-      guard let plan = LabTopology(hosts: 5, profile: profile) else {
-        throw ValidationError("--profile takes \(LabTopology.profiles.joined(separator: " or "))")
+      guard let plan = TestNetworkTopology(hosts: 5, profile: profile) else {
+        throw ValidationError(
+          "--profile takes \(TestNetworkTopology.profiles.joined(separator: " or "))")
       }
       do {
         let directory = try location.directory()
-        let lab = NetworkLab(plan, in: directory, try ExecutablePaths.find())
+        let lab = NamespaceTestCluster(plan, in: directory, try ExecutablePaths.find())
         try await lab.recreateAndEnter()
         let addresses = try await ServiceAddressTestHarness(lab, watched: count, emit: printLine)
         try await scenario(addresses)
         try await addresses.stop()
-        try NetworkLab.down(in: directory)
+        try NamespaceTestCluster.down(in: directory)
       } catch let violation as ServiceAddressViolationError {
         printLine(
           "FAILED: \(violation)\nThe logs are in \(location.data); scripts/lab down removes the "
@@ -49,7 +51,7 @@ struct AddressesCommand: AsyncParsableCommand {
       abstract: "Sets up each kind of cluster step by step, and makes it fail.")
 
     @Option(help: "May be repeated.") var kind = HighAvailabilityTopology.allCases
-    @OptionGroup var setup: LabSetupOptions
+    @OptionGroup var setup: TestClusterSetupOptions
 
     func run() async throws {
       try await setup.run(watching: HighAvailabilityScenario.watchedAddressCount) { lab in
@@ -66,7 +68,7 @@ struct AddressesCommand: AsyncParsableCommand {
     @Option(help: "Of each kind.", transform: positive) var rounds = 10
     @Option(help: "For victims and moments.") var seed = UInt64.random(in: 1...999_999)
     @Flag(help: "Fail, too, when gaps are longer than promised.") var strict = false
-    @OptionGroup var setup: LabSetupOptions
+    @OptionGroup var setup: TestClusterSetupOptions
 
     func run() async throws {
       var missed: [String] = []
@@ -85,7 +87,7 @@ struct AddressesCommand: AsyncParsableCommand {
       abstract: "Kills a node that holds a fifth of 100 addresses.")
 
     @Option(help: "How often.", transform: positive) var rounds = 5
-    @OptionGroup var setup: LabSetupOptions
+    @OptionGroup var setup: TestClusterSetupOptions
 
     func run() async throws {
       try await setup.run(watching: ManyAddressesScenario.watchedAddressCount) {
@@ -99,7 +101,7 @@ struct AddressesCommand: AsyncParsableCommand {
       abstract: "Adds the address of a live host, with all processors busy.")
 
     @Option(help: "For how long.", transform: positive) var seconds = 600
-    @OptionGroup var setup: LabSetupOptions
+    @OptionGroup var setup: TestClusterSetupOptions
 
     func run() async throws {
       try await setup.run(watching: AddressConflictScenario.watchedAddressCount) {
@@ -108,14 +110,14 @@ struct AddressesCommand: AsyncParsableCommand {
     }
   }
 
-  /// The hidden subcommand that runs the HTTP server on each lab host.
+  /// The hidden subcommand that runs an HTTP server on each host of the test cluster.
   struct Service: AsyncParsableCommand {
     static let configuration = CommandConfiguration(shouldDisplay: false)
 
     @Argument var host: Int
     @Argument var folder: String
 
-    func run() async throws { try await LabHTTPServer(host: host, directory: folder).run() }
+    func run() async throws { try await TestBackendHTTPServer(host: host, directory: folder).run() }
   }
 
   private static func positive(_ text: String) throws -> Int {

@@ -2,8 +2,9 @@ import Glibc
 
 /// Prints the seed that was running when the simulated code crashed.
 ///
-/// The messages are prepared in advance, because a signal handler may call little besides write(2)
-/// (signal-safety(7)). With several jobs, the seeds of all jobs are printed.
+/// The messages are prepared in advance, because a signal handler can safely call only a few
+/// functions, such as write(2); see signal-safety(7). If several simulations run in parallel, all
+/// of their seeds are printed.
 enum CrashSeedReporter {
   private static let messageCapacity = 256
   private static let jobs = 64

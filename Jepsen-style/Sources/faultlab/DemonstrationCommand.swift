@@ -11,15 +11,16 @@ struct DemonstrationCommand: AsyncParsableCommand {
   @Option(help: "lan or lan-fast.") var profile = "lan"
   @Option(name: .customLong("out"), help: "The folder of what was measured.")
   var folder = "demonstration"
-  @OptionGroup var location: LabCommand.LabDirectoryOptions
+  @OptionGroup var location: LabCommand.ClusterDirectoryOptions
 
   func run() async throws {
-    guard let plan = LabTopology(hosts: 3, profile: profile) else {
-      throw ValidationError("--profile takes \(LabTopology.profiles.joined(separator: " or "))")
+    guard let plan = TestNetworkTopology(hosts: 3, profile: profile) else {
+      throw ValidationError(
+        "--profile takes \(TestNetworkTopology.profiles.joined(separator: " or "))")
     }
-    let lab = NetworkLab(plan, in: try location.directory(), try ExecutablePaths.find())
+    let lab = NamespaceTestCluster(plan, in: try location.directory(), try ExecutablePaths.find())
     try lab.up()
-    try await LabReadinessCheck(lab).waitUntilReady()
+    try await TestClusterReadinessCheck(lab).waitUntilReady()
     try lab.enterClientNamespace()
     guard try await FailoverDemo(lab, report: folder).run() else { throw ExitCode(1) }
   }

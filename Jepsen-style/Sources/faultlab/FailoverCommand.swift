@@ -1,8 +1,8 @@
 internal import ArgumentParser
 internal import LiveCluster
 
-/// `faultlab failover`: injects faults on the VIP holder in the network lab and measures the
-/// downtime.
+/// `faultlab failover`: injects faults on the VIP holder of a local cluster in network namespaces,
+/// and measures the downtime.
 struct FailoverCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "failover",
@@ -18,7 +18,7 @@ struct FailoverCommand: AsyncParsableCommand {
 
   @Option(
     help: """
-      One or several of \(FailoverKind.allCases.map(\.rawValue).joined(separator: ", ")), \
+      One or several of \(FailoverFaultKind.allCases.map(\.rawValue).joined(separator: ", ")), \
       separated by commas, or all.
       """)
   var kind = "all"
@@ -31,12 +31,12 @@ struct FailoverCommand: AsyncParsableCommand {
   @Flag(help: "Fail, too, when gaps are longer than promised.") var strict = false
   @Flag(help: "With guards that break their promise: must find two holders, and fail.")
   var negativeControl = false
-  @OptionGroup var location: LabCommand.LabDirectoryOptions
+  @OptionGroup var location: LabCommand.ClusterDirectoryOptions
 
-  private func kinds() throws -> [FailoverKind] {
-    if kind == "all" { return FailoverKind.allCases }
+  private func kinds() throws -> [FailoverFaultKind] {
+    if kind == "all" { return FailoverFaultKind.allCases }
     return try kind.split(separator: ",").map { name in
-      guard let kind = FailoverKind(rawValue: String(name)) else {
+      guard let kind = FailoverFaultKind(rawValue: String(name)) else {
         throw ValidationError("no kind of failover is called \(name)")
       }
       return kind
@@ -49,8 +49,9 @@ struct FailoverCommand: AsyncParsableCommand {
       throw ValidationError("--clients takes 0 to 10000")
     }
     guard rounds ?? 1 > 0 else { throw ValidationError("--rounds takes 1 or more") }
-    guard LabTopology.profiles.contains(profile) else {
-      throw ValidationError("--profile takes \(LabTopology.profiles.joined(separator: " or "))")
+    guard TestNetworkTopology.profiles.contains(profile) else {
+      throw ValidationError(
+        "--profile takes \(TestNetworkTopology.profiles.joined(separator: " or "))")
     }
   }
 
@@ -70,13 +71,13 @@ struct FailoverCommand: AsyncParsableCommand {
   }
 
   private func runRounds() async throws -> FailoverReport {
-    let made = LabTopology(hosts: 3, profile: profile, isNegativeControl: negativeControl)
+    let made = TestNetworkTopology(hosts: 3, profile: profile, isNegativeControl: negativeControl)
     guard let plan = made else { throw HarnessError("no such lab") }
-    let lab = NetworkLab(plan, in: try location.directory(), try ExecutablePaths.find())
+    let lab = NamespaceTestCluster(plan, in: try location.directory(), try ExecutablePaths.find())
     try lab.up()
-    try await LabReadinessCheck(lab).waitUntilReady()
+    try await TestClusterReadinessCheck(lab).waitUntilReady()
     try lab.enterClientNamespace()
-    let run = try FailoverRun(
+    let run = try FailoverTestRunner(
       lab, report: folder, seed: seed ?? .random(in: 1...999_999), clients: clients,
       emit: printLine)
     for kind in try kinds() { try await run.run(kind, rounds: rounds ?? kind.soakRounds) }

@@ -9,12 +9,12 @@ struct LabCommand: AsyncParsableCommand {
     abstract: "A segment of network namespaces with a node and its guard in every host.",
     subcommands: [Up.self, Down.self, Restart.self, Status.self])
 
-  struct LabDirectoryOptions: ParsableArguments {
+  struct ClusterDirectoryOptions: ParsableArguments {
     @Option(help: ArgumentHelp("Where the lab keeps disks and logs.", valueName: "dir"))
     var data = "var/lab"
 
     func directory() throws -> String {
-      if let unavailableReason = NetworkLab.unavailableReason {
+      if let unavailableReason = NamespaceTestCluster.unavailableReason {
         throw HarnessError(unavailableReason)
       }
       if data.hasPrefix("/") { return data }
@@ -28,22 +28,23 @@ struct LabCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       abstract: "Lays out the segment, starts the cluster, returns when it serves.")
 
-    @OptionGroup var location: LabDirectoryOptions
+    @OptionGroup var location: ClusterDirectoryOptions
     @Option(help: "Hosts, 1 to 9; node K runs in quoin-hK.") var nodes = 3
     @Option(help: "lan or lan-fast.") var profile = "lan"
     @Flag(help: "Without the virtual address: a cluster of nodes only.") var withoutAddress = false
 
     func run() async throws {
-      guard let plan = LabTopology(hosts: nodes, profile: profile, hasVIP: !withoutAddress) else {
+      guard let plan = TestNetworkTopology(hosts: nodes, profile: profile, hasVIP: !withoutAddress)
+      else {
         throw ValidationError("--nodes takes 1 to 9, --profile lan or lan-fast")
       }
-      let lab = NetworkLab(plan, in: try location.directory(), try ExecutablePaths.find())
+      let lab = NamespaceTestCluster(plan, in: try location.directory(), try ExecutablePaths.find())
       try lab.up()
-      try await LabReadinessCheck(lab).waitUntilReady()
+      try await TestClusterReadinessCheck(lab).waitUntilReady()
       print(
         """
         \(nodes) nodes serve at \(plan.endpoint); ask from the client:
-          ip netns exec \(LabTopology.client) kvctl --endpoints \(plan.endpoint) status
+          ip netns exec \(TestNetworkTopology.client) kvctl --endpoints \(plan.endpoint) status
         """)
     }
   }
@@ -52,16 +53,16 @@ struct LabCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       abstract: "Takes everything of a lab away, also of one that crashed.")
 
-    @OptionGroup var location: LabDirectoryOptions
+    @OptionGroup var location: ClusterDirectoryOptions
 
-    func run() async throws { try NetworkLab.down(in: location.directory()) }
+    func run() async throws { try NamespaceTestCluster.down(in: location.directory()) }
   }
 
   struct Restart: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       abstract: "Starts guard and node of a host again.")
 
-    @OptionGroup var location: LabDirectoryOptions
+    @OptionGroup var location: ClusterDirectoryOptions
     @Argument(help: "The host: h1, h2, …") var host: String
 
     func run() async throws {
@@ -76,7 +77,7 @@ struct LabCommand: AsyncParsableCommand {
   struct Status: AsyncParsableCommand {
     static let configuration = CommandConfiguration(abstract: "Shows what runs.")
 
-    @OptionGroup var location: LabDirectoryOptions
+    @OptionGroup var location: ClusterDirectoryOptions
 
     func run() async throws {
       let lab = try LabCommand.existingLab(location)
@@ -85,13 +86,17 @@ struct LabCommand: AsyncParsableCommand {
           "\(process.name) \(process.pid.map { "\($0)" } ?? "down")"
             + (process.kernelState == "T" ? " (stopped)" : "")
         }
-        print("\(LabTopology.host(host))  \(parts.joined(separator: "  "))")
+        print("\(TestNetworkTopology.host(host))  \(parts.joined(separator: "  "))")
       }
     }
   }
 
-  private static func existingLab(_ location: LabDirectoryOptions) throws -> NetworkLab {
-    guard let lab = NetworkLab.existing(in: try location.directory(), try ExecutablePaths.find())
+  private static func existingLab(_ location: ClusterDirectoryOptions) throws
+    -> NamespaceTestCluster
+  {
+    guard
+      let lab = NamespaceTestCluster.existing(
+        in: try location.directory(), try ExecutablePaths.find())
     else {
       throw HarnessError("no lab is up: scripts/lab up")
     }

@@ -62,8 +62,8 @@ struct MutantsCommand: ParsableCommand {
     for (number, mutant) in mutants { summary.report(try run.run(mutant, number: number), catalog) }
   }
 
-  // The maximum number of seeds to run on the unmutated code first. If that code fails too, killing
-  // a mutant proves nothing.
+  // The maximum number of seeds for the control run, which tests the unmodified code first. If the
+  // unmodified code fails, a failure with a mutant enabled proves nothing.
   private static let controlRunSeeds = 48
 }
 

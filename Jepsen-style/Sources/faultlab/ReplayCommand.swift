@@ -18,7 +18,7 @@ struct ReplayCommand: ParsableCommand {
   var tally = false
 
   @OptionGroup var world: SimulationOptions
-  @OptionGroup var reductionOptions: SimulationReductionOptions
+  @OptionGroup var reductionOptions: SimulationShrinkOptions
 
   func run() throws {
     var simulation = world.simulation(seed)

@@ -2,7 +2,8 @@ import ArgumentParser
 import Foundation
 import SimulatedWorld
 
-/// `faultlab shrink`: minimizes a failing simulation while preserving its violation.
+/// `faultlab shrink`: reduces a failing simulation to a smaller one that violates the same
+/// invariant.
 struct ShrinkCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "shrink",
@@ -16,7 +17,7 @@ struct ShrinkCommand: ParsableCommand {
   var limit = 400
 
   @OptionGroup var world: SimulationOptions
-  @OptionGroup var reductionOptions: SimulationReductionOptions
+  @OptionGroup var reductionOptions: SimulationShrinkOptions
 
   func run() throws {
     var simulation = world.simulation(seed)

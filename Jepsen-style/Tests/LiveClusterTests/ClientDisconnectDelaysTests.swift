@@ -29,7 +29,7 @@ struct ClientDisconnectDelaysTests {
 
   @Test("a run fails if a client was left waiting")
   func clientLeftWaiting() {
-    var round = FailoverRound(
+    var round = FailoverMeasurement(
       kind: .freeze, number: 1, from: 1, to: 2, begin: 0, end: 1, downtime: 1, evidence: "seen")
     var report = FailoverReport()
     round.disconnects = ClientDisconnectDelays(

@@ -10,7 +10,9 @@ import Testing
 struct FailoverTests {
   @Test(
     "three rounds of each fault: never two holders, nothing left behind, nothing lost",
-    .enabled(if: NetworkLab.isAvailable, "needs root, ip, nft and setpriv, and no other lab here"),
+    .enabled(
+      if: NamespaceTestCluster.isAvailable, "needs root, ip, nft and setpriv, and no other lab here"
+    ),
     arguments: ["lan", "lan-fast"])
   func rounds(profile: String) async throws {
     try await withLabDirectory { directory, faultlab in
@@ -27,7 +29,9 @@ struct FailoverTests {
 
   @Test(
     "1,000 idle clients and some writers notice a failover from an unresponsive holder",
-    .enabled(if: NetworkLab.isAvailable, "needs root, ip, nft and setpriv, and no other lab here"),
+    .enabled(
+      if: NamespaceTestCluster.isAvailable, "needs root, ip, nft and setpriv, and no other lab here"
+    ),
     arguments: ["freeze", "link-down"])
   func openClients(kind: String) async throws {
     try await withLabDirectory { directory, faultlab in
@@ -45,7 +49,9 @@ struct FailoverTests {
 
   @Test(
     "negative control: guards without fence and expiry are caught with two holders",
-    .enabled(if: NetworkLab.isAvailable, "needs root, ip, nft and setpriv, and no other lab here"))
+    .enabled(
+      if: NamespaceTestCluster.isAvailable, "needs root, ip, nft and setpriv, and no other lab here"
+    ))
   func negativeControl() async throws {
     try await withLabDirectory { directory, faultlab in
       let process = try ChildProcess(
@@ -63,7 +69,9 @@ struct FailoverTests {
 
   @Test(
     "service addresses never have two holders, whatever fails",
-    .enabled(if: NetworkLab.isAvailable, "needs root, ip, nft and setpriv, and no other lab here"),
+    .enabled(
+      if: NamespaceTestCluster.isAvailable, "needs root, ip, nft and setpriv, and no other lab here"
+    ),
     arguments: ["faults --rounds 1 --seed 1", "kinds --kind group --kind hooks"])
   func serviceAddresses(scenario: String) async throws {
     try await withLabDirectory { directory, faultlab in
@@ -78,7 +86,9 @@ struct FailoverTests {
 
   @Test(
     "a new lab accepts service addresses, and teardown copes with a deleted namespace",
-    .enabled(if: NetworkLab.isAvailable, "needs root, ip, nft and setpriv, and no other lab here"))
+    .enabled(
+      if: NamespaceTestCluster.isAvailable, "needs root, ip, nft and setpriv, and no other lab here"
+    ))
   func teardown() async throws {
     try await withLabDirectory { directory, faultlab in
       let up = try ChildProcess(
@@ -89,14 +99,14 @@ struct FailoverTests {
       // Service addresses need level 2, so this fails in a lab that starts at the first level.
       let kvctl = try ExecutablePaths.find().path("kvctl")
       _ = try ExternalCommand.run([
-        "ip", "netns", "exec", LabTopology.host(1), kvctl, "--endpoints", "10.77.0.11:7379",
+        "ip", "netns", "exec", TestNetworkTopology.host(1), kvctl, "--endpoints", "10.77.0.11:7379",
         "address", "add", "10.77.0.200",
       ])
       let node = DaemonProcess("kvnode", in: directory + "/lab/h1")
       let pid = try #require(node.pid)
-      _ = try ExternalCommand.run(["ip", "netns", "delete", LabTopology.host(1)])
-      try NetworkLab.down(in: directory + "/lab")
-      #expect(LabNamespaces.present.isEmpty)
+      _ = try ExternalCommand.run(["ip", "netns", "delete", TestNetworkTopology.host(1)])
+      try NamespaceTestCluster.down(in: directory + "/lab")
+      #expect(TestNetworkNamespaces.present.isEmpty)
       // The process may not have been reaped yet; a zombie has an empty command line.
       #expect(kill(pid, 0) != 0 || TextFile.read("/proc/\(pid)/cmdline").isEmpty)
       #expect(Directory.names(in: directory + "/lab").isEmpty)
@@ -114,7 +124,7 @@ struct FailoverTests {
     } catch {
       Issue.record(error)
     }
-    try NetworkLab.down(in: directory + "/lab")
+    try NamespaceTestCluster.down(in: directory + "/lab")
     Directory.empty(directory)
     rmdir(directory)
   }

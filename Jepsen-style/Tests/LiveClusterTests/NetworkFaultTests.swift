@@ -48,7 +48,7 @@ struct NetworkFaultTests {
 
   @Test("a node belongs to one fault at a time, and a majority of disks stays whole")
   func reservations() {
-    let reservations = NodeReservations(maxDamaged: 1)
+    let reservations = FaultTargetReservations(maxDamaged: 1)
     #expect(reservations.claim([NodeID(1), NodeID(2)]))
     #expect(!reservations.claim([NodeID(2), NodeID(3)]))
     #expect(reservations.claim([NodeID(3)]))

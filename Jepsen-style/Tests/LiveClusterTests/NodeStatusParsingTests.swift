@@ -14,10 +14,10 @@ struct NodeStatusParsingTests {
 
   @Test("event-loop iterations above a duration are counted from the histogram")
   func slowIterations() {
-    #expect(EventLoopHistogram.above(0.2, in: Self.page) == 3)
-    #expect(EventLoopHistogram.above(0.1, in: Self.page) == 10)
-    #expect(EventLoopHistogram.above(0.3, in: Self.page) == nil)
-    #expect(EventLoopHistogram.above(0.2, in: "") == nil)
+    #expect(EventLoopLatencyHistogram.above(0.2, in: Self.page) == 3)
+    #expect(EventLoopLatencyHistogram.above(0.1, in: Self.page) == 10)
+    #expect(EventLoopLatencyHistogram.above(0.3, in: Self.page) == nil)
+    #expect(EventLoopLatencyHistogram.above(0.2, in: "") == nil)
   }
 
   @Test("a response is parsed into status, headers and body")

@@ -31,9 +31,10 @@ struct ProxyDelayQueueTests {
     queue.receive(PeerFrameFixtures.raft(1), cut, at: 0)
     queue.finish(at: 1)
     #expect(queue.deadline(cut) == nil)
-    #expect(queue.release(cut, at: 1_000 * millisecond) == ProxyDelayQueue.DueData())
+    #expect(queue.release(cut, at: 1_000 * millisecond) == ProxyDelayQueue.DeliverableOutput())
     let healed = queue.release(.none, at: 1_000 * millisecond)
-    #expect(healed == ProxyDelayQueue.DueData(bytes: PeerFrameFixtures.raft(1), isEOF: true))
+    #expect(
+      healed == ProxyDelayQueue.DeliverableOutput(bytes: PeerFrameFixtures.raft(1), isEOF: true))
     #expect(queue.effects.cut == 1)
   }
 
@@ -84,7 +85,7 @@ struct ProxyDelayQueueTests {
     for seed in 0..<200 {
       var queue = ProxyDelayQueue(SeededRandom(seed: UInt64(seed)))
       queue.receive(PeerFrameFixtures.raft(1), lossy, at: 0)
-      #expect(queue.release(lossy, at: 199 * millisecond) == ProxyDelayQueue.DueData())
+      #expect(queue.release(lossy, at: 199 * millisecond) == ProxyDelayQueue.DeliverableOutput())
       let release = queue.release(lossy, at: 200 * millisecond)
       if release.resetsConnection {
         broken += 1

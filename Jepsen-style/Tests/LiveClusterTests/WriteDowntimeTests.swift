@@ -5,8 +5,10 @@ import Testing
 
 @Suite("Write downtime as seen by a client")
 struct WriteDowntimeTests {
-  private func probe(_ end: UInt64, _ outcome: WriteProbe.Outcome = .written) -> WriteProbe {
-    WriteProbe(number: end, begin: end - 1, end: end, outcome: outcome)
+  private func probe(_ end: UInt64, _ outcome: WriteProbeResult.Outcome = .written)
+    -> WriteProbeResult
+  {
+    WriteProbeResult(number: end, begin: end - 1, end: end, outcome: outcome)
   }
 
   @Test("downtime is the longest gap between acknowledged writes, in any input order")
@@ -46,18 +48,19 @@ struct WriteDowntimeTests {
 
   @Test("a probe record round-trips, and a partial line is rejected")
   func lines() {
-    let probe = WriteProbe(number: 7, begin: 100, end: 200, outcome: .silent)
-    #expect(WriteProbe(line: probe.line.dropLast()) == probe)
-    #expect(WriteProbe(line: "7 100 200") == nil && WriteProbe(line: "7 100 200 sil") == nil)
+    let probe = WriteProbeResult(number: 7, begin: 100, end: 200, outcome: .silent)
+    #expect(WriteProbeResult(line: probe.line.dropLast()) == probe)
+    #expect(
+      WriteProbeResult(line: "7 100 200") == nil && WriteProbeResult(line: "7 100 200 sil") == nil)
   }
 }
 
 @Suite("The failover report")
 struct FailoverReportTests {
   private func round(
-    _ kind: FailoverKind, gap milliseconds: UInt64, evidence: String? = "seen"
-  ) -> FailoverRound {
-    FailoverRound(
+    _ kind: FailoverFaultKind, gap milliseconds: UInt64, evidence: String? = "seen"
+  ) -> FailoverMeasurement {
+    FailoverMeasurement(
       kind: kind, number: 1, from: 1, to: 2, begin: 100, end: 200,
       downtime: milliseconds * 1_000_000,
       evidence: evidence)

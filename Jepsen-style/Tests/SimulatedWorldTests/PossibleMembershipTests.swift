@@ -31,9 +31,9 @@ struct PossibleMembershipTests {
     world.crash(node, .power)
     // The node crashed with an uncommitted configuration at an index where a different entry has
     // since been committed.
-    node.lastConfiguration = IndexedMembership(index: committed.index.next, membership: lone)
+    node.lastConfiguration = MembershipAtLogIndex(index: committed.index.next, membership: lone)
     #expect(world.possibleMemberships() == [committed.membership])
-    node.lastConfiguration = IndexedMembership(
+    node.lastConfiguration = MembershipAtLogIndex(
       index: world.oracle.lastCommitted.next, membership: lone)
     #expect(world.possibleMemberships() == [committed.membership, lone])
   }

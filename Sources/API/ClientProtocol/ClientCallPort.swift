@@ -8,9 +8,9 @@ package import RaftTypes
 package protocol ClientCallPort: AnyObject {
   /// Submits a call. `receiver.deliver` is called exactly once, possibly before this method
   /// returns. Responses may arrive in any order.
-  func submit(_ call: ClientCall, from receiver: any ReplyReceiver, tag: UInt64)
+  func submit(_ call: ClientCall, from receiver: any ClientReplyReceiver, tag: UInt64)
   /// Opens a watch. The subscriber receives nothing before it requests the first event.
-  func subscribe(_ call: ClientCall, for subscriber: any Subscriber) -> any Subscription
+  func subscribe(_ call: ClientCall, for subscriber: any SubscriptionConsumer) -> any Subscription
   /// The node's most recently reported term, applied index and revision. They are never older than
   /// those in the last reply delivered.
   var header: ReplyHeader { get }
@@ -18,8 +18,9 @@ package protocol ClientCallPort: AnyObject {
   /// The current leader, or nil if unknown.
   var leader: NodeID? { get }
 
-  /// Whether the node's state may be older than a state it has already served, as after a restart.
-  /// Stale reads wait until this is false.
+  /// Whether the node's applied state may be older than what clients have already read from it, for
+  /// example while it replays its log after a restart. Reads with `.stale` consistency wait until
+  /// this is false.
   var isReplayingLog: Bool { get }
 }
 
@@ -30,7 +31,7 @@ extension ClientCallPort {
 
 /// Receives the reply to a submitted call. The port retains the receiver until delivery, even if
 /// the reply is no longer needed.
-package protocol ReplyReceiver: AnyObject {
+package protocol ClientReplyReceiver: AnyObject {
   /// - Parameter tag: The tag that was passed to `submit`.
   func deliver(_ reply: ClientReply, tag: UInt64)
 }

@@ -16,8 +16,8 @@ extension ClientError {
     /// The server rejected the `Idempotency-Key` header, so the write might succeed if resent
     /// without it.
     case idempotencyKey
-    /// The cluster was recovered into a later recovery epoch, and the node still belongs to the old
-    /// one.
+    /// A disaster recovery created a new generation of the cluster (a recovery epoch), and the node
+    /// still belongs to the old generation.
     case superseded
   }
 }

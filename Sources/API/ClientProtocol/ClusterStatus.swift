@@ -81,7 +81,7 @@ public struct NodeStatus: Hashable, Sendable {
   /// not report it.
   public var makesBackups: Bool?
   /// Process and host information, or nil if the node did not report any.
-  package var details: NodeDetails?
+  package var details: NodeProcessInfo?
   /// The term of the log entry at `lastIndex`. Nil unless this status describes the responding
   /// node.
   package var lastTerm: Term?
@@ -118,7 +118,7 @@ extension NodeStatus {
   package static let snapshotFailedWarning =
     "could not write its latest snapshot; check its log and its free disk space"
 
-  /// The start of the status warning that is shown when a node's peers reject its connections.
+  /// The text prefix of the status warning that a node shows when its peers reject its connections.
   package static let rejectedWarning = "is rejected by"
 
   /// Whether the node is reachable and its disk can store log entries.

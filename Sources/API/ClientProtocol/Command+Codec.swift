@@ -232,7 +232,7 @@ extension Put {
       value: try reader.readSized(limit: Limits.bytes), lease: lease,
       wantsPrevious: flags & WireFlag.wantsPrevious != 0)
     guard flags & WireFlag.hasOrigin != 0 else { return }
-    origin = KeyOrigin(
+    origin = ImportedKeyMetadata(
       createRevision: Revision(try reader.readUInt64()), version: try reader.readUInt64())
   }
 }

@@ -5,7 +5,7 @@ package import RaftTypes
 // the audit log.
 extension Command.Operation {
   /// The feature level requirement and audit log settings of an operation.
-  package struct Traits {
+  package struct FeatureAndAuditTraits {
     /// The lowest feature level at which all members can apply the operation.
     package let level: FeatureLevel
     /// The operation's name in the audit log.
@@ -29,33 +29,35 @@ extension Command.Operation {
     case cluster
   }
 
-  package var traits: Traits {
+  package var traits: FeatureAndAuditTraits {
     switch self {
     case .put(let put) where put.origin != nil, .putFor(let put, _) where put.origin != nil:
-      Traits(level: FeatureLevel(4), auditAction: "put")
+      FeatureAndAuditTraits(level: FeatureLevel(4), auditAction: "put")
     case .transaction(let transaction) where transaction.importsKeys:
-      Traits(level: FeatureLevel(4), auditAction: "transaction")
-    case .put: Traits(level: .first, auditAction: "put")
-    case .delete: Traits(level: .first, auditAction: "delete")
-    case .transaction: Traits(level: .first, auditAction: "transaction")
-    case .compact: Traits(level: .first, auditAction: "compact")
-    case .session: Traits(level: .first, auditAction: "lease", isAudited: false)
-    case .putFor: Traits(level: FeatureLevel(2), auditAction: "put")
-    case .add: Traits(level: FeatureLevel(2), auditAction: "add")
-    case .lease(.grant): Traits(level: FeatureLevel(2), auditAction: "grant a lease")
-    case .lease(.revoke): Traits(level: FeatureLevel(2), auditAction: "end a lease")
-    case .lease, .settle: Traits(level: FeatureLevel(2), auditAction: "lease", isAudited: false)
-    case .release: Traits(level: FeatureLevel(2), auditAction: "release")
+      FeatureAndAuditTraits(level: FeatureLevel(4), auditAction: "transaction")
+    case .put: FeatureAndAuditTraits(level: .first, auditAction: "put")
+    case .delete: FeatureAndAuditTraits(level: .first, auditAction: "delete")
+    case .transaction: FeatureAndAuditTraits(level: .first, auditAction: "transaction")
+    case .compact: FeatureAndAuditTraits(level: .first, auditAction: "compact")
+    case .session: FeatureAndAuditTraits(level: .first, auditAction: "lease", isAudited: false)
+    case .putFor: FeatureAndAuditTraits(level: FeatureLevel(2), auditAction: "put")
+    case .add: FeatureAndAuditTraits(level: FeatureLevel(2), auditAction: "add")
+    case .lease(.grant): FeatureAndAuditTraits(level: FeatureLevel(2), auditAction: "grant a lease")
+    case .lease(.revoke): FeatureAndAuditTraits(level: FeatureLevel(2), auditAction: "end a lease")
+    case .lease, .settle:
+      FeatureAndAuditTraits(level: FeatureLevel(2), auditAction: "lease", isAudited: false)
+    case .release: FeatureAndAuditTraits(level: FeatureLevel(2), auditAction: "release")
     case .service(.define(let service)) where service.needsLevel4:
-      Traits(level: FeatureLevel(4), auditAction: "change addresses")
-    case .service: Traits(level: FeatureLevel(2), auditAction: "change addresses")
-    case .raiseRevision: Traits(level: FeatureLevel(3), auditAction: "raise the revision")
-    case .rights: Traits(level: FeatureLevel(3), auditAction: "change users")
+      FeatureAndAuditTraits(level: FeatureLevel(4), auditAction: "change addresses")
+    case .service: FeatureAndAuditTraits(level: FeatureLevel(2), auditAction: "change addresses")
+    case .raiseRevision:
+      FeatureAndAuditTraits(level: FeatureLevel(3), auditAction: "raise the revision")
+    case .rights: FeatureAndAuditTraits(level: FeatureLevel(3), auditAction: "change users")
     }
   }
 
-  /// Returns whether any access that the operation may perform satisfies `predicate`, in either
-  /// branch of a transaction.
+  /// Returns whether `predicate` is true for any of the accesses that the operation may perform.
+  /// Both branches of a transaction are checked.
   ///
   /// Do not reorder the checks: the order determines which missing permission is reported, and all
   /// replicas must report the same one.
@@ -64,8 +66,9 @@ extension Command.Operation {
     case .put(let put), .putFor(let put, _):
       predicate(.put(put.key)) || (put.wantsPrevious && predicate(.read(.key(put.key))))
         || put.lease.map { predicate(.lease($0)) } == true
-        // A put that sets its own create revision needs cluster-wide access: lock waiters are
-        // ordered by create revision, so such a put could steal a lock.
+        // A put that specifies its key's create revision (`origin`) needs administrative
+        // permission. Lock waiters are ordered by create revision, so such a put could jump the
+        // queue and steal a lock.
         || (put.origin != nil && predicate(.cluster))
     case .delete(let delete):
       predicate(.delete(delete.range)) || (delete.wantsPrevious && predicate(.read(delete.range)))
@@ -85,7 +88,8 @@ extension Command.Operation {
     }
   }
 
-  /// Whether the operation may write a key, so that a leader at its memory limit must reject it.
+  /// Whether the operation may write a key. A leader that has reached its memory limit must reject
+  /// such operations.
   package var addsData: Bool { hasAccess { if case .put = $0 { true } else { false } } }
 }
 

@@ -61,8 +61,9 @@ public struct Command: Hashable, Sendable {
     case add(Increment)
     /// Releases a lock by revoking the given holder's lease.
     case release(LockGuard)
-    /// Finalizes the outcome of the write with this idempotency key, first sent `sentAgo`
-    /// milliseconds ago: if it has not been applied by now, it never will be.
+    /// Resolves an uncertain write: if the write with this idempotency key has not been applied
+    /// yet, this operation ensures that it never will be. `sentAgo` is the number of milliseconds
+    /// since the client first sent the write.
     case settle(Bytes, sentAgo: UInt64)
     /// Defines service addresses or assigns them to nodes.
     case service(ServiceAddressOperation)
@@ -76,11 +77,12 @@ public struct Command: Hashable, Sendable {
   }
 }
 
-/// An operation on the client session table (§6.3). It carries no sequence number itself: a
-/// duplicate session opened by a retry is never used and expires.
+/// An operation on the client session table (§6.3). These operations have no sequence number, so
+/// they are not deduplicated. A retried `open` may create a second session, which is harmless
+/// because the unused one expires.
 public enum SessionOperation: Hashable, Sendable {
-  /// Opens a session whose ID is this command's log index. The session expires after more than
-  /// `timeToLive` milliseconds of log time without use.
+  /// Opens a session whose ID is this command's log index. The session expires when it has been
+  /// idle for more than `timeToLive` milliseconds, measured by the timestamps in the Raft log.
   case open(timeToLive: UInt64)
   /// Resets the session's idle timer.
   case renew(UInt64)
@@ -96,7 +98,7 @@ public struct Put: Hashable, Sendable {
   public var wantsPrevious: Bool
   /// For an imported key, the create revision and version to store instead of newly assigned ones.
   /// Requires feature level 4.
-  package var origin: KeyOrigin?
+  package var origin: ImportedKeyMetadata?
 
   public init(key: Bytes, value: Bytes, lease: LeaseID? = nil, wantsPrevious: Bool = false) {
     self.key = key
@@ -200,8 +202,9 @@ public struct CommandResult: Hashable, Sendable {
     /// The service address table was updated as requested.
     case serviceChanged
     case rightsChanged
-    /// The command was rejected and changed nothing. With `StoreRejection.answerForgotten`, an
-    /// earlier attempt was applied.
+    /// The command was rejected and changed nothing. If the reason is
+    /// `StoreRejection.answerForgotten`, however, an earlier attempt of the same command was
+    /// applied.
     case refused(StoreRejection)
   }
 }
@@ -272,8 +275,8 @@ public enum StoreRejection: Error, Hashable, Sendable {
   case serviceNotFound
   /// The service address limit is reached.
   case tooManyServices(limit: UInt64)
-  /// The address group or systemd unit belongs to another service address, or the request tried to
-  /// change it.
+  /// A grouped IP address or the systemd unit already belongs to another service address, or the
+  /// request tried to change the group or unit of an existing service address.
   case serviceConflict
   /// Authentication is required, but the request is anonymous.
   case notSignedIn

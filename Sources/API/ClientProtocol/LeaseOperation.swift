@@ -8,8 +8,9 @@ public enum LeaseOperation: Hashable, Sendable {
   case renew([LeaseID])
   /// Revokes the lease and deletes its keys.
   case revoke(LeaseID)
-  /// Advances the lease clock to `clock` milliseconds and expires the leases in `ended`, except
-  /// those renewed earlier in the log. Only the leader proposes this.
+  /// Advances the replicated clock that measures lease TTLs to `clock` milliseconds, and expires
+  /// the leases listed in `ended`. A listed lease survives if its renewal reached the log before
+  /// this entry. Only the leader proposes this operation.
   case pass(clock: UInt64, ended: [LeaseID])
 }
 

@@ -19,8 +19,8 @@ enum Limits {
   /// Minimum encoded size of a key-value pair, in bytes. The decoder uses it to reject an item
   /// count that cannot fit in the remaining input.
   static let itemBytes = 33
-  /// Maximum number of virtual IP claims kept in the history, which shows operators the recent
-  /// failovers.
+  /// Maximum number of entries in `VIPClaimHistory`, from which operators can see the recent
+  /// failovers of the virtual IP.
   static let claims = 64
   /// Maximum time a node may keep serving the virtual IP after it loses contact with a quorum.
   /// Kernel address lifetimes are on the order of seconds.

@@ -44,8 +44,8 @@ public struct RangeQuery: Hashable, Sendable {
 /// One page of the results of a range read.
 public struct RangeResult: Hashable, Sendable {
   public let items: [KeyValue]
-  /// The number of keys in the whole range at the read revision, regardless of `after`. 0 for a
-  /// continuation page of an older revision, which is not recounted.
+  /// The number of keys in the whole range at the read revision, regardless of `RangeQuery.after`.
+  /// When an older revision is read, only the first page counts the keys, and later pages report 0.
   public let count: UInt64
   /// Whether more items follow this page.
   public let more: Bool

@@ -1,9 +1,9 @@
 /// A streaming or long-running call that either side can end. Like `ClientCallPort`, it is confined
 /// to the server's event loop.
 package protocol Subscription: AnyObject {
-  /// Requests the next update. `Subscriber.receive` is called exactly once, possibly before this
-  /// method returns, unless `cancel` is called first. Between requests the port stores only the
-  /// subscriber's position; missed events are read from history.
+  /// Requests the next update. `SubscriptionConsumer.receive` is called exactly once, possibly
+  /// before this method returns, unless `cancel` is called first. Between requests the port stores
+  /// only the subscriber's position; missed events are read from history.
   func next()
   /// Requests a progress notification as soon as the subscriber has caught up.
   func requestProgress()
@@ -17,7 +17,7 @@ extension Subscription {
 }
 
 /// The consumer of a `Subscription`.
-package protocol Subscriber: AnyObject {
+package protocol SubscriptionConsumer: AnyObject {
   func receive(_ update: WatchUpdate)
 }
 
@@ -33,15 +33,15 @@ extension ClientCallPort {
   /// By default, returns a subscription that fails at once. Implementations that support watches
   /// override this method.
   package func subscribe(
-    _ call: ClientCall, for subscriber: any Subscriber
+    _ call: ClientCall, for subscriber: any SubscriptionConsumer
   ) -> any Subscription { UnavailableSubscription(for: subscriber) }
 }
 
 /// A subscription that fails with a retryable error on the first `next()`.
 private final class UnavailableSubscription: Subscription {
-  private var subscriber: (any Subscriber)?
+  private var subscriber: (any SubscriptionConsumer)?
 
-  init(for subscriber: any Subscriber) { self.subscriber = subscriber }
+  init(for subscriber: any SubscriptionConsumer) { self.subscriber = subscriber }
 
   func next() {
     let subscriber = subscriber

@@ -2,7 +2,8 @@ public import BinaryCodec
 public import Determinism
 public import RaftTypes
 
-/// The mechanism that takes the virtual IP away from a node that cannot release it itself.
+/// The mechanism that stops a node from serving the virtual IP when the node is unable to release
+/// the address, for example because it hangs.
 public enum FencingTier: String, CaseIterable, Hashable, Sendable {
   /// The node never acquires the virtual IP.
   case none
@@ -31,8 +32,9 @@ public enum FencingTier: String, CaseIterable, Hashable, Sendable {
 
 extension FencingTier: ByteCodedEnum { static let codeName = "address tier" }
 
-/// A leader's claim of the virtual IP, stored in the first entry of its term. Records how long the
-/// leader's host could keep serving the address after contact with it is lost.
+/// A leader's declaration that it intends to acquire the virtual IP, stored in the first log entry
+/// of its term. The claim tells later leaders how long this leader's host could keep serving the
+/// address after becoming unreachable.
 public struct VIPClaim: BinaryCoded, Hashable, Sendable {
   public let node: NodeID
   public let tier: FencingTier
@@ -64,9 +66,11 @@ public struct VIPClaim: BinaryCoded, Hashable, Sendable {
   }
 }
 
-/// A state change of a virtual IP claim. The claimant logs it in the same term as the claim.
+/// Records that a leader acquired or released the virtual IP. The leader logs the event in the same
+/// term as its `VIPClaim`.
 public enum VIPClaimEvent: BinaryCoded, Hashable, Sendable {
-  /// The claimant acquired the address, which implies that all earlier claims had ended.
+  /// The leader acquired the virtual IP, which implies that no earlier leader could still be
+  /// serving it.
   case held
   /// The claimant released the address and will not acquire it again in this term.
   case released

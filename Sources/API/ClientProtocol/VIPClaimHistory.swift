@@ -12,11 +12,12 @@ public struct VIPRelease: Hashable, Sendable {
   }
 }
 
-/// The replicated history of virtual IP claims, acquisitions and releases.
+/// The replicated history of the virtual IP: each leader's claim (its declared intent to acquire
+/// the address), acquisition and release.
 ///
-/// A new leader uses it to compute how long an earlier holder could still be serving the address. A
-/// later claim must not hide an earlier one: a leader that crashes before it may acquire the
-/// address proves nothing about the previous holder (pitfall 70).
+/// A new leader uses the history to compute how long an earlier holder could still be serving the
+/// address. The latest claim alone is not enough: its leader may have crashed while still waiting
+/// to acquire the address, so the previous holder may still be serving it (pitfall 70).
 public struct VIPClaimHistory: Hashable, Sendable {
   /// One leader's claim of the virtual IP, with the times at which it acquired and released the
   /// address.
@@ -42,8 +43,8 @@ public struct VIPClaimHistory: Hashable, Sendable {
 
   /// The newest `Limits.claims` claims, in ascending term order.
   public private(set) var entries: [Entry]
-  /// The longest time (`VIPClaim.linger`) for which a claimant evicted from `entries` might still
-  /// serve the virtual IP.
+  /// Summarizes the old claims that were dropped from `entries`: the longest time
+  /// (`VIPClaim.linger`) for which any of their nodes might still serve the virtual IP.
   public private(set) var forgotten: TimeSpan
 
   public init(entries: [Entry] = [], forgotten: TimeSpan = .zero) {
@@ -56,8 +57,8 @@ public struct VIPClaimHistory: Hashable, Sendable {
     entries.append(Entry(term: term, claim: claim, claimedAt: time))
     guard entries.count > Limits.claims else { return }
     let dropped = entries.removeFirst()
-    // A leader acquires the virtual IP only after all earlier claims have ended, so claims evicted
-    // before this one no longer matter.
+    // If the dropped entry's leader acquired the virtual IP, all earlier holders had stopped
+    // serving it by then. The wait time kept for those holders can therefore be reset.
     if dropped.heldAt != nil { forgotten = .zero }
     if dropped.releasedAt == nil { forgotten = max(forgotten, dropped.claim.linger) }
   }
@@ -71,12 +72,12 @@ public struct VIPClaimHistory: Hashable, Sendable {
     }
   }
 
-  /// Returns how long a node other than `node` could still serve the address after a quorum's last
-  /// contact with any leader, given the claims of terms before `term`.
+  /// Returns how long a node other than `node` could still be serving the virtual IP, counted from
+  /// a quorum's last contact with any leader. Only claims from terms before `term` are considered.
   ///
-  /// An acquired claim proves that all earlier claims had ended. A claim's own `linger` is ignored
-  /// only if it was released, or if it belongs to `node`, which gave up the address when it lost
-  /// leadership.
+  /// If a leader acquired the address, all claims before its own had already ended. Every remaining
+  /// claim contributes its `linger`, unless it was released or belongs to `node`, which gave up the
+  /// address when it lost leadership.
   /// - Parameter released: A claim known to be released, although the release is not in the log
   ///   yet.
   public func linger(
@@ -84,8 +85,8 @@ public struct VIPClaimHistory: Hashable, Sendable {
   ) -> TimeSpan {
     var longest = TimeSpan.zero
     for entry in entries.reversed() where entry.term < term {
-      // A released claim must have been acquired first, so it also proves that all earlier claims
-      // had ended.
+      // A leader can release the virtual IP only after acquiring it. A release therefore proves, as
+      // an acquisition does, that all earlier holders had stopped serving the address.
       let isReleased =
         entry.releasedAt != nil
         || released == VIPRelease(term: entry.term, by: entry.claim.node)

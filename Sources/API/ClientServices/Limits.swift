@@ -23,9 +23,9 @@ enum Limits {
   /// How long a disconnected client has to retry its request and keep its position in the lock
   /// queue.
   static let reconnectGrace = TimeSpan.seconds(1)
-  /// How long a node keeps retrying to delete the queue key of a client that stopped waiting for a
-  /// lock. Longer than a typical outage, because the key never expires if the client keeps renewing
-  /// its lease.
+  /// How long a node keeps trying to remove a client's key from a lock queue after the client has
+  /// stopped waiting. This must outlast a typical outage: a key left behind would stay in the queue
+  /// for as long as the client renews its lease.
   static let cleanupTimeout = TimeSpan.seconds(600)
   /// Maximum number of web sessions deleted in one transaction. Each session has up to three keys.
   static let sessionsEndedAtOnce: UInt32 = 200

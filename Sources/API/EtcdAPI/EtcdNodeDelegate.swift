@@ -27,13 +27,13 @@ package protocol EtcdNodeDelegate: AnyObject {
     _ work: @escaping @Sendable () -> Value, _ completion: @escaping (Value) -> Void)
   /// Serializes a freshly opened view as a snapshot file. Returns nil if the state cannot be
   /// trusted.
-  func snapshot(of view: StoreView) -> (any SnapshotContent)?
+  func snapshot(of view: StoreView) -> (any SnapshotByteSource)?
   /// Called after a complete snapshot has been sent to a client.
   func didSendSnapshot()
 }
 
 /// The contents of a snapshot file, generated incrementally as they are read.
-package protocol SnapshotContent: Sendable {
+package protocol SnapshotByteSource: Sendable {
   /// The length before compression.
   var estimatedSize: Int { get }
   /// Returns the next chunk of the snapshot, or nil at the end. Each call takes about a

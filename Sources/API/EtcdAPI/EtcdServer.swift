@@ -27,7 +27,7 @@ package final class EtcdServer {
   let jsonBudget = WeightedSemaphore(capacity: Limits.nodeDocumentBytes)
   /// Bounds the memory of unsent watch events. Tests substitute a smaller capacity.
   var eventBudget = WeightedSemaphore(capacity: Limits.nodeEventBytes)
-  let chunkScheduler: ChunkScheduler
+  let chunkScheduler: GRPCStreamScheduler
   /// Per-method statistics, in the order of `RPCMethods.all`.
   package let statistics = RPCMethods.all.map(RPCMethodStatistics.init)
   /// The total size of the gRPC messages received since startup.
@@ -42,14 +42,15 @@ package final class EtcdServer {
     settings: EtcdSettings = EtcdSettings()
   ) {
     self.settings = settings
-    chunkScheduler = ChunkScheduler(loop)
+    chunkScheduler = GRPCStreamScheduler(loop)
     self.loop = loop
     self.services = services
     node = port
   }
 
-  /// The cluster ID in response headers. It includes the recovery epoch, because clients must not
-  /// confuse a restored cluster's history with the old one.
+  /// The cluster ID in response headers. It includes the recovery epoch (the cluster's generation,
+  /// which changes with each disaster recovery), so that clients do not mistake a restored
+  /// cluster's history for the original's.
   private(set) lazy var cluster: UInt64 = {
     guard let cluster = node.cluster else { return 0 }
     return cluster.number &+ (cluster.epochWord &- 1) &* 0x9e37_79b9_7f4a_7c15
@@ -96,8 +97,9 @@ package final class EtcdServer {
     connection.controlFrameRateLimit.maximumCount = Limits.streams
     connection.controlFrameRateLimit.windowLength = .microseconds(100)
     connection.maximumBufferedControlFrames = Limits.controlFrames
-    // Disable header and content-length validation, which protects proxies that translate to
-    // HTTP/1.1. This server only compares a few headers, and gRPC messages carry their own lengths.
+    // Disable NIO's header and content-length validation. Those checks exist to protect proxies
+    // that translate to HTTP/1.1. They are unnecessary here, because this server only compares a
+    // few headers, and gRPC messages carry their own lengths.
     connection.headerBlockValidation = .disabled
     connection.contentLengthValidation = .disabled
     var stream = NIOHTTP2Handler.StreamConfiguration()

@@ -6,21 +6,25 @@ enum Limits {
   /// Default maximum size of a client message: etcd's 1.5 MiB request limit plus 512 KiB of
   /// overhead.
   static let messageBytes = 2 << 20
-  /// Default maximum command size. Fits the largest value in a Kubernetes-style transaction that
-  /// compares, puts and reads the longest key.
+  /// Default maximum size of an encoded write command. It is large enough for a Kubernetes-style
+  /// transaction (compare, put and read of one key) with a maximum-size key and value.
   static let requestBytes = SizeLimits.valueBytes + 4 * SizeLimits.keyBytes
   static let configuredRequestBytes = 1 << 10...8 << 20
-  /// Maximum number of comparisons, or of steps in one branch. A nested transaction gets what
-  /// remains of its parent's budget.
+  /// Maximum length of each of a transaction's compare, success and failure lists. A nested
+  /// transaction may use only the part of this limit that its parent left unused.
   static let transactionSteps = SizeLimits.transactionOperations
-  /// Maximum number of comparisons and steps across all nesting levels; the limit of a log entry.
+  /// Maximum total number of comparisons and operations in a transaction, including nested
+  /// transactions. This is the most that one log entry can hold.
   static let commandSteps = 1024
-  /// Maximum size of a request including the values that `ignore_value` preserves. Matches the /v1
-  /// body limit; a larger configured request size overrides it.
+  /// Maximum size of a request after the existing values have been filled in for its `ignore_value`
+  /// puts. It equals the body limit of the `/v1` API. If the configured request size is larger,
+  /// that size applies instead.
   static let resolvedRequestBytes = 4 << 20
-  /// Maximum size of a value that an `ignore_value` put compares by content to detect concurrent
-  /// changes, so that clients preserving the same value do not conflict. Larger values are compared
-  /// by revision, because a second copy would double the log entry.
+  /// The size threshold that determines how an `ignore_value` put checks that the key's value has
+  /// not changed since it was read. Values up to this size are compared by content, so that
+  /// concurrent puts that keep the same value do not conflict. Larger values are compared by
+  /// revision, because including the value in the comparison would double the size of the log
+  /// entry.
   static let comparedValueBytes = 16 << 10
   /// Maximum attempts of a transaction that conflicts with concurrent writes. Each conflict means
   /// that another client succeeded, so up to this many competing clients all succeed.
@@ -31,11 +35,12 @@ enum Limits {
   /// Maximum size of a range response: the largest message that gRPC clients can receive, minus
   /// room for the header.
   static let responseBytes = Int(Int32.max) - 1024
-  /// Maximum bytes read from history to complete one transaction's response. A transaction's ranges
-  /// may overlap, so the store's size is not a bound. Enough for `transactionSteps` values of the
-  /// largest size.
+  /// Maximum number of bytes read from the store's history to build one transaction's response.
+  /// Without this limit, overlapping ranges could make a response larger than the whole store. It
+  /// is enough for `transactionSteps` maximum-size values.
   static let transactionResponseBytes = 256 << 20
-  /// A response with stored keys up to this size is encoded at once, without reserving memory.
+  /// A response that contains key-value pairs from the store is encoded immediately, without a
+  /// memory reservation, if its total size is at most this many bytes.
   static let smallResponseBytes = 32 << 10
   /// Size of the chunks in which large responses are encoded and sent. Each stream has one chunk in
   /// flight.
@@ -71,11 +76,12 @@ enum Limits {
   static let rangeStreamBytes = 1 << 20
   /// Maximum number of short ranges in a request that are read directly on the event loop.
   static let inlineRanges = 16
-  /// Minimum batch size for sorting a limited range read. The collected keys are sorted and
-  /// truncated whenever their count exceeds twice the larger of this value and the request's limit.
+  /// Minimum batch size for a range read that has both a sort order and a limit. To bound memory,
+  /// the collected keys are sorted and cut down to the limit whenever there are more than `2 *
+  /// max(minSortBatch, limit)` of them.
   static let minSortBatch: Int64 = 1024
-  /// Maximum transaction nesting depth: the log format's limit, minus one level for the wrapper
-  /// that `ignore_value` needs.
+  /// Maximum nesting depth of a client's transaction. It is one less than the log format allows,
+  /// because `ignore_value` is implemented by wrapping the transaction in another one.
   static let nesting = 7
   /// Timeout for one call to the node if the client sets no deadline, as in etcd.
   static let timeout = TimeSpan.seconds(7)
@@ -85,19 +91,20 @@ enum Limits {
   /// Maximum concurrent streams per connection. Kubernetes uses hundreds, and a proxy in front of
   /// it thousands.
   static let streams = 10_000
-  /// Maximum number of pending calls to the node, at which etcd's JSON gateway rejects new
-  /// requests.
+  /// The JSON gateway rejects new requests while at least this many calls are waiting for a reply
+  /// from the node.
   static let inFlight = 5000
-  /// Maximum total request size of running gRPC calls; half of the leader's limit on uncommitted
-  /// bytes. Each call counts as at least `callBytes`, which admits 4,096. Further calls wait.
+  /// Maximum total request size of the running gRPC calls; further calls wait. It is half of the
+  /// leader's limit on uncommitted bytes. Each call counts as at least `callBytes`, so at most
+  /// 4,096 calls run at once.
   static let runningBytes = 32 << 20
   static let callBytes = 8 << 10
   /// A connection's flow-control window is not replenished while this many request bytes are
   /// queued.
   static let waitingBytes = 1 << 20
-  /// A connection's new calls wait while it has this many unsent response bytes.
-  /// `unsentBytesUnderPressure` applies instead while all connections together exceed
-  /// `nodeUnsentBytes`.
+  /// New calls on a connection wait while that connection has this many unsent response bytes. The
+  /// threshold drops to `unsentBytesUnderPressure` while the unsent bytes of all connections total
+  /// more than `nodeUnsentBytes`.
   static let unsentBytes = 16 << 20
   static let unsentBytesUnderPressure = 256 << 10
   static let nodeUnsentBytes = 256 << 20
@@ -111,9 +118,9 @@ enum Limits {
   /// request message.
   static let streamWindow = 4 << 20
   static let connectionWindow = 16 << 20
-  /// Pings added to a connection's ping budget each second, up to `pingBurst`. Each call and each
-  /// response also adds one, because grpc-go pings after nearly every message to estimate
-  /// bandwidth.
+  /// The refill rate of the token bucket that limits a client's HTTP/2 pings. The bucket holds up
+  /// to `pingBurst` tokens. Each call and each response also adds a token, because grpc-go pings
+  /// after nearly every message to estimate bandwidth.
   static let pingsPerSecond = 100
   static let pingBurst = 2 * streams
   /// Maximum number of buffered outbound HTTP/2 frames that are exempt from flow control, such as
@@ -133,7 +140,8 @@ enum Limits {
   /// complete. Together they allow three seconds, enough for an election.
   static let membershipInterval = TimeSpan.milliseconds(20)
   static let membershipReads = 150
-  /// The share of the leader's log, in percent, that a learner needs to be promoted, as in etcd.
+  /// A learner can be promoted to voter only after it has replicated at least this percentage of
+  /// the leader's log, as in etcd.
   static let learnerReadyPercent: UInt64 = 90
   /// Maximum lease TTL, in seconds.
   static let leaseSeconds: Int64 = 9_000_000_000

@@ -26,11 +26,12 @@ package protocol HTTPNodeDelegate: AnyObject {
   var vipClaimHistory: VIPClaimHistory { get }
   /// Announces the virtual IP on the local network again, if this node holds it.
   func announceAddress()
-  /// This node's recovery epoch and the other recovery epochs that it has detected. Nil if the node
-  /// belongs to no cluster.
-  var epochReport: EpochReport? { get }
-  /// Permanently ignores another recovery epoch of this cluster. `completion` receives nil once the
-  /// decision is on disk, or else an error.
+  /// This node's recovery epoch (the cluster's generation, which changes with each disaster
+  /// recovery) and any other epochs that it has detected. Nil if the node belongs to no cluster.
+  var epochReport: RecoveryEpochReport? { get }
+  /// Makes this node permanently ignore the given recovery epoch, which is another generation of
+  /// this cluster resulting from a disaster recovery. `completion` receives nil once the decision
+  /// is on disk, or an error on failure.
   func dismiss(_ epoch: ClusterID, _ completion: @escaping (ClientError?) -> Void)
   /// Appends the node's own metrics.
   func writeMetrics(to page: inout MetricsPage)
@@ -42,9 +43,9 @@ extension HTTPNodeDelegate {
   package var vipReport: VIPReport { VIPReport() }
   package var vipClaimHistory: VIPClaimHistory { VIPClaimHistory() }
   package func announceAddress() {}
-  package var epochReport: EpochReport? { nil }
-  /// The default implementation, which fails because a node without a cluster has no recovery
-  /// epochs.
+  package var epochReport: RecoveryEpochReport? { nil }
+  /// The default implementation, which always fails with the error that the node belongs to no
+  /// cluster.
   package func dismiss(_ epoch: ClusterID, _ completion: @escaping (ClientError?) -> Void) {
     completion(.noCluster)
   }
@@ -69,7 +70,7 @@ package struct NodeHealth: Hashable, Sendable {
 
   /// False if the supervisor should restart the node, as after a fatal log error.
   package let isAlive: Bool
-  /// The identity of the node's disk, under which it is admitted to a cluster.
+  /// The ID of the node's disk. A cluster records this ID when it adds the node as a member.
   package let disk: DiskIncarnation
   /// Nil if the data directory is empty.
   package let cluster: ClusterID?

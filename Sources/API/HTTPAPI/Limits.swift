@@ -9,8 +9,9 @@ package struct Limits: Hashable, Sendable {
   package var valueBytes = SizeLimits.valueBytes
   /// Maximum number of comparisons and steps in a transaction, including nested ones.
   package var transactionOperations = SizeLimits.transactionOperations
-  /// Maximum request body size. Fits the largest value in Base64, but not a transaction with 128
-  /// such values, because a log entry must be much smaller than a log segment file.
+  /// Maximum request body size. It is enough for one maximum-size value in Base64. It deliberately
+  /// does not allow a transaction with 128 such values, because a log entry must be much smaller
+  /// than a log segment file.
   package var bodyBytes = 4 << 20
 
   /// Maximum length of the request line or of one header. Fits the longest key fully
@@ -40,15 +41,16 @@ package struct Limits: Hashable, Sendable {
   /// Maximum number of rejected connections kept open so that their clients can read the rejection;
   /// further ones are closed without a response. They use the node's reserved file descriptors.
   package var lingeringConnections = 128
-  /// Maximum pending requests per connection, at which reading from the socket pauses. Requests
-  /// already read (at most 64 KiB) are still served.
+  /// Maximum number of pending requests per connection. At this limit, the server stops reading
+  /// from the socket, but still serves the requests that it has already read (at most 64 KiB).
   package var pipelined = 128
   /// Maximum pending requests across all connections; further ones get 429. Enough for 1,000 busy
   /// clients. At 20,000 writes/s this is 50 ms of work, and admitted requests should complete
   /// within 100 ms. A longer queue adds latency but no throughput.
   package var inFlight = 1024
-  /// Maximum number of 429 responses sent per 10 ms; the rest are queued in `RejectionThrottle`.
-  /// 2,000 per second cost a few percent of a CPU on both client and server.
+  /// Maximum number of 429 responses sent per 10 ms; the rest are queued in
+  /// `OverloadResponseThrottle`. 2,000 per second cost a few percent of a CPU on both client and
+  /// server.
   package var rejectionRate = 20
   /// Maximum total size of buffered request bodies and out-of-order responses; further requests get
   /// 429.
@@ -81,8 +83,9 @@ package struct Limits: Hashable, Sendable {
   package var stalledTicks: UInt64 = 20
   /// The bytes that a client must read per `stalledTicks`; about 1 Mbit/s.
   package var minProgressBytes = 1 << 20
-  /// How long input is discarded after a rejection that closes the connection, so that the client
-  /// can read the rejection before a reset (RFC 9112, section 9.6).
+  /// How many ticks the server keeps reading and discarding input after sending a rejection that
+  /// ends the connection. Closing at once could cause a TCP reset before the client has read the
+  /// rejection (RFC 9112, section 9.6).
   package var lingerTicks: UInt64 = 4
 
   /// Upper bound on the size of a response head, excluding `Allow`: 330 bytes of field names, 29
@@ -109,8 +112,9 @@ package struct Limits: Hashable, Sendable {
   static let sessionMilliseconds: UInt64 = 1_800_000
   /// Maximum number of individually listed keys in one read; etcd's limit for a transaction.
   static let keysPerRead = 128
-  /// Maximum length of a member's `host:port`: a DNS name, brackets and a port. The log decoder
-  /// rejects addresses over 300 bytes, and a port can be padded with any number of zeros.
+  /// Maximum length of a member's `host:port`, enough for a DNS name, brackets and a port. The
+  /// length needs its own check, because a valid port can have any number of leading zeros, and the
+  /// log decoder rejects addresses over 300 bytes.
   static let memberAddressBytes = 261
 
   package init() {}

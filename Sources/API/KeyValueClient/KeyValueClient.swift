@@ -75,8 +75,9 @@ public final class KeyValueClient: Sendable {
 public enum UnknownOutcome: Hashable, Sendable {
   /// Throw `ClientError` with outcome `unknown`.
   case fail
-  /// Resend the write. The caller guarantees that applying it twice is equivalent to applying it
-  /// once, even if another write comes in between, or if the first copy is applied last: a stalled
-  /// node may forward that copy long after the retry has completed.
+  /// Resend the write. The caller guarantees that applying the write twice is equivalent to
+  /// applying it once, even if another write comes in between. This must also hold if the original
+  /// request is applied after the retry, because a stalled node may forward the original much
+  /// later.
   case sendAgain
 }

@@ -32,25 +32,27 @@ enum Limits {
   static let pageItems: UInt32 = 1000
   /// Maximum transaction nesting depth parsed from a reply. The server accepts far less.
   static let transactionDepth = 8
-  /// Maximum bytes read of the error body when a download is rejected.
+  /// The maximum number of bytes that the client reads from the error response to a rejected
+  /// download.
   static let errorBytes = 64 << 10
   /// A download is aborted after this long without data. A disk read takes milliseconds, and an
   /// election about a second.
   static let downloadIdleTimeout: Duration = .seconds(10)
-  /// The interval between progress notifications on an idle watch, in milliseconds. Each costs the
-  /// node microseconds, and they distinguish an idle connection from a dead one.
+  /// The interval between progress notifications on an idle watch, in milliseconds. The
+  /// notifications let the client tell an idle connection from a dead one. Sending one costs the
+  /// node only microseconds.
   static let watchProgress: UInt64 = 2000
   /// A watch resumes on another node after this long without data: three progress intervals.
   static let watchIdleTimeout: Duration = .seconds(6)
   /// How long a watch or blocking request keeps retrying rejected TLS handshakes, as a multiple of
-  /// the client's deadline. The default, 15 s, is longer than a node takes to load new certificates
-  /// or the cluster takes to elect a leader.
+  /// the client's `deadline` setting. With the default deadline this is 15 s, which is enough for a
+  /// node to load new certificates or for the cluster to elect a leader.
   static let rejectedDeadlines = 3
   /// Maximum number of watch events buffered for one revision, whose events are delivered together.
   /// Deleting a million keys produces tens of MB of events.
   static let revisionEvents = 10_000_000
-  /// The sustained rate and burst size of idempotency keys per client. A cluster has capacity for
-  /// about 500 per second across all clients.
+  /// The rate limit (sustained rate and burst size) on the idempotency keys that one client
+  /// generates. A cluster can accept about 500 keys per second from all clients together.
   static let idempotencyKeysPerSecond = 20
   static let idempotencyKeyBurst = 1000
   /// How long a client uses its password before it exchanges the password for a token. The delay

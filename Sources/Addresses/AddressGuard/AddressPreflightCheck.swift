@@ -3,9 +3,9 @@ import GuardProtocol
 import LinuxNetwork
 import NetworkTypes
 
-/// Detects host problems that would make every claim fail.
+/// Detects host configuration problems that would make every attempt to acquire a floating IP fail.
 enum AddressPreflightCheck {
-  /// Throws when the address cannot be held here.
+  /// Throws if this host cannot take over the floating IP in `entry`.
   static func validate(_ entry: GuardHello.InterfaceAddress) throws(NetworkError) {
     if let interface = interfaceIndex(of: entry.address) {
       throw .addressTaken(interface: interface)
@@ -45,7 +45,8 @@ enum AddressPreflightCheck {
 
   private static func isIPv6Disabled(on interface: String) -> Bool {
     let file = open("/proc/sys/net/ipv6/conf/\(interface)/disable_ipv6", O_RDONLY | O_CLOEXEC)
-    // A kernel without IPv6 has no such file; an interface that is missing is named elsewhere.
+    // The file is missing if the kernel has no IPv6 or if the interface does not exist. Detect only
+    // the first case here, because another check reports a missing interface.
     guard file >= 0 else { return access("/proc/sys/net/ipv6", F_OK) != 0 }
     defer { close(file) }
     var byte: UInt8 = 0

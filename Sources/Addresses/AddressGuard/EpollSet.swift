@@ -19,14 +19,17 @@ final class EpollSet {
     guard code == 0 else { throw SystemError("epoll_ctl", code: code) }
   }
 
-  /// Call before closing the descriptor, since its number may be reused.
+  /// Stops monitoring the descriptor `other`. Call this before closing that descriptor, because its
+  /// number may be reused afterwards.
   func remove(_ other: Int32) { process_waiting_remove(descriptor, other) }
 
-  /// The readable or closed descriptors, or none on timeout. A timeout of -1 waits forever.
+  /// Waits for events and returns the descriptors that are readable or closed, or an empty array on
+  /// timeout. A timeout of -1 waits forever.
   func next(within milliseconds: Int32) throws(SystemError) -> [Int32] {
     let capacity = Int32(ready.count)
     var count = process_waiting_next(descriptor, &ready, capacity, milliseconds)
-    // A process that was frozen is interrupted, and must see what has come meanwhile.
+    // epoll_wait fails with EINTR when a suspended process resumes. Poll again without blocking, to
+    // collect the events that arrived during the suspension.
     while count == -EINTR { count = process_waiting_next(descriptor, &ready, capacity, 0) }
     guard count >= 0 else { throw SystemError("epoll_wait", code: -count) }
     return Array(ready.prefix(Int(count)))

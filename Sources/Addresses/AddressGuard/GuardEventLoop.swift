@@ -18,11 +18,11 @@ final class GuardEventLoop {
   /// The networks allowed for service addresses. Empty allows none.
   private let networks: [IPNetwork]
   private let enforcesLeases: Bool
-  private let claimedTerms = ClaimedTermTable()
-  private let noticeSockets = ReleaseNoticeSockets()
+  private let claimedTerms = LatestClaimTermByAddress()
+  private let noticeSockets = ReleaseNoticePeerSockets()
   private let nftSocket = NFTablesSocket()
   private let epoll: EpollSet
-  private var clients: [ClientSession] = []
+  private var clients: [KVNodeConnection] = []
   private var buffer = [UInt8](repeating: 0, count: GuardProtocol.Limits.requestBytes)
   private let watchdogPeriod: TimeSpan
   private var watchdog: Instant
@@ -30,8 +30,8 @@ final class GuardEventLoop {
   private var lastLogged: [String: Instant] = [:]
 
   /// - Parameters:
-  ///   - user: whose kvnode is served, besides root's.
-  ///   - signals: a signalfd(2); what it reports ends the loop.
+  ///   - user: the user ID that a connecting kvnode must run as. Root is also accepted.
+  ///   - signals: a signalfd(2) descriptor. Any signal received on it ends the loop.
   init(
     _ listener: SeqPacketSocket, user: uid_t, signals: Int32, networks: [IPNetwork],
     enforcesLeases: Bool
@@ -49,7 +49,8 @@ final class GuardEventLoop {
     watchdog = watchdogPeriod == .zero ? .distantFuture : BootClock.now()
   }
 
-  /// Serves until a signal asks for the end; nothing is held then.
+  /// Serves kvnode until a termination signal arrives. All addresses are released before this
+  /// method returns.
   func run() throws {
     while true {
       notifyWatchdog()
@@ -70,20 +71,22 @@ final class GuardEventLoop {
     }
   }
 
-  private func handleEvents(_ client: ClientSession, _ readable: [Int32]) throws {
+  private func handleEvents(_ client: KVNodeConnection, _ readable: [Int32]) throws {
     let hasRequest = readable.contains(client.socket.descriptor)
     if hasRequest || client.network.descriptors.contains(where: readable.contains) {
-      // Handle network events first, so that a claim sees the probe responses that preceded it.
+      // Handle network events first, so that a request to claim an address takes into account the
+      // conflict probe responses that arrived before the request.
       for event in client.network.events() { try send(client.policy.handle(event), client) }
     }
-    // Then read kvnode's requests, since a queued renewal may extend a deadline that is due.
+    // Read kvnode's requests before acting on an expired deadline, because a lease renewal waiting
+    // in the socket may extend the deadline.
     let isDue = client.policy.nextDeadline <= BootClock.now()
     if hasRequest || isDue { try serve(client) }
     try send(client.policy.tick(), client)
   }
 
   /// Updates the client's deadline and registers the descriptors created by its handshake.
-  private func register(_ client: ClientSession) throws {
+  private func register(_ client: KVNodeConnection) throws {
     guard isServed(client) else { return }
     client.deadline = client.policy.nextDeadline
     for descriptor in [client.socket.descriptor] + client.network.descriptors
@@ -99,11 +102,13 @@ final class GuardEventLoop {
     _ = process_notify("WATCHDOG=1")
   }
 
-  /// The descriptors that have something to read, once there are any or a deadline has come.
+  /// Blocks until a descriptor is readable or the earliest deadline passes, and returns the
+  /// readable descriptors.
   private func wait() throws(SystemError) -> [Int32] {
     let deadline = clients.reduce(watchdog) { min($0, $1.deadline) }
-    // Round up to avoid a busy loop before the deadline. The exact deadline is enforced by the
-    // kernel's fence.
+    // Round the timeout up to whole milliseconds to avoid a busy loop just before the deadline.
+    // Waking slightly late is safe, because the fence (the nftables rules that block the address)
+    // enforces the exact deadline in the kernel.
     let span = deadline.since(BootClock.now()) + .nanoseconds(999_999)
     let timeout = deadline == .distantFuture ? -1 : Int32(clamping: span.milliseconds)
     return try epoll.next(within: timeout)
@@ -130,13 +135,13 @@ final class GuardEventLoop {
     }
     let network = LinuxHostNetwork(
       enforcesLeases: enforcesLeases, noticeSockets: noticeSockets, nftSocket: nftSocket)
-    let client = ClientSession(
+    let client = KVNodeConnection(
       socket, peer, network: network, claimedTerms: claimedTerms, isServiceAddress: false)
     clients.append(client)
     try register(client)
   }
 
-  private func serve(_ client: ClientSession) throws {
+  private func serve(_ client: KVNodeConnection) throws {
     for _ in 0..<Limits.eventsPerIteration {
       guard isServed(client) else { return }
       switch client.socket.receive(into: &buffer) {
@@ -167,10 +172,10 @@ final class GuardEventLoop {
     }
   }
 
-  private func isServed(_ client: ClientSession) -> Bool { clients.contains { $0 === client } }
+  private func isServed(_ client: KVNodeConnection) -> Bool { clients.contains { $0 === client } }
 
   /// Why the request is not permitted, or nil if it is.
-  private func rejectionReason(to request: GuardRequest, of client: ClientSession) -> String? {
+  private func rejectionReason(to request: GuardRequest, of client: KVNodeConnection) -> String? {
     if case .forward(let forwarding?) = request {
       let family = client.policy.client?.hello.addresses[0].address.family
       let outside = forwarding.targets.first { target in
@@ -202,18 +207,19 @@ final class GuardEventLoop {
     return nil
   }
 
-  private func send(_ replies: [GuardReply], _ client: ClientSession) throws {
+  private func send(_ replies: [GuardReply], _ client: KVNodeConnection) throws {
     for reply in replies {
       logReply(reply, client)
       guard isServed(client) else { return }
       var isGone = !client.socket.send(reply.bytes)
       if case .unusable = reply { isGone = true }
-      // A kvnode that stops reading is frozen, and must not hold an address beyond its lease.
+      // Disconnect if the reply was `unusable` or could not be sent. A kvnode that no longer reads
+      // its socket is stalled, and must not keep an address after its lease expires.
       if isGone { return try disconnect(client) }
     }
   }
 
-  private func disconnect(_ client: ClientSession, isDead: Bool = false) throws {
+  private func disconnect(_ client: KVNodeConnection, isDead: Bool = false) throws {
     clients.removeAll { $0 === client }
     for descriptor in client.registeredDescriptors { epoll.remove(descriptor) }
     client.registeredDescriptors = []
@@ -221,7 +227,7 @@ final class GuardEventLoop {
     if clients.isEmpty { noticeSockets.sockets = [] }
   }
 
-  private func logReply(_ reply: GuardReply, _ client: ClientSession) {
+  private func logReply(_ reply: GuardReply, _ client: KVNodeConnection) {
     let name = client.logPrefix
     switch reply {
     case .ready(let statuses):

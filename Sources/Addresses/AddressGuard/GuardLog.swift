@@ -3,7 +3,8 @@ import LineOutput
 
 /// vipguard's log on standard error. The journal adds timestamps.
 package enum GuardLog {
-  // Created lazily, after privileges are dropped, because its thread would otherwise keep them.
+  // The log writer is created lazily, after the process has dropped its privileges. A writer thread
+  // started earlier would keep those privileges.
   fileprivate static let lines = BackgroundLogWriter(program: "vipguard")
 
   /// Logs the reason, flushes the log and exits.
@@ -16,7 +17,8 @@ package enum GuardLog {
   package static func finish() { lines.finish() }
 }
 
-/// Never blocks, because the loop that renews addresses calls it.
+/// Writes a line to the log. This never blocks, because it is called from the event loop that also
+/// renews address leases.
 func logLine(_ line: String) {
   GuardLog.lines.write("vipguard: \(line)\n")
 }

@@ -12,7 +12,7 @@ extension GuardPolicy {
     for entry in client.hello.addresses { kernel.probe(entry) }
   }
 
-  func claim(_ term: Term, until: Instant) throws(ReleaseError) -> [GuardReply] {
+  func claim(_ term: Term, until: Instant) throws(AddressReleaseError) -> [GuardReply] {
     try releaseAddresses(resetting: true)
     client?.detection = nil
     guard let client else { return [] }
@@ -30,7 +30,7 @@ extension GuardPolicy {
   }
 
   /// Acquires the addresses once the probe has timed out without a response.
-  func completeClaim(at now: Instant) throws(ReleaseError) -> [GuardReply] {
+  func completeClaim(at now: Instant) throws(AddressReleaseError) -> [GuardReply] {
     guard let client, case .probing(let term, let until) = client.phase else { return [] }
     guard now < until else {
       self.client?.phase = .free
@@ -42,16 +42,17 @@ extension GuardPolicy {
 
   private func acquire(
     _ term: Term, until: Instant, at now: Instant
-  ) throws(ReleaseError) -> [GuardReply] {
+  ) throws(AddressReleaseError) -> [GuardReply] {
     guard let client else { return [] }
-    // Each claim needs a new probe.
+    // Discard the conflict probe's result, so that the next attempt to acquire the addresses probes
+    // again.
     self.client?.probe = nil
-    let holding = ActiveLease(
+    let holding = ActiveAddressLease(
       term: term, until: until, since: now, renewLifetimeAt: now + lifetimeRenewalPeriod,
       announceAt: now,
       probeAt: now + Limits.conflictProbePeriod)
     self.client?.phase = .holding(holding)
-    var rejection: GuardRejection?
+    var rejection: AddressClaimRejection?
     do throws(HostNetworkError) {
       if try !open(client.hello.addresses, until: until) { rejection = .late }
       if rejection == nil { try addOrRenew(client.hello.addresses) }
@@ -77,13 +78,14 @@ extension GuardPolicy {
     for entry in entries { try kernel.addOrRenew(entry) }
   }
 
-  /// A third of the address lifetime. Only the fence is renewed every time, because an address
-  /// renewal wakes every netlink listener on the host.
+  /// How often the address's lifetime in the kernel is refreshed: every third of that lifetime.
+  /// Lease renewals in between extend only the nftables fence, because refreshing the address wakes
+  /// every netlink listener on the host.
   private var lifetimeRenewalPeriod: TimeSpan {
     TimeSpan.seconds(UInt64(client?.hello.lifetimeSeconds ?? 0)) / 3
   }
 
-  func renew(_ term: Term, until: Instant) throws(ReleaseError) -> [GuardReply] {
+  func renew(_ term: Term, until: Instant) throws(AddressReleaseError) -> [GuardReply] {
     guard let client else { return [] }
     switch client.phase {
     case .free: return []
@@ -91,7 +93,8 @@ extension GuardPolicy {
       if claimedTerm == term, until > old { self.client?.phase = .probing(term, until: until) }
       return []
     case .holding(var holding):
-      // Ignore a renewal that expired in the queue; the current deadline still applies.
+      // Ignore a renewal whose deadline passed before the request was read. The lease keeps its
+      // current deadline.
       let now = kernel.now()
       guard holding.term == term, until > holding.until, now < until else { return [] }
       var isInTime = true
@@ -113,8 +116,9 @@ extension GuardPolicy {
     }
   }
 
-  /// Releases the addresses without a request and reports the loss.
-  func lose(_ loss: AddressLossReason) throws(ReleaseError) -> [GuardReply] {
+  /// Releases the addresses on vipguard's own initiative, and returns the replies that report the
+  /// loss to kvnode.
+  func lose(_ loss: AddressLossReason) throws(AddressReleaseError) -> [GuardReply] {
     guard let term = holding?.term else { return [] }
     try releaseAddresses(resetting: false)
     return [.lost(term, loss)]

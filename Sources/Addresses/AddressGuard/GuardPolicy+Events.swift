@@ -4,13 +4,14 @@ import NetworkTypes
 
 extension GuardPolicy {
   /// Runs the timers that are due.
-  func tick() throws(ReleaseError) -> [GuardReply] {
+  func tick() throws(AddressReleaseError) -> [GuardReply] {
     let replies = try advancePhase()
     return replies + (try checkRules())
   }
 
-  /// A host that cannot restore its rules reports that, so that it does not count as a standby.
-  private func checkRules() throws(ReleaseError) -> [GuardReply] {
+  /// Periodically restores missing nftables rules. A failure is reported to kvnode, so that this
+  /// host is not considered ready to take over the address.
+  private func checkRules() throws(AddressReleaseError) -> [GuardReply] {
     guard let client, kernel.now() >= client.nextRulesCheck else { return [] }
     self.client?.nextRulesCheck = kernel.now() + Limits.rulesCheck
     do throws(HostNetworkError) {
@@ -21,7 +22,7 @@ extension GuardPolicy {
     return []
   }
 
-  private func advancePhase() throws(ReleaseError) -> [GuardReply] {
+  private func advancePhase() throws(AddressReleaseError) -> [GuardReply] {
     guard let client else { return [] }
     let now = kernel.now()
     switch client.phase {
@@ -40,7 +41,7 @@ extension GuardPolicy {
 
   private func detect(at now: Instant) -> [GuardReply] {
     guard let client, let (left, next) = client.detection, now >= next else { return [] }
-    // Silence on a link without a carrier proves nothing.
+    // If the link has no carrier, unanswered probes do not prove that the address is unused.
     let hasCarrier = client.hello.addresses.allSatisfy { kernel.hasCarrier($0) }
     guard left > 0 || !hasCarrier else {
       self.client?.detection = nil
@@ -52,15 +53,16 @@ extension GuardPolicy {
     return []
   }
 
-  /// Sends tickle ACKs in batches, so that they do not delay a renewal.
-  private func sendTickleBatch(_ holding: ActiveLease) {
+  /// Sends the next batch of tickle ACKs (TCP ACKs that make the previous holder's clients notice
+  /// their dead connections). Sending them all at once could delay a lease renewal.
+  private func sendTickleBatch(_ holding: ActiveAddressLease) {
     let batch = holding.pendingTickles.prefix(Limits.ticklesPerIteration)
     guard !batch.isEmpty else { return }
     kernel.tickle(Array(batch))
     updateLease { $0.pendingTickles.removeFirst(batch.count) }
   }
 
-  func handle(_ event: HostNetworkEvent) throws(ReleaseError) -> [GuardReply] {
+  func handle(_ event: HostNetworkEvent) throws(AddressReleaseError) -> [GuardReply] {
     guard let client else { return [] }
     switch event {
     case .carrierLost(let interface):
@@ -84,7 +86,8 @@ extension GuardPolicy {
     }
   }
 
-  /// Announces now; the schedule goes on as it was.
+  /// Announces the addresses on the network immediately, without changing the schedule of regular
+  /// announcements.
   func announce() -> [GuardReply] {
     guard let client, let holding else { return [] }
     for entry in client.hello.addresses { kernel.announce(entry) }
@@ -95,7 +98,8 @@ extension GuardPolicy {
     let replies = announce()
     updateLease { holding in
       holding.announced += 1
-      // Counted from the claim, not from the last frame: a late one does not delay the rest.
+      // Announcement times are measured from when the addresses were acquired, not from the
+      // previous announcement, so that one late announcement does not delay the rest.
       holding.announceAt =
         Limits.announcements.indices.contains(holding.announced)
         ? holding.since + Limits.announcements[holding.announced]
@@ -104,7 +108,9 @@ extension GuardPolicy {
     return replies
   }
 
-  private func reassert(_ entry: GuardHello.InterfaceAddress) throws(ReleaseError) -> [GuardReply] {
+  private func reassert(_ entry: GuardHello.InterfaceAddress) throws(AddressReleaseError)
+    -> [GuardReply]
+  {
     guard let holding else { return [] }
     guard kernel.now() < holding.until else { return try lose(.expired) }
     guard holding.reassertions < Limits.reassertions else { return try lose(.deleted) }
@@ -117,13 +123,15 @@ extension GuardPolicy {
     return announce()
   }
 
-  /// Another host claims the address. A pending claim is rejected. Under a valid lease this node
+  /// Handles evidence that another host is using the address. If this node is still acquiring the
+  /// address, the attempt is rejected. If this node already has the address under a valid lease, it
   /// keeps the address and reports the conflict.
   private func handleConflict(_ otherHost: HardwareAddress, on address: IPAddress) -> [GuardReply] {
     guard let client else { return [] }
     switch client.phase {
     case .free:
-      // Usually the current holder, so it is recorded only as a probe response.
+      // The other host is usually the legitimate holder of the address, so record it as a probe
+      // response rather than as a conflict.
       self.client?.probe?.response = otherHost
       return self.client?.detection.take() == nil ? [] : [.detected(otherHost)]
     case .probing(let term, _):
@@ -138,7 +146,7 @@ extension GuardPolicy {
         $0.otherHost == otherHost && now < $0.at + Limits.conflictReportInterval
       }
       if isKnown != true {
-        updateLease { $0.lastConflict = ReportedConflict(otherHost: otherHost, at: now) }
+        updateLease { $0.lastConflict = ReportedAddressConflict(otherHost: otherHost, at: now) }
         replies.append(.conflict(address, otherHost))
       }
       if holding.defended.map({ now >= $0 + Limits.defendInterval }) ?? true {
@@ -149,7 +157,7 @@ extension GuardPolicy {
     }
   }
 
-  func updateLease(_ body: (inout ActiveLease) -> Void) {
+  func updateLease(_ body: (inout ActiveAddressLease) -> Void) {
     guard case .holding(var holding) = client?.phase else { return }
     body(&holding)
     client?.phase = .holding(holding)

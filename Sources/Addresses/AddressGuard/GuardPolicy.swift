@@ -3,37 +3,41 @@ import GuardProtocol
 import NetworkTypes
 import RaftTypes
 
-/// The state machine for the addresses of one kvnode connection.
+/// The state machine for the floating IPs of one kvnode connection.
 ///
-/// kvnode decides who holds the addresses, but the guard enforces for how long: the fence is never
-/// open past the last renewal's deadline, and everything is removed when the connection ends.
+/// kvnode decides which node holds the addresses, but vipguard enforces for how long. Each address
+/// has a fence: nftables rules that let its traffic pass only while the fence is open. The fence is
+/// never open past the deadline of the last lease renewal. Everything is removed when the
+/// connection ends.
 ///
-/// Invariants: a fence is open only while `holding` is set; an address exists only between
-/// `addOrRenew` and `remove` of one claim; a term below one already claimed is rejected; all
-/// addresses are held, or none.
+/// Invariants:
+/// - A fence is open only while `holding` is set.
+/// - An address exists on the host only between the `addOrRenew` and `remove` calls of one claim.
+/// - A claim with a lower Raft term than an earlier claim is rejected.
+/// - Either all addresses are held, or none.
 final class GuardPolicy<Kernel: HostNetwork> {
-  /// The kernel did not confirm a release. The process must exit and rely on the kernel's own
-  /// deadlines.
-  struct ReleaseError: Error { let reason: HostNetworkError }
+  /// The kernel did not confirm that an address was released. The process must exit and rely on the
+  /// kernel to expire the address and close its nftables fence.
+  struct AddressReleaseError: Error { let reason: HostNetworkError }
 
   /// A kvnode that has completed the handshake.
-  struct Client {
+  struct ConnectedNode {
     let hello: GuardHello
-    /// In the hello's order.
+    /// The status of each address, in the same order as `hello.addresses`.
     let statuses: [GuardedAddressStatus]
     var nextRulesCheck: Instant
-    var phase = Phase.free
+    var phase = AddressClaimPhase.free
     /// The most recent conflict probe.
     var probe: ConflictProbe?
     /// Conflict detection that is in progress.
     var detection: (probesLeft: Int, next: Instant)?
   }
 
-  enum Phase: Hashable {
+  enum AddressClaimPhase: Hashable {
     case free
     /// A claim is waiting for responses to the conflict probe.
     case probing(Term, until: Instant)
-    case holding(ActiveLease)
+    case holding(ActiveAddressLease)
   }
 
   struct ConflictProbe: Hashable {
@@ -42,46 +46,49 @@ final class GuardPolicy<Kernel: HostNetwork> {
     var response: HardwareAddress?
   }
 
-  struct ActiveLease: Hashable {
+  struct ActiveAddressLease: Hashable {
     let term: Term
     /// The end of the lease.
     var until: Instant
     let since: Instant
-    /// When the kernel's lifetime is renewed at the earliest: after a third of it.
+    /// The earliest time at which to refresh the addresses' lifetime in the kernel. A refresh is
+    /// due once a third of the lifetime has passed.
     var renewLifetimeAt: Instant
-    /// Announcements of the schedule that were made.
+    /// How many of the announcements scheduled in `Limits.announcements` have been sent.
     var announced = 0
     var announceAt: Instant
     var probeAt: Instant
     var reassertions = 0
     var defended: Instant?
-    var lastConflict: ReportedConflict?
+    var lastConflict: ReportedAddressConflict?
     /// The previous holder's connections that still need a tickle ACK.
     var pendingTickles: [Flow] = []
   }
 
-  struct ReportedConflict: Hashable {
+  struct ReportedAddressConflict: Hashable {
     let otherHost: HardwareAddress
     let at: Instant
   }
 
   let kernel: Kernel
-  var client: Client?
-  /// The newest term that was claimed, and in which cluster.
+  var client: ConnectedNode?
+  /// The highest Raft term in which kvnode has claimed the addresses, and the cluster that the term
+  /// belongs to.
   private(set) var newest: (cluster: ClusterID, term: Term)?
 
-  private let claimedTerms: ClaimedTermTable
+  private let claimedTerms: LatestClaimTermByAddress
 
-  /// - Parameter claimedTerms: outlives the connection that this policy serves.
-  init(kernel: Kernel, claimedTerms: ClaimedTermTable = ClaimedTermTable()) {
+  /// - Parameter claimedTerms: the latest Raft term in which each address was claimed. The table
+  ///   outlives the connection that this policy serves.
+  init(kernel: Kernel, claimedTerms: LatestClaimTermByAddress = LatestClaimTermByAddress()) {
     self.kernel = kernel
     self.claimedTerms = claimedTerms
   }
 
-  /// Whether anything is held now.
+  /// Whether this host currently holds the connection's addresses.
   var isHolding: Bool { holding != nil }
 
-  var holding: ActiveLease? {
+  var holding: ActiveAddressLease? {
     if case .holding(let holding) = client?.phase { holding } else { nil }
   }
 
@@ -91,7 +98,7 @@ final class GuardPolicy<Kernel: HostNetwork> {
     return min(client.nextRulesCheck, phaseDeadline(of: client))
   }
 
-  private func phaseDeadline(of client: Client) -> Instant {
+  private func phaseDeadline(of client: ConnectedNode) -> Instant {
     switch client.phase {
     case .free: return client.detection?.next ?? .distantFuture
     case .probing(_, let until):
@@ -102,8 +109,9 @@ final class GuardPolicy<Kernel: HostNetwork> {
     }
   }
 
-  /// Serves one request. After `unusable` among the replies the connection must be closed.
-  func receive(_ request: GuardRequest) throws(ReleaseError) -> [GuardReply] {
+  /// Handles one request from kvnode. If the returned replies include `unusable`, the caller must
+  /// close the connection after sending them.
+  func receive(_ request: GuardRequest) throws(AddressReleaseError) -> [GuardReply] {
     if let hello = request.hello { return handleHello(hello) }
     guard client != nil else {
       return [.unusable("protocol error: request received before the handshake")]
@@ -143,11 +151,11 @@ final class GuardPolicy<Kernel: HostNetwork> {
 
   /// Removes all state of a closed kvnode connection.
   ///
-  /// If addresses were held, the release notice is sent only after they are gone, because a
-  /// recipient may claim them immediately.
-  /// - Parameter isDead: kvnode closed the connection. Otherwise it is alive and notifies its peers
-  ///   itself.
-  func handleDisconnect(isDead: Bool) throws(ReleaseError) {
+  /// If addresses were held, they are removed from this host before the release notice is sent to
+  /// the node's peers, because a peer may claim the addresses as soon as it receives the notice.
+  /// - Parameter isDead: true if the connection was closed from kvnode's side. If false, kvnode is
+  ///   still running and notifies its peers itself.
+  func handleDisconnect(isDead: Bool) throws(AddressReleaseError) {
     let wasHolding = isHolding
     try releaseAddresses(resetting: true)
     if wasHolding, isDead { kernel.sendReleaseNotice() }
@@ -170,7 +178,7 @@ final class GuardPolicy<Kernel: HostNetwork> {
     }
     newest = claimedTerms[hello.addresses[0].address]
     if newest?.cluster != hello.cluster { newest = nil }
-    client = Client(
+    client = ConnectedNode(
       hello: hello, statuses: statuses, nextRulesCheck: kernel.now() + Limits.rulesCheck)
     let allLinksUp = hello.addresses.allSatisfy { kernel.hasCarrier($0) }
     return [.ready(statuses)] + (allLinksUp ? [] : [.carrier(false)])
@@ -181,10 +189,11 @@ final class GuardPolicy<Kernel: HostNetwork> {
     if let entry = client?.hello.addresses.first { claimedTerms[entry.address] = newest }
   }
 
-  /// Closes every fence, then removes every address.
+  /// Blocks the traffic of every address by closing its nftables fence, then removes every address.
   ///
-  /// - Parameter resetting: first resets the connections, while clients are still reachable.
-  func releaseAddresses(resetting: Bool) throws(ReleaseError) {
+  /// - Parameter resetting: whether to reset the addresses' TCP connections first, while the resets
+  ///   can still reach the clients.
+  func releaseAddresses(resetting: Bool) throws(AddressReleaseError) {
     guard let client else { return }
     let wasHolding = isHolding
     self.client?.phase = .free
@@ -201,11 +210,13 @@ final class GuardPolicy<Kernel: HostNetwork> {
     }
     var failure: HostNetworkError?
     for (entry, isFenced) in zip(client.hello.addresses, areFenced) {
-      // Closing the fence or removing the address suffices; the kernel expires the other.
+      // The release fails only if the fence could not be closed and the address cannot be removed
+      // either. One of the two is enough to stop traffic, and a kernel timeout takes care of the
+      // other.
       do throws(HostNetworkError) { try kernel.remove(entry) } catch {
         if !isFenced { failure = error }
       }
     }
-    if let failure { throw ReleaseError(reason: failure) }
+    if let failure { throw AddressReleaseError(reason: failure) }
   }
 }

@@ -5,21 +5,24 @@ import NetworkTypes
 /// The network operations that `GuardPolicy` needs: the kernel in production, a fake in tests. Each
 /// call returns after the kernel's acknowledgement.
 protocol HostNetwork: AnyObject {
-  /// CLOCK_BOOTTIME.
+  /// Returns the current time on CLOCK_BOOTTIME.
   func now() -> Instant
-  /// Installs a closed fence, ensures that the address is absent, and starts monitoring the
-  /// network.
+  /// Installs the address's nftables fence in the closed (blocking) state, ensures that the address
+  /// is not configured on this host, and starts monitoring the network.
   func prepare(_ entry: GuardHello.InterfaceAddress, for hello: GuardHello) throws(HostNetworkError)
     -> GuardedAddressStatus
-  /// Removes all addresses, then their fences. Best effort: anything left is fenced or expires.
+  /// Removes all addresses, then their nftables fences. Failures are ignored, because an address
+  /// that remains is either blocked by its fence or expires in the kernel.
   func tearDown()
   func hasCarrier(_ entry: GuardHello.InterfaceAddress) -> Bool
-  /// Adds the address for the hello's lifetime, or renews it.
+  /// Adds the address to its interface with the lifetime from `GuardHello.lifetimeSeconds`. If the
+  /// address is already there, restarts that lifetime.
   func addOrRenew(_ entry: GuardHello.InterfaceAddress) throws(HostNetworkError)
-  /// Removes the address; one that is gone already is removed.
+  /// Removes the address from its interface. Also succeeds if the address is already gone.
   func remove(_ entry: GuardHello.InterfaceAddress) throws(HostNetworkError)
-  /// Opens the fence until the deadline, first reinstalling any removed rules. Returns false,
-  /// leaving it closed, if that was too late. An address without a fence is always open.
+  /// Opens the nftables fence, letting the address's traffic pass until the deadline. Missing rules
+  /// are reinstalled first. Returns false and leaves the fence closed if it could not be opened in
+  /// time. An address that has no fence always counts as open.
   func open(_ entry: GuardHello.InterfaceAddress, until: Instant) throws(HostNetworkError) -> Bool
   func closeFence(_ entry: GuardHello.InterfaceAddress) throws(HostNetworkError)
   /// Reinstalls the fence and the forwarding rules if another program has removed them. The fence
@@ -33,11 +36,13 @@ protocol HostNetwork: AnyObject {
   /// Replaces the rules that forward a port of the address; nil removes them.
   func forward(_ forwarding: PortForwardingRule?, at entry: GuardHello.InterfaceAddress)
     throws(HostNetworkError)
-  /// Resets what connections of this host the address still has. Best effort.
+  /// Resets this host's remaining TCP connections on the address. Best effort.
   func resetConnections(of entry: GuardHello.InterfaceAddress)
-  /// Replaces the stored release notice and the sockets passed with it.
+  /// Replaces the stored release notice (the message that vipguard sends to the node's peers if
+  /// kvnode dies) and the sockets on which to send it.
   func storeReleaseNotice(_ bytes: [UInt8])
-  /// Best effort: a peer that misses the notice waits for the lease to expire.
+  /// Tells the node's peers that the addresses have been released. Best effort: a peer that misses
+  /// the notice waits for the lease to expire.
   func sendReleaseNotice()
   func discardReleaseNotice()
   /// Sends tickle ACKs to the previous holder's clients. Best effort.
@@ -55,11 +60,12 @@ struct HostNetworkError: Error, CustomStringConvertible {
 enum HostNetworkEvent: Hashable, Sendable {
   case carrierLost(interface: String)
   case carrierRestored(interface: String)
-  /// The interface was removed with its fence and address. A new one of the same name needs a new
-  /// handshake.
+  /// The interface was deleted, and the address and its fence rules went with it. If an interface
+  /// of the same name is created, kvnode must repeat the handshake to use it.
   case interfaceGone(String)
   /// Somebody else on this host removed the address.
   case addressRemoved(IPAddress)
-  /// A frame says that this hardware address, which is not the interface's own, has the address.
+  /// An ARP or neighbor discovery frame shows that the IP address is in use by the given MAC
+  /// address, which is not this interface's own.
   case claimed(IPAddress, by: HardwareAddress)
 }

@@ -5,7 +5,8 @@ import GuardProtocol
 import LinuxNetwork
 import NetworkTypes
 
-/// The kernel of this host, through rtnetlink, nf_tables and packet sockets.
+/// The production `HostNetwork`, which controls the Linux kernel through rtnetlink, nf_tables and
+/// packet sockets.
 final class LinuxHostNetwork: HostNetwork {
   /// The kernel resources of one guarded address.
   private final class AddressState {
@@ -13,9 +14,11 @@ final class LinuxHostNetwork: HostNetwork {
     let lifetime: UInt32
     let interface: NetworkInterface
     let lease: AddressLease
-    /// Nil if the kernel does not support the fence.
+    /// The nftables rules that block the address's traffic when there is no valid lease. Nil if the
+    /// kernel does not support them.
     var fence: AddressFence?
-    /// The deadline of the last opening; nil while the fence is closed.
+    /// The time until which the fence lets the address's traffic pass; nil while the fence is
+    /// closed.
     var openUntil: Instant?
     let neighbors: NeighborDiscoverySocket
     let monitor: InterfaceMonitor
@@ -43,20 +46,23 @@ final class LinuxHostNetwork: HostNetwork {
   }
 
   private let enforcesLeases: Bool
-  private let noticeSockets: ReleaseNoticeSockets
+  private let noticeSockets: ReleaseNoticePeerSockets
   private let nftSocket: NFTablesSocket
   private var states: [AddressState] = []
-  private var releaseNotice: ReleaseNotice?
-  private var receivedSockets: [PassedSocket] = []
+  private var releaseNotice: AddressReleaseNotice?
+  private var receivedSockets: [ReceivedSocketDescriptor] = []
   /// Events that were read but not yet returned by `events()`.
   private var pending: [HostNetworkEvent] = []
 
-  /// - Parameter enforcesLeases: false in negative-control tests, which disables the fence, address
-  ///   expiry and probing without informing kvnode.
-  /// - Parameter noticeSockets: shared by all connections of one node.
-  /// - Parameter nftSocket: shared by all connections of one guard.
+  /// - Parameter enforcesLeases: false only in negative-control tests, which check that the test
+  ///   harness detects an unsafe setup. Passing false disables the nftables fence, address expiry
+  ///   and conflict probing without informing kvnode.
+  /// - Parameter noticeSockets: the sockets for release notices, shared by all connections of one
+  ///   node.
+  /// - Parameter nftSocket: the nftables socket, shared by all connections of one vipguard process.
   init(
-    enforcesLeases: Bool = true, noticeSockets: ReleaseNoticeSockets = ReleaseNoticeSockets(),
+    enforcesLeases: Bool = true,
+    noticeSockets: ReleaseNoticePeerSockets = ReleaseNoticePeerSockets(),
     nftSocket: NFTablesSocket = NFTablesSocket()
   ) {
     self.enforcesLeases = enforcesLeases
@@ -64,10 +70,10 @@ final class LinuxHostNetwork: HostNetwork {
     self.nftSocket = nftSocket
   }
 
-  /// To poll(2) for POLLIN.
+  /// The descriptors that the event loop must monitor for readability (POLLIN).
   var descriptors: [Int32] { states.flatMap { [$0.neighbors.descriptor, $0.monitor.descriptor] } }
 
-  /// What has happened since the last call, oldest first within one source.
+  /// Returns the events since the last call. Events from the same source are ordered oldest first.
   func events() -> [HostNetworkEvent] {
     for state in states {
       read(state.monitor, of: state)
@@ -84,16 +90,18 @@ final class LinuxHostNetwork: HostNetwork {
     _ entry: GuardHello.InterfaceAddress, for hello: GuardHello
   ) throws(HostNetworkError) -> GuardedAddressStatus {
     do throws(NetworkError) {
-      // Remove a leftover address before touching its fence, so that it is never unfenced.
+      // Remove a leftover address before changing its fence (the nftables rules that block its
+      // traffic), so that the address never exists without the fence.
       if try AddressLease.removeLeftovers(of: entry.address) {
         logLine("removed \(entry.address), left over from a previous vipguard process")
       }
-      _ = try? ForwardingTable(for: entry.address).install(nil, by: nftSocket)
+      _ = try? LoadBalancerNFTable(for: entry.address).install(nil, by: nftSocket)
       try AddressPreflightCheck.validate(entry)
       let interface = try NetworkInterface.named(entry.interface)
       let monitor = try InterfaceMonitor(for: entry.address, on: interface)
       let (fence, reason) = try installFence(entry.address, on: interface)
-      // Closing a packet socket takes 10 ms and more, for which other addresses cannot wait.
+      // Close the packet socket in the background. Closing one takes 10 ms or more, which is too
+      // long to block the handling of other addresses.
       let neighbors = try NeighborDiscoverySocket(
         for: entry.address, on: interface, closeDescriptor: { process_close_aside($0) })
       states.append(
@@ -151,14 +159,16 @@ final class LinuxHostNetwork: HostNetwork {
     let state = state(at: entry)
     try mappingErrors(entry) { () throws(NetworkError) in try state.lease.remove() }
     state.isAdded = false
-    // The kernel reports a removal before it acknowledges it: what is there now is our own doing.
+    // Discard the `addressRemoved` event caused by our own removal. The kernel sends that event
+    // before it acknowledges the request, so the event is already queued.
     read(state.monitor, of: state)
     pending.removeAll { $0 == .addressRemoved(entry.address) }
   }
 
   func open(_ entry: GuardHello.InterfaceAddress, until: Instant) throws(HostNetworkError) -> Bool {
     let state = state(at: entry)
-    // A renewal skips the check, because it fails if the table is gone.
+    // Check for missing nftables rules only when opening a closed fence. A lease renewal needs no
+    // such check, because the renewal itself fails if the table is gone.
     let isClaim = state.openUntil == nil
     state.openUntil = nil
     let isOpen = try retryingAfterFlush(entry) { (isRetry) throws(NetworkError) in
@@ -179,12 +189,14 @@ final class LinuxHostNetwork: HostNetwork {
     }
   }
 
-  /// - Returns: whether the fence was reinstalled. It is closed then.
+  /// - Returns: whether the fence was reinstalled. A reinstalled fence starts closed, blocking the
+  ///   address's traffic.
   private func reinstallMissingRules(of state: AddressState) throws(NetworkError) -> Bool {
     let address = state.entry.address
     let lacksFence = state.fence?.isIntact == false
     if lacksFence {
-      // A new one, because an interface that the old one covered may no longer exist.
+      // Build a new fence instead of reinstalling the old one, which may refer to an interface that
+      // no longer exists.
       let fence = try AddressFence(for: address, on: state.interface, by: nftSocket)
       try fence.install()
       state.fence = fence
@@ -198,7 +210,8 @@ final class LinuxHostNetwork: HostNetwork {
     return lacksFence
   }
 
-  /// Repeats `body`, passing true, while it fails because a table has disappeared.
+  /// Runs `body`, and retries it with `isRetry` set to true when it fails because an nftables table
+  /// has been deleted.
   private func retryingAfterFlush(
     _ entry: GuardHello.InterfaceAddress, _ body: (_ isRetry: Bool) throws(NetworkError) -> Bool
   ) throws(HostNetworkError) -> Bool {
@@ -221,7 +234,8 @@ final class LinuxHostNetwork: HostNetwork {
   }
 
   func probe(_ entry: GuardHello.InterfaceAddress) {
-    // A probe would find the stale holder and defeat the negative control.
+    // Do not probe in negative-control tests. A probe would detect the stale holder of the address,
+    // and so prevent the duplicate address that those tests must produce.
     guard enforcesLeases else { return }
     attempt("probe") { () throws(NetworkError) in try state(at: entry).neighbors.probe() }
   }
@@ -230,7 +244,7 @@ final class LinuxHostNetwork: HostNetwork {
     throws(HostNetworkError)
   {
     let state = state(at: entry)
-    let table = ForwardingTable(for: entry.address)
+    let table = LoadBalancerNFTable(for: entry.address)
     if forwarding != nil, state.fence == nil {
       throw HostNetworkError("a load balancer needs the nftables fence, which this kernel lacks")
     }
@@ -244,7 +258,7 @@ final class LinuxHostNetwork: HostNetwork {
   private func install(_ forwarding: PortForwardingRule?, at state: AddressState)
     throws(NetworkError)
   {
-    let table = try ForwardingTable(for: state.entry.address).install(forwarding, by: nftSocket)
+    let table = try LoadBalancerNFTable(for: state.entry.address).install(forwarding, by: nftSocket)
     state.balancer = if let forwarding, let table { (forwarding, table) } else { nil }
   }
 
@@ -252,7 +266,8 @@ final class LinuxHostNetwork: HostNetwork {
     do throws(NetworkError) {
       try TCPConnections.reset(to: entry.address)
     } catch {
-      // Without kernel support, clients see only the resets from kvnode or from its exit.
+      // If the kernel cannot reset connections on request, clients get a reset only when kvnode
+      // sends one itself or exits.
       if case .unsupported = error { return }
       logLine("cannot reset the connections of \(entry.address): \(error.message)")
     }
@@ -264,7 +279,7 @@ final class LinuxHostNetwork: HostNetwork {
 
   func storeReleaseNotice(_ bytes: [UInt8]) {
     noticeSockets.sockets = receivedSockets
-    releaseNotice = ReleaseNotice(bytes, to: noticeSockets)
+    releaseNotice = AddressReleaseNotice(bytes, to: noticeSockets)
     receivedSockets = []
   }
 
@@ -272,8 +287,9 @@ final class LinuxHostNetwork: HostNetwork {
 
   func discardReleaseNotice() { releaseNotice = nil }
 
-  /// Sockets that came with a packet; those of a packet that asks for none are closed.
-  func received(_ sockets: [PassedSocket]) { receivedSockets = sockets }
+  /// Stores the sockets that kvnode passed along with its latest packet. They are closed if the
+  /// request in that packet does not use them.
+  func received(_ sockets: [ReceivedSocketDescriptor]) { receivedSockets = sockets }
 
   private func state(at entry: GuardHello.InterfaceAddress) -> AddressState {
     guard let state = states.first(where: { $0.entry == entry }) else {
@@ -310,8 +326,8 @@ final class LinuxHostNetwork: HostNetwork {
     }
   }
 
-  /// After lost events, re-reads the link state and reports the address as removed, which re-adds
-  /// it.
+  /// Recovers from lost netlink events. Reads the link state again and reports the address as
+  /// removed, so that `GuardPolicy` adds the address again.
   private func resynchronize(at state: AddressState) {
     guard let interface = try? NetworkInterface.named(state.entry.interface),
       interface.index == state.interface.index
@@ -332,8 +348,9 @@ final class LinuxHostNetwork: HostNetwork {
         case .claimed(let hardware):
           pending.append(.claimed(state.entry.address, by: hardware))
         case .probed(let hardware):
-          // The host may be about to claim the address (RFC 5227). Log it once, because a monitor
-          // may probe a hundred times a second.
+          // Another host is probing for the address and may be about to use it (RFC 5227). Log
+          // repeated probes from the same host only once, because a monitoring tool may probe a
+          // hundred times a second.
           guard state.lastProber != hardware else { break }
           state.lastProber = hardware
           logLine(

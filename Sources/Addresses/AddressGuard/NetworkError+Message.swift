@@ -27,7 +27,7 @@ extension NetworkError {
     defer { if_freenameindex(list) }
     var names: [String] = []
     var next = list
-    // More would fill the line.
+    // List at most eight interface names, to keep the error message short.
     while names.count < 8, next.pointee.if_index != 0, let name = next.pointee.if_name {
       names.append(String(cString: name))
       next += 1

@@ -1,7 +1,7 @@
 import CProcess
 import Glibc
 
-/// One Unix socket that keeps packets apart (SOCK_SEQPACKET, unix(7)), not blocking.
+/// A non-blocking Unix socket that preserves message boundaries (SOCK_SEQPACKET, unix(7)).
 final class SeqPacketSocket {
   let descriptor: Int32
 
@@ -9,8 +9,8 @@ final class SeqPacketSocket {
 
   deinit { close(descriptor) }
 
-  /// Listens at a path that only `owner` and root may connect to. A socket that a crash left there
-  /// is replaced, one that answers is not.
+  /// Listens at a path that only `owner` and root may connect to. A stale socket file left by a
+  /// crash is replaced. A socket on which another process still listens is not replaced.
   static func listen(at path: String, owner: uid_t) throws(SystemError) -> SeqPacketSocket {
     let address = try Self.address(path)
     let probe = try make()
@@ -19,7 +19,8 @@ final class SeqPacketSocket {
     }
     unlink(path)
     if let slash = path.lastIndex(of: "/"), slash != path.startIndex {
-      // One that is there already is as good; a missing one that cannot be made fails the bind.
+      // Ignore the result of `mkdir`. An existing directory is fine, and if the directory cannot be
+      // created, `bind` fails later.
       mkdir(String(path[..<slash]), 0o755)
     }
     let listener = try make()
@@ -52,24 +53,26 @@ final class SeqPacketSocket {
   }
 
   enum ReceiveResult {
-    /// With the sockets that came along.
-    case packet(ArraySlice<UInt8>, [PassedSocket])
+    /// A packet's bytes, and any socket descriptors that were passed with it.
+    case packet(ArraySlice<UInt8>, [ReceivedSocketDescriptor])
     case wouldBlock
     case closed
   }
 
-  /// The next packet, into `buffer`; one that is longer than that counts as the end.
+  /// Reads the next packet into `buffer`. A packet that does not fit is treated as the end of the
+  /// connection.
   func receive(into buffer: inout [UInt8]) -> ReceiveResult {
     let capacity = buffer.count
     var passed = [Int32](repeating: -1, count: Int(process_passed_most))
     var found: Int32 = 0
     let count = process_receive_passed(descriptor, &buffer, capacity, &passed, &found)
-    let sockets = passed.prefix(Int(found)).map { PassedSocket($0) }
+    let sockets = passed.prefix(Int(found)).map { ReceivedSocketDescriptor($0) }
     if count > 0, count <= capacity { return .packet(buffer[..<count], sockets) }
     return count == -Int(EAGAIN) || count == -Int(EINTR) ? .wouldBlock : .closed
   }
 
-  /// Sends one packet whole; false when the other end is gone or takes nothing.
+  /// Sends one complete packet without blocking. Returns false if the peer has disconnected or the
+  /// socket's buffer is full.
   func send(_ packet: [UInt8]) -> Bool {
     let flags = Int32(MSG_NOSIGNAL | MSG_DONTWAIT)
     return Glibc.send(descriptor, packet, packet.count, flags) == packet.count

@@ -4,7 +4,7 @@ import Glibc
 package struct SystemError: Error, CustomStringConvertible {
   package let description: String
 
-  /// - Parameter operation: the call and its subject.
+  /// - Parameter operation: the name of the failed call and what it was applied to, such as a path.
   init(_ operation: String, code: Int32 = errno) {
     description = "\(operation): \(String(cString: strerror(code)))"
   }

@@ -70,7 +70,7 @@ extension GuardReply {
       self = .ready(statuses)
     case .unusable: self = .unusable(try reader.readText(limit: Limits.textBytes))
     case .claimed: self = .claimed(try reader.readTerm())
-    case .refused: self = .refused(try reader.readTerm(), try GuardRejection(from: &reader))
+    case .refused: self = .refused(try reader.readTerm(), try AddressClaimRejection(from: &reader))
     case .released: self = .released(try reader.readTerm())
     case .lost: self = .lost(try reader.readTerm(), try AddressLossReason(from: &reader))
     case .announced:
@@ -109,7 +109,7 @@ extension GuardedAddressStatus {
   }
 }
 
-extension GuardRejection {
+extension AddressClaimRejection {
   func write(to writer: inout ByteWriter) {
     switch self {
     case .staleTerm(let known):

@@ -6,20 +6,20 @@ package import RaftTypes
 package enum GuardReply: Hashable, Sendable {
   /// The handshake succeeded. Carries one status per address, in handshake order.
   case ready([GuardedAddressStatus])
-  /// The guard cannot serve the request, for this reason, and closes the connection.
+  /// vipguard cannot serve the request and closes the connection. The string gives the reason.
   case unusable(String)
   /// The claim for the given term succeeded, and this host now holds the addresses.
   case claimed(Term)
-  /// The claim for that term was rejected.
-  case refused(Term, GuardRejection)
-  /// The addresses held in that term or any earlier one have been released.
+  /// vipguard rejected kvnode's request to acquire the addresses in the given Raft term.
+  case refused(Term, AddressClaimRejection)
+  /// The addresses acquired in the given Raft term, or in any earlier term, have been released.
   case released(Term)
   /// The addresses were lost without a release request.
   case lost(Term, AddressLossReason)
-  /// The addresses of that term were announced on the network at this time.
+  /// The addresses acquired in the given Raft term were announced by ARP or NDP at the given time.
   case announced(Term, at: Instant)
-  /// Whether all the addresses' interfaces have carrier. Sent on a change, and after `ready` if
-  /// false.
+  /// Whether the interfaces of all addresses have carrier. vipguard sends this whenever the value
+  /// changes, and also right after `ready` if there is no carrier.
   case carrier(Bool)
   /// The host with this MAC address claims one of the addresses.
   case conflict(IPAddress, HardwareAddress)
@@ -49,13 +49,13 @@ package enum GuardFencingTier: Hashable, Sendable {
 }
 
 /// Why a claim was refused.
-package enum GuardRejection: Hashable, Sendable {
+package enum AddressClaimRejection: Hashable, Sendable {
   /// The address was already claimed in term `known`, by a more recent leader.
   case staleTerm(known: Term)
   /// The lease deadline passed before vipguard could unblock traffic to the address.
   case late
-  /// Another host is using the address and cannot be a previous holder whose lease is still
-  /// running.
+  /// The host with this MAC address is using the IP address. The conflict cannot be explained by a
+  /// previous holder whose lease has not expired yet.
   case conflict(HardwareAddress)
   /// This host lacks a prerequisite, described by the message.
   case unavailable(String)
@@ -65,13 +65,14 @@ package enum GuardRejection: Hashable, Sendable {
 package enum AddressLossReason: Hashable, Sendable {
   /// The link went down, or the interface is gone.
   case carrier
-  /// Another program keeps removing the address, or has removed the fence.
+  /// Another program keeps removing the address, or has removed its fence (the nftables rules that
+  /// enforce the lease).
   case deleted
   /// The lease ended without a renewal.
   case expired
 }
 
-extension GuardRejection: CustomStringConvertible {
+extension AddressClaimRejection: CustomStringConvertible {
   package var description: String {
     switch self {
     case .staleTerm(let known): "the address was already claimed in term \(known.number)"

@@ -9,21 +9,27 @@ package import RaftTypes
 package enum GuardRequest: Hashable, Sendable {
   /// The handshake for the VIP, sent once. The reply is `ready` or `unusable`.
   case hello(GuardHello)
-  /// The handshake for a service address, on its own connection. The guard accepts only addresses
-  /// in its configured networks.
+  /// The handshake for a service address (a floating IP other than the cluster's VIP). Each service
+  /// address has its own connection. vipguard accepts only addresses within its configured
+  /// networks.
   case serve(GuardHello)
   /// Probe for address conflicts now, so that the next claim need not wait for a probe.
   case probe
-  /// Claim the addresses until the deadline. The reply is `claimed` or `refused`.
+  /// Bring the addresses up on this host for the given Raft term, with a lease that ends at
+  /// `until`. The reply is `claimed` or `refused`.
   case claim(Term, until: Instant)
-  /// Extend that term's lease after a quorum acknowledgement. There is no reply.
+  /// Extend the address lease of the given Raft term. kvnode sends this after a quorum
+  /// acknowledgement. There is no reply.
   case renew(Term, until: Instant)
   /// Release immediately. The reply is `released`, even if nothing was held.
   case release(Term)
-  /// Announce the addresses of that term again. The only reply is `announced`.
+  /// Repeat the ARP or NDP announcement of the addresses acquired in the given Raft term. The only
+  /// possible reply is `announced`.
   case announce(Term)
-  /// Bytes to append to each peer socket passed with this packet if kvnode dies while holding an
-  /// address. The guard then closes the sockets. Replaces the previous notice. There is no reply.
+  /// Store a message that tells the node's peers that its addresses were released, replacing any
+  /// earlier message. kvnode passes its peer sockets along with this packet. If kvnode dies while
+  /// holding an address, vipguard writes the bytes to each socket and then closes the sockets.
+  /// There is no reply.
   case releaseNotice([UInt8])
   /// Send tickle ACKs to reset the previous holder's connections. There is no reply.
   case tickle([Flow])

@@ -1,8 +1,8 @@
 /// Message size limits. Both ends run on one host and are built together; the limits keep a bug in
 /// one from exhausting the other's memory.
 package enum Limits {
-  /// The only supported protocol version. A guard left running across an upgrade uses it to reject
-  /// an incompatible kvnode.
+  /// The only supported protocol version. If vipguard keeps running during an upgrade, the version
+  /// lets it reject an incompatible new kvnode.
   static let version: UInt8 = 1
   /// Maximum number of addresses in one handshake. A cluster typically has one VIP, or one per IP
   /// version; eight allows for several networks and keeps replies small.
@@ -14,13 +14,17 @@ package enum Limits {
   static let textBytes = 512
   /// Maximum connections per `tickle` packet. Longer lists are split.
   package static let flows = 1024
-  /// Maximum size of a release notice, which is one peer frame.
+  /// The maximum size of a release notice, the message that vipguard sends to a node's peers when
+  /// kvnode dies. A notice is one frame of the peer protocol.
   package static let releaseNoticeBytes = 256
-  /// Maximum recipients of a release notice; more than a cluster has voters.
+  /// The maximum number of peer sockets to which vipguard sends a release notice when kvnode dies.
+  /// This exceeds the number of voters in a cluster.
   package static let releaseNoticeSockets = 32
-  /// Maximum request size: `flows` IPv6 flows of 37 bytes each, plus the header.
+  /// The maximum request size. It fits the largest `tickle` request: a header and `Limits.flows`
+  /// IPv6 connections of 37 bytes each.
   package static let requestBytes = 40 << 10
-  /// Maximum reply size: `addresses` statuses, each with an error message.
+  /// The maximum reply size. It fits a `ready` reply with a status and an error message for each of
+  /// `Limits.addresses` addresses.
   package static let replyBytes = 8 << 10
   /// The allowed range of an address's kernel lifetime. The kernel counts whole seconds and may
   /// expire an address 0.36 s late. The minimum is 2 because on a slow machine a one-second

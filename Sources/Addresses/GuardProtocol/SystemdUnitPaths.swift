@@ -1,5 +1,6 @@
-/// The runtime paths for a systemd unit that follows a service address. They are shared by kvnode,
-/// systemd and the vipguard process that supervises the unit.
+/// The runtime paths for a systemd unit that runs only on the node that currently holds a service
+/// address (a floating IP). The paths are shared by kvnode, systemd and the vipguard process that
+/// supervises the unit.
 package enum SystemdUnitPaths {
   private static let directory = "/run/quoin-units"
 

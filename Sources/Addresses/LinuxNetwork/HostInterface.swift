@@ -18,7 +18,8 @@ package enum HostInterface {
         let mask = entry.ifa_netmask.flatMap(bytes), !own.isLoopback, own.family == address.family
       else { continue }
       let length = mask.reduce(0) { $0 + $1.nonzeroBitCount }
-      // Skip /32 and /128 entries, which may be other service addresses.
+      // Skip /32 and /128 entries. They describe no subnet, and may be floating IPs that Quoin
+      // added.
       guard length < mask.count * 8, let network = IPNetwork(own, length: length),
         network.contains(address)
       else { continue }
@@ -27,7 +28,8 @@ package enum HostInterface {
     return nil
   }
 
-  /// Whether an interface has this address. Unlike bind(2), this ignores `ip_nonlocal_bind`.
+  /// Whether the address is configured on an interface of this host. Testing with bind(2) would be
+  /// unreliable, because the `ip_nonlocal_bind` sysctl allows binding to any address.
   package static func isAssigned(_ address: IPAddress) -> Bool {
     var first: UnsafeMutablePointer<ifaddrs>?
     guard getifaddrs(&first) == 0, let first else { return false }

@@ -22,24 +22,26 @@ enum Limits {
   /// Maximum number of ARP or NDP frames processed per read, so that a flood cannot delay lease
   /// renewals. 64 frames take less than a millisecond.
   static let maxFramesPerRead = 64
-  /// Maximum number of netlink event datagrams processed per read. The socket buffer (208 KiB)
-  /// holds a few hundred, so one read drains it even while more arrive.
+  /// The maximum number of netlink event datagrams processed in one batch. The socket buffer (208
+  /// KiB) holds only a few hundred, so one batch empties the buffer even while more events arrive.
   static let maxEventsPerRead = 1024
   /// Maximum number of TCP connections listed per call. The VIP holder sends the list to its
   /// followers; 65,536 IPv4 connections take 768 KiB.
   static let maxFlows = 65_536
   /// Maximum number of interfaces per nftables chain (the kernel's NFT_NETDEVHOOK_MAX).
   static let maxInterfaces = 256
-  /// Maximum time for which one renewal opens the fence. Leases are shorter than a minute, so a
-  /// later deadline means that the caller used the wrong clock.
+  /// The longest time for which one lease renewal lets traffic pass the nftables fence. Leases are
+  /// shorter than a minute, so a later deadline means that the caller used the wrong clock.
   static let maxOpenDuration = TimeSpan.seconds(60)
   /// The number of recent netlink call latencies kept, enough to compute a 99.9th percentile.
   static let latencySamples = 1000
-  /// Maximum time deducted from a lease to allow for netlink call latency, which is normally about
-  /// 0.1 ms. Without this cap, one stalled call could use up the short leases of an 80 ms election
-  /// timeout for the next 1,000 calls. `AddressFence.open(until:)` detects slower calls separately.
+  /// The maximum time deducted from a lease to allow for netlink call latency, which is normally
+  /// about 0.1 ms. Without this cap, one stalled call would inflate the deduction for the next
+  /// 1,000 calls. With an 80 ms election timeout, the deduction could then exceed the whole lease.
+  /// `AddressFence.open(until:)` separately detects calls that are slower than the cap.
   static let maxCallAllowance = TimeSpan.milliseconds(20)
-  /// Calls made to measure latency before the fence first opens; about 2 ms in total.
+  /// The number of netlink calls that `AddressFence.install` makes to get an initial latency
+  /// estimate. They take about 2 ms in total.
   static let calibrationCalls = 16
   /// Maximum attempts to open the fence. An attempt that took too long is retried with a fresh
   /// clock reading; after three, the host is considered too slow to enforce the deadline.

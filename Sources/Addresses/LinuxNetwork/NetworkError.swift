@@ -6,10 +6,11 @@ package enum NetworkError: Error, Hashable, Sendable {
   case noSuchInterface(String)
   /// The interface is not Ethernet, so a VIP cannot be announced on it by ARP or NDP.
   case notEthernet(String)
-  /// The process lacks a capability (capabilities(7)), CAP_NET_RAW for packets and CAP_NET_ADMIN
-  /// for all else: start it with both.
+  /// The process lacks a capability (capabilities(7)). Raw and packet sockets need CAP_NET_RAW, and
+  /// all other operations need CAP_NET_ADMIN. Start the process with both.
   case notPermitted(operation: String)
-  /// The kernel lacks this feature. Fall back to a weaker fencing tier.
+  /// The kernel lacks the named feature. The caller should fall back to a weaker way of enforcing
+  /// address leases.
   case unsupported(String)
   /// Another program configured the address on the interface with this index (`ip -o address`).
   case addressTaken(interface: Int32)

@@ -28,7 +28,8 @@ package struct NetworkInterface: Hashable, Sendable {
       hasCarrier: link.hasCarrier)
   }
 
-  /// The loopback interface, on which the fence can be tested harmlessly.
+  /// Returns the loopback interface, on which the nftables rules of `AddressFence` can be tested
+  /// harmlessly.
   static func loopback() throws(NetworkError) -> NetworkInterface {
     let index = if_nametoindex("lo")
     guard index != 0, let zeroMAC = HardwareAddress(bytes: [0, 0, 0, 0, 0, 0] as [UInt8]) else {

@@ -1,11 +1,12 @@
 package import ClientProtocol
 package import Determinism
 
-/// The fencing that this host can enforce for the VIP, and the resulting lease durations.
+/// How this host stops serving the virtual IP (VIP) when its lease ends, and the lease durations
+/// that follow from that mechanism.
 package struct AddressLeasePolicy: Hashable, Sendable {
   package let tier: FencingTier
-  /// The VIP lease duration, measured from when the leader sent the latest heartbeat round that a
-  /// quorum acknowledged.
+  /// The duration of the VIP lease. The lease starts at the send time of the leader's latest
+  /// quorum-acknowledged heartbeat.
   package let lease: TimeSpan
   /// How long after the last quorum acknowledgement the host may still serve the VIP, even if its
   /// processes crash or freeze.
@@ -17,11 +18,14 @@ package struct AddressLeasePolicy: Hashable, Sendable {
     self.linger = linger
   }
 
-  /// Derives the policy for a fencing tier.
+  /// Derives the policy from the fencing tier, which is the mechanism that stops this host from
+  /// serving an expired VIP.
   ///
-  /// The lease is the minimum election timeout less clock drift, so a normally elected successor
-  /// need not wait.
-  /// - Parameter lifetime: the kernel's address lifetime, which may expire up to 1.3 s late.
+  /// The lease lasts for the minimum election timeout minus an allowance for clock drift. It has
+  /// therefore already expired when a new leader wins a normal election, and that leader need not
+  /// wait.
+  /// - Parameter lifetime: the address's lifetime in the kernel. The kernel may remove the address
+  ///   up to 1.3 s late.
   package init(_ tier: FencingTier, minElectionTimeout: TimeSpan, lifetime: TimeSpan = .seconds(2))
   {
     let lease = minElectionTimeout.shortened
@@ -34,8 +38,9 @@ package struct AddressLeasePolicy: Hashable, Sendable {
     self.init(tier: tier, lease: lease, linger: linger)
   }
 
-  /// Whether a claim must wait for all earlier leases to expire. False if the kernel or an
-  /// operator's command already guarantees a single holder.
+  /// Whether a new leader must wait for all earlier VIP leases to expire before acquiring the VIP.
+  /// False if the kernel or an operator-supplied command already guarantees that only one node has
+  /// the VIP.
   package var waitsForPreviousHolder: Bool {
     switch tier {
     case .gate, .lifetime: true

@@ -1,4 +1,5 @@
-/// Receives progress updates from a long-running operation, and reports user interruptions to it.
+/// Receives progress updates from a long-running operation, and lets the operation check whether
+/// the user has interrupted it.
 package protocol ProgressMonitor: Sendable {
   /// Reports progress. It is called often, so `text` is evaluated only if it is shown.
   /// - Parameter share: how much is done, from 0 to 1; nil if that is unknown.
@@ -16,7 +17,7 @@ package protocol ProgressMonitor: Sendable {
 }
 
 /// Ignores progress, and never interrupts.
-package struct SilentMonitor: ProgressMonitor {
+package struct NoOpProgressMonitor: ProgressMonitor {
   package init() {}
 
   package var isInterrupted: Bool { false }

@@ -4,21 +4,21 @@ internal import NIOCore
 /// A benchmark client with one connection, which it reopens after a failure. Confined to its event
 /// loop.
 final class BenchmarkClient {
-  enum Outcome: Equatable {
+  enum RequestOutcome: Equatable {
     case done, missing, busy, lost
     case refused(reason: String?)
   }
 
   private let plan: BenchmarkPlan
   private let loop: any EventLoop
-  private let driver: BenchmarkDriver
+  private let driver: BenchmarkLoadGenerator
   private var connection: Connection?
   /// The index of the current endpoint. It advances after a connection failure.
   private var endpoint = 0
   /// The send time of the in-flight request, or nil if there is none.
   private var sent: NIODeadline?
 
-  init(_ plan: BenchmarkPlan, number: Int, on loop: any EventLoop, driver: BenchmarkDriver) {
+  init(_ plan: BenchmarkPlan, number: Int, on loop: any EventLoop, driver: BenchmarkLoadGenerator) {
     self.plan = plan
     self.loop = loop
     self.driver = driver
@@ -84,7 +84,7 @@ final class BenchmarkClient {
       }
   }
 
-  private func finish(_ outcome: Outcome, isPut: Bool, due: NIODeadline) {
+  private func finish(_ outcome: RequestOutcome, isPut: Bool, due: NIODeadline) {
     sent = nil
     driver.record(outcome, isPut: isPut, due: due)
     switch outcome {

@@ -22,11 +22,11 @@ package struct BenchmarkPlan: Sendable {
 
   package var work = Workload.put
   package var length = StopCondition.requests(0)
-  /// The open-loop rate in requests per second. If nil, each connection sends its next request
-  /// after its reply.
+  /// The fixed rate at which requests are scheduled, per second (open-loop mode). If nil, each
+  /// connection sends its next request when the previous one has been answered.
   package var rate: Double?
-  /// With `rate`, whether a request that finds all connections busy is dropped instead of sent
-  /// late.
+  /// Whether a request is dropped, instead of sent late, if all connections are busy at its
+  /// scheduled time. Applies only if `rate` is set.
   package var dropsLateRequests = false
   package var connections = 1
   /// The number of additional connections that stay open without sending requests.

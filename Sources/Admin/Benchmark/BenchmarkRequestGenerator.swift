@@ -11,7 +11,8 @@ struct BenchmarkRequestGenerator {
   private var nextKey: Int
   private let keyStride: Int
 
-  /// - Parameter first: The first key index of a `fill` workload, which advances by `stride`.
+  /// - Parameter first: In a `fill` workload, the index of the first key to write. The index grows
+  ///   by `stride` with each request.
   init(_ plan: BenchmarkPlan, seed: UInt64, first: Int, stride: Int) {
     self.plan = plan
     random = SeededRandom(seed: seed)

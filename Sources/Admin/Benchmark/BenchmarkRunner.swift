@@ -25,7 +25,7 @@ package enum BenchmarkRunner {
       loop.execute {
         let requests = BenchmarkRequestGenerator(
           share, seed: .random(in: .min ... .max), first: number, stride: threads)
-        BenchmarkDriver(share, requests, on: loop, counter: counter, promise: promise).run()
+        BenchmarkLoadGenerator(share, requests, on: loop, counter: counter, promise: promise).run()
       }
       return promise.futureResult
     }

@@ -16,15 +16,18 @@ package struct BenchmarkStatistics: Sendable {
   /// were busy.
   package var notSent: UInt64 = 0
   package var seconds: Double = 0
-  /// The longest time in which an event loop received no response, and when it ended relative to
-  /// the start, in nanoseconds.
+  /// The longest interval in which an event loop received no response, in nanoseconds.
+  /// `longestPauseEnd` is the end of that interval, in nanoseconds since the start of the
+  /// benchmark.
   package var longestPause: UInt64 = 0
   package var longestPauseEnd: UInt64 = 0
   /// Intervals without any response that lasted at least `SystemPauseDetector.minPause`.
   private var pauses: [SystemPauseDetector.Pause] = []
-  /// The longest response gap after subtracting system pauses, in nanoseconds.
+  /// The longest interval without a response, in nanoseconds, not counting time in which the
+  /// benchmark's own machine was stalled.
   package private(set) var longestServerPause: UInt64 = 0
-  /// The longest system pause, in nanoseconds.
+  /// The longest stall of the benchmark's own machine, as measured by `SystemPauseDetector`, in
+  /// nanoseconds.
   package private(set) var longestMachinePause: UInt64 = 0
   /// The maximum latency of the responses in each second, in nanoseconds.
   package var maxLatencyPerSecond: [UInt64] = []
@@ -35,7 +38,8 @@ package struct BenchmarkStatistics: Sendable {
     if pause.length >= SystemPauseDetector.minPause { pauses.append(pause) }
   }
 
-  /// Separates the server's pauses from the time in which the whole system was paused.
+  /// Subtracts the stalls of the benchmark's own machine from each interval without responses, and
+  /// attributes the remainder to the server.
   mutating func attributePauses(to machine: [SystemPauseDetector.Pause]) {
     for pause in pauses {
       let explained = machine.reduce(0) { $0 + $1.overlap(pause) }

@@ -1,6 +1,6 @@
-/// Latencies in nanoseconds, counted in buckets of at most 1/128 of their value (the shape of Gil
-/// Tene's HdrHistogram): recording is a shift and an increment, and every percentile is within 0.8
-/// %.
+/// A histogram of latencies in nanoseconds, modeled on Gil Tene's HdrHistogram. A bucket's width is
+/// at most 1/128 of the values in it, so every percentile is accurate to within 0.8 %. Recording a
+/// value takes only a shift and an increment.
 package struct LatencyHistogram: Equatable {
   private static let precisionBits = 7
   private static let half = 1 << precisionBits
@@ -42,7 +42,9 @@ package struct LatencyHistogram: Equatable {
     return largest
   }
 
-  /// Values below 2^(bits + 1) have a bucket each; above, each doubling has 2^bits buckets.
+  /// Returns the index of the bucket for `value`. Each value below 2^(precisionBits + 1) has its
+  /// own bucket. Above that, each range between two powers of two is divided into 2^precisionBits
+  /// buckets.
   static func bucket(of value: UInt64) -> Int {
     let significant = UInt64.bitWidth - value.leadingZeroBitCount
     let shift = max(0, significant - precisionBits - 1)

@@ -8,7 +8,8 @@ internal import Synchronization
 /// and records late wakeups. As root the threads use real-time priority, so only the hypervisor or
 /// kernel can delay them; otherwise other threads can too.
 final class SystemPauseDetector: Sendable {
-  /// An interval without CPU time or without responses, in nanoseconds of system uptime.
+  /// An interval in which a detector thread got no CPU time, or in which the benchmark received no
+  /// responses. Its bounds are in nanoseconds of system uptime.
   struct Pause: Sendable {
     let from: UInt64
     let until: UInt64

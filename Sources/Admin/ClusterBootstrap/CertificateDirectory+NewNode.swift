@@ -12,8 +12,9 @@ extension CertificateAuthority {
 }
 
 extension CertificateDirectory {
-  /// A placeholder for the membership log index in a node's certificate, used when the real index
-  /// is unknown. It is higher than any real index.
+  /// A node's certificate records the log index of the membership configuration that was current
+  /// when it was issued. This placeholder is recorded if that index is unknown. It is higher than
+  /// any real index.
   package static let unknownMembership = UInt64.max >> 2
 
   /// Issues a new node's certificate, so that it uses TLS from its first start.

@@ -23,12 +23,15 @@ extension ClusterCreation {
     for (path, cluster) in staged where activated.contains(cluster) { try finish(path) }
   }
 
-  /// Activates a node's staged data. Idempotent.
+  /// Moves a node's data from its staging directory into its final place. Idempotent.
   static func finish(_ path: String) throws(CommandFailure) {
     do throws(LogError) {
-      guard let change = try EpochChange.found(on: PosixFileSystem(root: path)) else { return }
-      // Move node.yaml first: a directory with this file but no data marks an activation that must
-      // be finished.
+      guard let change = try RecoveryEpochMigration.found(on: PosixFileSystem(root: path)) else {
+        return
+      }
+      // Move node.yaml out of the staging directory before the data. After a crash, a node
+      // directory that has node.yaml but no data shows that the move was started and must be
+      // finished.
       let file = "\(path)/\(change.prepared)/\(BasicNodeConfiguration.name)"
       guard rename(file, "\(path)/\(BasicNodeConfiguration.name)") == 0 || errno == ENOENT else {
         throw LogError.file(.io(path: file, operation: "rename", code: errno))
@@ -46,7 +49,8 @@ extension ClusterCreation {
   /// nil for an interrupted recovery, which `kvctl recover apply` must finish instead.
   private static func stagedCluster(_ files: PosixFileSystem) throws(CommandFailure) -> ClusterID? {
     do throws(LogError) {
-      guard let change = try EpochChange.found(on: files), try change.stage() == .interrupted,
+      guard let change = try RecoveryEpochMigration.found(on: files),
+        try change.stage() == .interrupted,
         let old = try? LocalCluster.names(in: "\(files.root)/\(change.aside)"), old.isEmpty
       else { return nil }
       return try change.identity().cluster

@@ -11,17 +11,19 @@ package import WriteAheadLog
 
 /// Creates the data directories of a new cluster.
 ///
-/// Every node's data is staged completely in its own directory before the first is activated
-/// (`EpochChange`). An interrupted creation restarts, or is finished if a node was activated. No
-/// directory is renamed, so each may be a mount point.
+/// Each node's data is first written to a staging area inside that node's directory. Only when all
+/// nodes are staged is the data moved into place (see `RecoveryEpochMigration`). An interrupted
+/// creation is completed if any node's data was already moved, and otherwise starts over. The node
+/// directories themselves are never renamed, so they may be mount points.
 ///
-/// A cluster that lost its disks must never come back empty under the old addresses (pitfall 69),
-/// so any data in the directory is rejected, and nothing overrides that.
+/// Creation fails if the directory already contains any data, and no option overrides this. A
+/// cluster that lost its disks must never come back empty under its old addresses (pitfall 69).
 package struct ClusterCreation {
   /// Where a node's data is staged.
   package typealias StagingDirectory = Subdirectory<PosixFileSystem>
 
-  /// The name prefix of a node directory that `kvctl setup --reset` has moved aside.
+  /// The name prefix that `kvctl setup --reset` gives to an old node directory, which it renames
+  /// instead of deleting.
   package static let asidePrefix = "old-"
 
   package let directory: String
@@ -30,7 +32,8 @@ package struct ClusterCreation {
   private let ca: CertificateAuthority?
   private let authentication: InitialAuthentication
 
-  /// Whether authentication is enabled by the first entries of the log, and with which password.
+  /// Whether the new cluster starts with authentication enabled, and with which root password. The
+  /// first entries of the Raft log apply this choice.
   package enum InitialAuthentication {
     case disabled
     /// The password of root is generated and stored as a `RootPassword`.
@@ -57,7 +60,8 @@ package struct ClusterCreation {
     case foreign([String])
   }
 
-  /// Creates the cluster. Throws, without changing anything, unless the directory is free.
+  /// Creates the cluster. Throws, without changing anything, if the directory already contains data
+  /// or unknown files.
   package func run() throws(CommandFailure) {
     let (cluster, members, genesis) = makeGenesis()
     let password: String? =
@@ -184,7 +188,7 @@ package struct ClusterCreation {
     _ node: BasicNodeConfiguration, _ epoch: UInt64,
     _ format: (BasicNodeConfiguration, StagingDirectory) throws(CommandFailure) -> Void
   ) throws(CommandFailure) {
-    let change = EpochChange(PosixFileSystem(root: path(node)), epoch: epoch)
+    let change = RecoveryEpochMigration(PosixFileSystem(root: path(node)), epoch: epoch)
     let staging: StagingDirectory
     do throws(LogError) {
       staging = try change.prepare()
@@ -225,7 +229,7 @@ package struct ClusterCreation {
         permissions: [.ownerReadWrite, .groupRead, .otherRead])
       try file.closeAfter {
         let directory = FilePath(path).removingLastComponent().string
-        Ownership.follow(directory, descriptor: file.rawValue)
+        FileOwnership.follow(directory, descriptor: file.rawValue)
         try file.writeAll(text.utf8)
         guard fsync(file.rawValue) == 0 else { throw Errno(rawValue: errno) }
       }

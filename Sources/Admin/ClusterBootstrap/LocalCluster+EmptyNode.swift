@@ -46,8 +46,9 @@ extension LocalCluster {
     }
   }
 
-  /// Derives a node's configuration from the others. Nil if there are none, or their ports do not
-  /// follow the layout of `cluster init`.
+  /// Derives the configuration of node `id` from those of the other local nodes. Returns nil if
+  /// there are no other nodes, or if their ports are not numbered the way `kvctl cluster init`
+  /// numbers them.
   static func file(_ id: UInt64, like files: [BasicNodeConfiguration]) -> BasicNodeConfiguration? {
     guard (1...UInt64(Limits.localNodes)).contains(id), let first = files.first else { return nil }
     func deriveAddress(_ own: (BasicNodeConfiguration) -> HostPort) -> HostPort? {

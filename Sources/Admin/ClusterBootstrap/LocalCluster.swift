@@ -72,8 +72,9 @@ package struct LocalCluster: Sendable {
     return own + moved.filter { !own.contains($0) }
   }
 
-  /// Whether a node's directory contains anything other than certificates, the lock file and staged
-  /// files. The data need not have a readable identity file.
+  /// Returns whether a node's directory contains data, meaning anything other than certificates,
+  /// the lock file and staged files. Data counts even if the node's identity file is missing or
+  /// unreadable.
   package static func hasData(_ path: String) throws(CommandFailure) -> Bool {
     try !names(in: path).allSatisfy(NodeDirectory.isNonData)
   }
@@ -100,9 +101,9 @@ package struct LocalCluster: Sendable {
     }
   }
 
-  /// Resolves a node's data directory. So that a moved or copied cluster uses its own data,
-  /// `node.data` is ignored if that path no longer exists, or is the node directory from which this
-  /// one was copied.
+  /// Returns a node's data directory. The `node.data` setting is ignored if its path no longer
+  /// exists, or if it points to the original of a copied node directory. This makes a moved or
+  /// copied cluster use its own data.
   private static func data(of directory: String, _ file: BasicNodeConfiguration)
     throws(CommandFailure) -> String
   {

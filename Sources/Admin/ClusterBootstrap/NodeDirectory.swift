@@ -23,7 +23,8 @@ enum NodeDirectory {
   /// The directory that mkfs creates for fsck at the root of an ext2, ext3 or ext4 file system.
   static let lostAndFound = "lost+found"
 
-  /// Whether the entry is a staging directory of `EpochChange`.
+  /// Whether the entry is a temporary directory in which `RecoveryEpochMigration` prepares the data
+  /// for a new recovery epoch (the cluster's generation after a disaster recovery).
   static func isStaging(_ name: String) -> Bool {
     name.hasPrefix("epoch-") && name.hasSuffix(".new")
   }

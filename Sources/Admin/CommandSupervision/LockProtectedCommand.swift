@@ -20,7 +20,8 @@ package struct LockProtectedCommand {
     )
   }
 
-  /// Runs the command and releases the lock. Without a command, holds it until a signal comes.
+  /// Runs the command and then releases the lock. If no command was given, holds the lock until
+  /// kvctl receives a signal.
   /// - Returns: the command's exit status, as a shell reports it.
   package func run() async throws -> Int32 {
     guard !arguments.isEmpty else { return try await hold() }
@@ -70,8 +71,9 @@ package struct LockProtectedCommand {
     lock.lease.renewalError.map { ": \($0.code.rawValue): \($0.message)" } ?? "; see kvctl status"
   }
 
-  /// The time at which the command gets SIGTERM: a quarter of the TTL before the lease can first
-  /// expire. Each renewal postpones it, and it is in the past once the lock is known to be lost.
+  /// The time at which the command gets SIGTERM: a quarter of the TTL before the lease's earliest
+  /// possible expiry. Each lease renewal postpones this time. Once the lock is known to be lost,
+  /// this time is in the past.
   private var terminationTime: ContinuousClock.Instant {
     lock.lease.end - lock.lease.timeToLive / 4
   }
@@ -113,8 +115,9 @@ package struct LockProtectedCommand {
       if let status = command.state.exitStatus {
         let since = exitTime ?? .now
         exitTime = since
-        // Unless a signal stopped the command, give its remaining child processes the grace period.
-        // They may still be flushing output, as in `tee >(gzip > log.gz)`.
+        // The command has exited, but its child processes may still be flushing output, as in `tee
+        // >(gzip > log.gz)`. Terminate them only after the grace period, unless a signal stopped
+        // the command.
         let wasStopped = wasSignaled && status != .exited(0)
         if wasStopped || .now >= since + gracePeriod { terminateLeftovers(of: command) }
       }

@@ -19,8 +19,9 @@ final class RunningCommand {
     state = tree.state
   }
 
-  /// Whether waiting is over: all processes exited, the supervisor died, or the kill timed out.
-  /// Processes may survive in the last two cases.
+  /// Whether the caller can stop polling, because all processes exited, the supervisor process
+  /// died, or the wait after SIGKILL timed out. In the last two cases, some processes may still be
+  /// running.
   var isFinished: Bool {
     state.isGone || state.isAbandoned || killedAt.map { .now > $0 + Limits.killTimeout } == true
   }

@@ -16,7 +16,8 @@ package enum StopSignals {
 
   /// Installs handlers that record the signals instead of terminating the process.
   package static func installHandlers() {
-    // Both lazy statics must be initialized before a signal handler accesses them.
+    // Swift initializes static properties on first use. Access `last` and `ignoresKeystrokes` now,
+    // so that they are not initialized inside a signal handler.
     last.store(0, ordering: .relaxed)
     // Shell scripts start background jobs with SIGINT ignored. In that case, keep ignoring Ctrl-C,
     // but still handle signals sent by kill(1).

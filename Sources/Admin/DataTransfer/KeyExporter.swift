@@ -2,7 +2,7 @@ package import ClientProtocol
 internal import JSONText
 package import KeyValueClient
 
-/// Writes keys and values as NDJSON, which `RecordSource` reads back.
+/// Writes keys and values as NDJSON, which `InputRecordStream` reads back.
 package enum KeyExporter {
   /// Passes one JSON object per key to `line`, all from one revision.
   /// - Returns: how many of the exported keys have a lease.

@@ -5,8 +5,8 @@ enum Limits {
   /// The maximum line length for `load`: the largest key and value with every byte escaped as
   /// `\u00HH`, plus room for other JSON fields.
   static let lineBytes = 6 * (SizeLimits.keyBytes + SizeLimits.valueBytes) + (64 << 10)
-  /// The maximum key and value bytes that `load` has in flight: a quarter of a node's budget for
-  /// all clients.
+  /// The maximum total size of the keys and values that `load` has in flight. It is a quarter of
+  /// what a node allows for all its clients together.
   static let loadBytes = 16 << 20
   /// The maximum total size of the keys and values in a batched transaction. Encoded in base64,
   /// this is a third of a node's request body limit.
@@ -22,8 +22,8 @@ enum Limits {
   /// The number of CSV rows sampled to detect the separator. Parsing them takes about a
   /// millisecond.
   static let separatorSampleRows = 200
-  /// The maximum number of a lease's keys that are looked up in etcd, one request each, to
-  /// determine whether an earlier import created the lease.
+  /// To determine whether an earlier import created a destination lease, the lease's keys are
+  /// looked up in etcd, with one request per key. This is the maximum number of keys to look up.
   static let comparedLeaseKeys = 100
   /// The minimum distance by which the destination's revision is raised above etcd's. At 10,000
   /// writes per second, etcd would need 11 days to catch up.
@@ -33,8 +33,8 @@ enum Limits {
   /// The maximum number of concurrent requests during an import: enough for the server to batch
   /// their commits, and within the size of the client's connection pool.
   static let importRequests = 32
-  /// The maximum number of attempts at an import step that a concurrent change can undo. One retry
-  /// normally suffices, so repeated failures indicate a persistent cause.
+  /// How many times an import tries an operation whose result a concurrent change can undo. One
+  /// retry normally suffices, so repeated failures indicate a persistent cause.
   static let importAttempts = 5
   /// The maximum lease TTL that a node grants: 100 years. etcd allows 285 years, so longer TTLs are
   /// capped on import.

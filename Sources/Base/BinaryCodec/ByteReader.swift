@@ -29,8 +29,8 @@ public struct ByteReader: Sendable {
   /// The number of unread bytes.
   public var remaining: Int { bytes.endIndex - offset }
 
-  /// Reads one byte. Like the wider, little-endian integer reads below, it throws `truncated` if
-  /// too few bytes remain.
+  /// Reads one byte. The methods below read wider integers in little-endian order. All of them
+  /// throw `truncated` if too few bytes remain.
   public mutating func readUInt8() throws(BinaryDecodingError) -> UInt8 { try readInteger() }
   public mutating func readUInt16() throws(BinaryDecodingError) -> UInt16 { try readInteger() }
   public mutating func readUInt32() throws(BinaryDecodingError) -> UInt32 { try readInteger() }

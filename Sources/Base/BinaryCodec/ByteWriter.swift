@@ -1,4 +1,4 @@
-/// Appends values to a growing buffer, integers in little-endian order.
+/// Appends values to a growing buffer. Integers are written in little-endian order.
 public struct ByteWriter: Sendable {
   /// The bytes written so far.
   public private(set) var bytes: [UInt8]
@@ -29,8 +29,8 @@ public struct ByteWriter: Sendable {
   /// Appends the bytes with a 32-bit length prefix.
   public mutating func write(sized: [UInt8]) { write(sized: sized[...]) }
 
-  // Not generic over collections, so that the payload is copied in bulk even when called from
-  // another module.
+  // Appends the bytes with a 32-bit length prefix. This method is deliberately not generic over
+  // collections, so that it copies the bytes in bulk even when it is called from another module.
   /// Appends the bytes with a 32-bit length prefix.
   public mutating func write(sized: Bytes) {
     write(length: sized.count)

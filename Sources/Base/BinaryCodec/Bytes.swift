@@ -1,2 +1,3 @@
-/// A run of bytes inside an owned buffer: slicing shares the buffer and copies nothing.
+/// A contiguous range of bytes in a reference-counted buffer. Slicing shares the buffer and copies
+/// nothing.
 public typealias Bytes = ArraySlice<UInt8>

@@ -1,6 +1,7 @@
 internal import CLZ4
 
-/// LZ4 blocks, and frames in the public LZ4 frame format (so that `lz4 -d` reads our snapshots).
+/// LZ4 compression of blocks and frames. Frames use the standard LZ4 frame format, so that `lz4 -d`
+/// can read Quoin's snapshots.
 public enum LZ4 {
   /// A failure to decompress a block or frame.
   public enum DecompressionError: Error, Equatable, Sendable {

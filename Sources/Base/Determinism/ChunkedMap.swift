@@ -4,8 +4,8 @@
 @frozen public struct ChunkedMap<Key: Comparable & Sendable, Value: Sendable>: Sendable {
   @usableFromInline typealias Entry = (key: Key, value: Value)
 
-  /// The maximum entries per chunk. A full chunk is split; one less than a quarter full may merge
-  /// with its neighbor.
+  /// The maximum number of entries per chunk. A full chunk is split. A chunk that is less than a
+  /// quarter full may be merged with its neighbor.
   @usableFromInline static var capacity: Int { 256 }
 
   @usableFromInline var chunks: [[Entry]] = []
@@ -102,7 +102,8 @@
     chunks[position.chunk].insert((key, value), at: position.entry)
     size += 1
     guard chunks[position.chunk].count > Self.capacity else { return }
-    // Split at the end when appending, so that ascending keys produce full chunks.
+    // If the new key is the largest in the map, split the chunk at its end instead of in the
+    // middle. Inserting keys in ascending order then produces full chunks.
     let isLast = position.chunk == chunks.count - 1 && position.entry == Self.capacity
     let splitIndex = isLast ? Self.capacity : Self.capacity / 2
     let right = Array(chunks[position.chunk][splitIndex...])

@@ -1,10 +1,11 @@
 /// A queue for millions of elements that avoids latency spikes proportional to its size.
 ///
 /// An array copies all elements when it grows and frees removed elements all at once. This queue
-/// grows by adding a chunk. Chunks removed from the front are retired, and the owner frees them
+/// grows by adding a chunk. Chunks removed from the front stay allocated until the owner frees them
 /// incrementally with `letGo`.
 ///
-/// Inlinable because every log entry and every superseded version passes through such a queue.
+/// The methods are inlinable because every log entry and every superseded version of a key passes
+/// through such a queue.
 @frozen public struct ChunkedQueue<Element> {
   // Every chunk holds `chunkCount` elements, except that the last may hold fewer. No chunk is
   // empty.

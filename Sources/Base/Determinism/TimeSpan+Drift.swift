@@ -1,5 +1,6 @@
-/// Clock drift margins. Clock rates are assumed to differ by at most ρ = 1 %. Crystals stay within
-/// 100 ppm; the rest allows for virtual machines whose hosts adjust their clocks.
+/// Safety margins for clock drift. Clock rates are assumed to differ by at most ρ = 1 %. Hardware
+/// clocks stay within 100 ppm; the rest of the margin allows for hosts that adjust the clocks of
+/// their virtual machines.
 extension TimeSpan {
   /// A lower bound for this duration as measured by any other clock: divided by (1 + ρ)², where ρ
   /// is the 1 % drift allowed for each of the two clocks.

@@ -8,7 +8,8 @@ public struct TimeSpan: Comparable, Hashable, Sendable {
   @inlinable public init(nanoseconds: UInt64) { self.nanoseconds = nanoseconds }
 
   public static let zero = TimeSpan(nanoseconds: 0)
-  /// The unit constructors trap on durations longer than 584 years.
+  /// Creates a duration from nanoseconds. The factory methods for larger units below trap if the
+  /// duration exceeds 584 years.
   @inlinable public static func nanoseconds(_ n: UInt64) -> TimeSpan { TimeSpan(nanoseconds: n) }
   @inlinable public static func microseconds(_ n: UInt64) -> TimeSpan {
     TimeSpan(nanoseconds: n * 1000)

@@ -23,8 +23,9 @@ enum JSONEscapeFinder {
 
   private static func broadcast(_ byte: UInt8) -> UInt64 { UInt64(byte) &* 0x0101_0101_0101_0101 }
 
-  // Sets the top bit of each byte of `word` that is below `limit` (at most 128). The subtraction
-  // borrows from higher bytes, so only the lowest set bit, the first match, is reliable.
+  // Returns a mask in which a byte's top bit is set if that byte of `word` is less than `limit`.
+  // `limit` must be at most 128. Only the lowest set bit (the first match) is reliable, because a
+  // borrow in the subtraction can cause false matches in higher bytes.
   private static func bytes(of word: UInt64, below limit: UInt8) -> UInt64 {
     (word &- broadcast(limit)) & ~word & 0x8080_8080_8080_8080
   }

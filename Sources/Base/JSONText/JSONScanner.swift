@@ -18,8 +18,8 @@ public struct JSONScanner: Sendable {
   let text: ArraySlice<UInt8>
   var cursor: Int
   private var depth = 0
-  /// Bit n is set until the first item of the container at depth n is read, so no comma is
-  /// expected.
+  /// Has one bit per nesting depth. Bit n is set while the object or array at depth n has had no
+  /// item read yet, in which case no comma precedes the next item.
   private var firstItemMask: UInt64 = 0
 
   public init(_ text: ArraySlice<UInt8>) {
@@ -57,8 +57,8 @@ public struct JSONScanner: Sendable {
     try descend()
   }
 
-  /// The name of the object's next member, whose value must be read or skipped next; nil at the
-  /// object's end.
+  /// Returns the name of the object's next member, or nil at the end of the object. The caller must
+  /// then read or skip that member's value.
   public mutating func nextMember() throws(JSONError) -> String? {
     guard try advance(closing: UInt8(ascii: "}"), "a comma or a closing brace") else { return nil }
     let name = try readString()

@@ -1,5 +1,5 @@
 extension JSONWriter {
-  /// Appends `text` quoted and escaped. Runs that need no escaping are copied in bulk.
+  /// Appends `text` quoted and escaped. Consecutive bytes that need no escaping are copied in bulk.
   mutating func append(quoted text: UnsafeRawBufferPointer) {
     append(UInt8(ascii: "\""))
     var start = 0

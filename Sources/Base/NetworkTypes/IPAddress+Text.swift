@@ -48,7 +48,8 @@ extension IPAddress: CustomStringConvertible {
       let groups = groups(text, endsAddress: true)
       return groups?.count == 16 ? groups : nil
     }
-    // A second `::` is rejected, because empty groups fail to parse.
+    // Parse the groups before and after the `::`. A second `::` needs no separate check, because it
+    // produces an empty group, which fails to parse.
     guard
       let head = groups(text[..<gap], endsAddress: false),
       let tail = groups(text[(gap + 2)...], endsAddress: true), head.count + tail.count <= 14
@@ -107,7 +108,8 @@ extension IPAddress: CustomStringConvertible {
       + hexGroups[gap.upperBound...].joined(separator: ":")
   }
 
-  /// The longest run of at least two zero groups; the first wins a tie (RFC 5952 §4.2).
+  /// Returns the zero groups to abbreviate as `::`, which are the longest sequence of at least two.
+  /// If several sequences are equally long, returns the first (RFC 5952 §4.2).
   private static func longestGap(_ groups: [UInt16]) -> Range<Int>? {
     var longest: Range<Int>?
     var start = 0

@@ -9,8 +9,9 @@ package struct PortForwardingRule: Hashable, Sendable {
     package init(_ address: IPAddress, port: UInt16) { (self.address, self.port) = (address, port) }
   }
 
-  /// The number of hash buckets that are divided among the backends. It is large enough to match
-  /// backend weights within a few percent, and small enough to fit in one netlink message.
+  /// The number of hash buckets that are divided among the backends. There are enough buckets to
+  /// match the backends' weights within a few percent, and few enough that the bucket table fits in
+  /// one netlink message.
   package static let bucketCount = 1024
 
   package let port: UInt16

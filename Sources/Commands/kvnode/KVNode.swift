@@ -39,7 +39,7 @@ enum KVNode {
     }
     if CommandLine.arguments.contains(checkFlag) {
       do {
-        try ProcessUser.impersonate(configuration)
+        try RootPrivilegeDropper.impersonate(configuration)
         try configuration.check()
       } catch {
         terminate(2, "kvnode: \(error)")
@@ -49,7 +49,7 @@ enum KVNode {
     configuration.version = String(cString: build_version())
     configuration.processMetrics = HeapStatistics.write
     do {
-      try ProcessUser.dropPrivileges(configuration) { warning in
+      try RootPrivilegeDropper.dropPrivileges(configuration) { warning in
         // Write the warning directly to standard error, because the upcoming exec would discard
         // buffered log output.
         let line = Array("kvnode: \(warning)\n".utf8)

@@ -4,18 +4,18 @@ import NetworkTypes
 
 /// The parsed command-line arguments of vipguard.
 struct CommandLineOptions: Equatable {
-  enum Mode: Equatable {
+  enum RunMode: Equatable {
     case serve(socket: String, user: uid_t, networks: [IPNetwork])
     /// Remove the listed IP addresses left behind by an earlier vipguard process, then exit. An
     /// empty list removes all of them.
     case clean([IPAddress])
-    /// Run this systemd unit for as long as kvnode, connected on standard input, keeps renewing its
-    /// lease.
+    /// Run the named systemd unit for as long as kvnode keeps renewing the lease for it. The
+    /// renewals arrive on standard input.
     case hold(String)
     case help, version
   }
 
-  let mode: Mode
+  let mode: RunMode
   /// The undocumented `--negative-control` disables fencing, address expiry and conflict probes, to
   /// verify that tests detect the resulting violations.
   let isNegativeControl: Bool

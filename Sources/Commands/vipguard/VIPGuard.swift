@@ -2,9 +2,9 @@ import AddressGuard
 import CBuildInfo
 import Glibc
 
-/// `vipguard` holds virtual IPs for a kvnode and releases them if it stops renewing. Exits 0 after
-/// a clean stop, 2 on a usage error, and 1 on any other failure, in which case the kernel expires
-/// the addresses.
+/// `vipguard` holds virtual IPs on behalf of a kvnode, and releases them if the kvnode stops
+/// renewing its lease. It exits with 0 after a clean stop, 2 on a usage error, and 1 on any other
+/// failure. After a failure, the kernel removes the addresses when their lifetimes expire.
 @main
 enum VIPGuard {
   static func main() {
@@ -18,10 +18,10 @@ enum VIPGuard {
       switch flags.mode {
       case .help: print(CommandLineOptions.usage)
       case .version: print("vipguard " + String(cString: build_version()))
-      case .hold(let unit): try ManagedUnitSupervisor(unit).run()
-      case .clean(let addresses): try GuardService.clean(addresses)
+      case .hold(let unit): try SystemdUnitSupervisor(unit).run()
+      case .clean(let addresses): try AddressGuardDaemon.clean(addresses)
       case .serve(let socket, let user, let networks):
-        try GuardService.serve(
+        try AddressGuardDaemon.serve(
           at: socket, user: user, networks: networks, enforcesLeases: !flags.isNegativeControl)
       }
     } catch {

@@ -94,8 +94,8 @@ package struct FrameDecoder: Sendable {
     return (header, kind)
   }
 
-  // The size of the incomplete frame, if its header is valid, so that its buffer is allocated only
-  // once.
+  // The total size of the partly received frame according to its header, if that header is valid.
+  // Used to allocate the frame's buffer only once.
   private var announcedSize: Int {
     guard pendingBytes >= FrameFormat.headerSize, let (header, _) = try? readHeader() else {
       return 0

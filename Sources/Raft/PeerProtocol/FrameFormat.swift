@@ -3,7 +3,7 @@ internal import EntryFormat
 internal import RaftTypes
 
 /// The frame type on the wire. `answer` is the handshake response, `pieceRequest` and `pieceReply`
-/// carry snapshot repair chunks, and `lastWord` is a `SignedReleaseNotice`.
+/// carry snapshot repair chunks, and `lastWord` is a `SignedAddressReleaseNotice`.
 package enum FrameKind: UInt8, Sendable, CaseIterable {
   case hello = 1
   case answer = 2
@@ -31,7 +31,8 @@ package enum FrameKind: UInt8, Sendable, CaseIterable {
 package enum FrameFormat {
   /// Bytes before the body.
   package static let headerSize = 16
-  /// The framing version. The permitted frame contents depend on the feature level instead.
+  /// The version of the frame layout. It does not determine which messages a frame may contain; the
+  /// cluster's feature level does.
   package static let version: UInt8 = 1
 
   /// Appends one frame. The `body` closure writes its content.
@@ -96,7 +97,8 @@ extension PeerFrame {
     }
   }
 
-  private static func write(_ call: PeerCall, _ kind: FrameKind, to writer: inout ByteWriter) {
+  private static func write(_ call: PeerRPCMessage, _ kind: FrameKind, to writer: inout ByteWriter)
+  {
     FrameFormat.write(kind, to: &writer) {
       $0.write(call.id)
       $0.write(raw: call.bytes)
@@ -133,10 +135,10 @@ extension PeerFrame {
     }
   }
 
-  private static func update(_ raw: RawFrame) throws(PeerError) -> FlowUpdate {
+  private static func update(_ raw: RawFrame) throws(PeerError) -> VIPConnectionUpdate {
     var reader = ByteReader(raw.body)
     do {
-      let update = try FlowUpdate(from: &reader)
+      let update = try VIPConnectionUpdate(from: &reader)
       try reader.finish()
       return update
     } catch {
@@ -158,11 +160,11 @@ extension PeerFrame {
     }
   }
 
-  private static func call(_ raw: RawFrame) throws(PeerError) -> PeerCall {
+  private static func call(_ raw: RawFrame) throws(PeerError) -> PeerRPCMessage {
     var reader = ByteReader(raw.body)
     do {
       let id = try reader.readUInt64()
-      return PeerCall(id: id, bytes: try reader.readRaw(reader.remaining))
+      return PeerRPCMessage(id: id, bytes: try reader.readRaw(reader.remaining))
     } catch {
       throw .malformed(raw.kind, error)
     }

@@ -1,5 +1,5 @@
-/// An array-backed FIFO queue. Consumed slots are reclaimed once they outnumber the rest, so both
-/// operations take amortized O(1) time.
+/// An array-backed FIFO queue. Dequeued elements are removed from the array once they outnumber the
+/// queued ones, so enqueuing and dequeuing take amortized O(1) time.
 struct FrameQueue: Sendable {
   /// A frame and its estimated size, cached because computing it iterates over an append's entries.
   struct QueuedFrame: Sendable {

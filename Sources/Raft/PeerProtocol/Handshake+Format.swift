@@ -129,8 +129,8 @@ extension Handshake {
       incarnation: DiskIncarnation(try reader.readUInt64()))
   }
 
-  // Writes the random process ID. It must be the last field, because release 67a7e5d does not have
-  // it and only skips unknown trailing bytes.
+  // Writes the random process ID. It must be the last field, because the older release 67a7e5d does
+  // not know this field and can skip unknown bytes only at the end of a frame.
   private static func write(process identity: Identity, to writer: inout ByteWriter) {
     if let process = identity.process { writer.write(process) }
   }

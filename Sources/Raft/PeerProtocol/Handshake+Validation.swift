@@ -2,15 +2,16 @@ internal import Determinism
 package import RaftTypes
 
 extension Handshake {
-  /// Returns the acceptor's response to `hello`.
+  /// Validates `hello` on the accepting node and returns the response.
   ///
-  /// An unknown node or disk is rejected only if `view` is at least as recent as the dialer's
-  /// membership. A lagging member must accept a leader that it does not know yet, or it could never
-  /// catch up (§6). A replaced disk that has not been readmitted has no newer membership, so it is
-  /// rejected (pitfall 3).
+  /// An unknown node or disk is rejected only if the local membership in `view` is at least as
+  /// recent as the dialer's. Otherwise, a lagging member would reject a leader that it does not
+  /// know yet, and could never catch up (§6). A node whose disk was replaced cannot have a newer
+  /// membership until it is readmitted, so it is still rejected (pitfall 3).
   ///
-  /// - Parameter connectedPeer: The peer currently connected at the dialer's configured address. A
-  ///   second process with the same disk incarnation runs on a copy, such as a cloned machine.
+  /// - Parameter connectedPeer: The peer currently connected at the dialer's configured address. If
+  ///   the dialer is a different process with the same disk incarnation (the ID of its data
+  ///   directory), one of the two runs on a copied disk, as on a cloned machine.
   package static func validate(
     _ hello: Hello, against view: ValidationContext, existing connectedPeer: Identity? = nil
   ) -> Response {
@@ -39,8 +40,8 @@ extension Handshake {
     return .welcome(level, view.identity)
   }
 
-  /// Checks on the dialer's side that the responder is node `expected` with disk `trusted`. Returns
-  /// nil on success.
+  /// Checks, on the dialing node, that the responder has the node ID `expected` and the disk
+  /// incarnation (data directory ID) `trusted`. Returns nil on success.
   package static func validate(
     _ level: FeatureLevel, _ responder: Identity, expecting expected: NodeID,
     on trusted: DiskIncarnation,

@@ -13,8 +13,8 @@ package enum Handshake {
     package let cluster: ClusterID?
     package let node: NodeID
     package let incarnation: DiskIncarnation
-    /// A random ID per process, which distinguishes nodes running on copies of one disk. Nil from
-    /// release 67a7e5d, which does not send it.
+    /// A random ID per process, which distinguishes nodes running on copies of one disk. Nil if the
+    /// peer runs the older release 67a7e5d, which does not send it.
     package let process: UInt64?
 
     package init(
@@ -41,8 +41,8 @@ package enum Handshake {
     package let channel: PeerChannelKind
     /// The log index of the dialer's current cluster configuration.
     package let configuration: LogIndex
-    /// The dialer's peer `host:port` in its membership, or empty if not listed. Lets a node with an
-    /// older membership send replies.
+    /// The dialer's own peer `host:port`, or empty if the dialer is not listed in its own
+    /// membership. A receiver whose membership is outdated uses this address to send replies.
     package let address: String
 
     package init(
@@ -68,7 +68,8 @@ package enum Handshake {
   /// The local state against which a peer's handshake is validated.
   package struct ValidationContext: Sendable {
     package let identity: Identity
-    /// The registered disk incarnation of each member. Empty before this node joins a cluster.
+    /// Each member's registered disk incarnation (the ID of its data directory). Empty before this
+    /// node joins a cluster.
     package let members: SortedMap<NodeID, DiskIncarnation>
     /// The log index of the configuration that `members` was taken from.
     package let configuration: LogIndex
@@ -93,7 +94,8 @@ package enum Handshake {
   package enum Rejection: Error, Hashable, Sendable {
     /// The cluster IDs differ. Carries the rejecting node's cluster ID.
     case otherCluster(ClusterID)
-    /// The recovery epochs differ. Carries the rejecting node's cluster ID.
+    /// The nodes are in different recovery epochs (cluster generations, each started by a disaster
+    /// recovery). Carries the rejecting node's cluster ID.
     case otherEpoch(ClusterID)
     /// The dialer reached this node instead of the intended one.
     case wrongNode(NodeID)
@@ -105,7 +107,8 @@ package enum Handshake {
     /// The dialer is not a member according to the acceptor's configuration, which is at least as
     /// recent as the dialer's.
     case unknownMember(NodeID)
-    /// The peer's disk incarnation differs from the registered one, which is given here.
+    /// The peer's disk incarnation (the ID of its data directory) differs from the one registered
+    /// in the membership. Carries the registered incarnation.
     case replacedDisk(DiskIncarnation)
   }
 }

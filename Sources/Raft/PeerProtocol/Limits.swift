@@ -14,29 +14,31 @@ package enum Limits {
   /// reserved. Bounds the memory that an unidentified peer can consume.
   package static let handshakeBody = 1024
 
-  /// The size in bytes of the ECDSA P-256 signature in a `SignedReleaseNotice`. Also used as the
-  /// maximum body size of the signed frame.
+  /// The size in bytes of the ECDSA P-256 signature in a `SignedAddressReleaseNotice`. Also used as
+  /// the maximum body size of the signed frame.
   static let signature = 64
 
   /// Exclusive upper bound for decoded terms, indexes, rounds, sizes and durations (2^62 ns is 146
   /// years). Larger values are rejected so that later arithmetic cannot overflow.
   package static let number: UInt64 = 1 << 62
 
-  /// Maximum priority frames in an outbox, each under 200 bytes. An event-loop iteration produces a
-  /// few per peer, so this covers seconds of a blocked connection, after which they are stale.
+  /// The maximum number of priority frames in an outbox. Each frame is under 200 bytes. An
+  /// event-loop iteration produces only a few per peer, so a connection must be blocked for seconds
+  /// to reach this limit, and by then the oldest frames are stale.
   package static let priorityFrames = 1024
 
   /// Maximum bytes of bulk frames queued in an `Outbox`. Equal to the largest frame, so that any
   /// frame fits in an empty outbox.
   package static let bulkBytes = FrameFormat.headerSize + frameBody
 
-  /// Maximum TCP connections in one `FlowUpdate`, the same as in one message to the vipguard
-  /// helper. At 8 bytes each for IPv4 and 20 for IPv6, sending an update takes at most 0.2 ms at 1
-  /// Gbit/s.
+  /// Maximum TCP connections in one `VIPConnectionUpdate`, the same as in one message to the
+  /// vipguard helper. At 8 bytes each for IPv4 and 20 for IPv6, sending an update takes at most 0.2
+  /// ms at 1 Gbit/s.
   package static let flows = 1024
 
-  /// Maximum tracked connections per address (about 1.5 MiB), four times a node's default
-  /// connection limit. Further clients detect a failover through their own timeouts.
+  /// The maximum number of client TCP connections tracked per address. It is four times a node's
+  /// default connection limit and takes about 1.5 MiB. Clients beyond this limit detect a failover
+  /// only through their own timeouts.
   package static let flowsKept = 16 * flows
 
   /// Maximum total size and number of call frames (forwarded requests, status requests and their
@@ -45,9 +47,9 @@ package enum Limits {
   package static let callBytes = FrameFormat.headerSize + frameBody
   package static let callFrames = 16_384
 
-  /// Maximum queued call bytes up to which an `Outbox` still accepts replies to forwarded requests.
-  /// Higher than `callBytes`, because a rejected request is retried, whereas a rejected reply is
-  /// lost and its client times out. Allows for one commit producing 64 full pages of results at
-  /// once.
+  /// An `Outbox` accepts replies to forwarded requests until its queued requests and replies total
+  /// this many bytes. The limit is higher than `callBytes`, because a rejected request is retried,
+  /// whereas a rejected reply is lost and its client times out. It is large enough for one commit
+  /// to produce 64 full pages of results at once.
   package static let replyBytes = 256 << 20
 }

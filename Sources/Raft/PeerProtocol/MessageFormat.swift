@@ -146,8 +146,8 @@ enum MessageFormat {
     write(reply.mark, to: &writer)
     writer.write(reply.applied.number)
     writer.write(reply.needsState)
-    // Write the duration of the follower's promise not to vote only if it is nonzero. With lease
-    // reads disabled, the encoding then stays compatible with older builds.
+    // `loyalty` is how long the follower promises not to vote. Write it only if it is nonzero, so
+    // that older builds can still decode the reply when lease reads are disabled.
     let hasVotePromise = reply.loyalty > .zero
     writer.write(
       (reply.isFit ? HeartbeatFlags.isFit : 0)

@@ -17,7 +17,7 @@ package struct Outbox: Sendable {
     package var droppedPriority = 0
     /// Bulk frames dropped because the outbox was full.
     package var droppedBulk = 0
-    /// Calls rejected because the outbox was full.
+    /// The number of request and reply frames rejected because the outbox was full.
     package var refusedCalls = 0
   }
 
@@ -37,7 +37,8 @@ package struct Outbox: Sendable {
   package var queuedDataBytes: Int { bulkBytes + callBytes }
 
   /// Enqueues `frame`.
-  /// - Returns: False if the frame was dropped or rejected. A rejected call was not applied.
+  /// - Returns: False if the frame was dropped or rejected. A rejected request never reaches the
+  ///   peer, so it is known to have had no effect.
   package mutating func offer(_ frame: PeerFrame) -> Bool {
     let size = frame.estimatedSize
     switch frame.frameClass {
@@ -76,7 +77,8 @@ package struct Outbox: Sendable {
   }
 
   /// Empties the outbox after the connection has closed.
-  /// - Returns: The unsent calls, in order. They were not applied.
+  /// - Returns: The unsent request and reply frames, in order. They never reached the peer, so they
+  ///   had no effect there.
   package mutating func drain() -> [PeerFrame] {
     var calls: [PeerFrame] = []
     while let item = popNormal() {

@@ -7,11 +7,11 @@ package enum PeerFrame: Hashable, Sendable {
   case raft(Envelope)
   /// A client request forwarded to the leader. Never silently dropped and never sent twice (pitfall
   /// 60).
-  case forward(PeerCall)
+  case forward(PeerRPCMessage)
   /// The reply to the forwarded request with the same ID.
-  case forwardReply(PeerCall)
-  case statusRequest(PeerCall)
-  case statusReply(PeerCall)
+  case forwardReply(PeerRPCMessage)
+  case statusRequest(PeerRPCMessage)
+  case statusReply(PeerRPCMessage)
   /// Requests part of a snapshot file to repair the sender's corrupt copy. May be dropped.
   case chunkRequest(SnapshotChunkRequest)
   case chunkReply(SnapshotRepairChunk)
@@ -22,11 +22,11 @@ package enum PeerFrame: Hashable, Sendable {
   /// packets from it. Sent by the vipguard helper of a failed node.
   case assignmentReleased(UInt64)
   /// The client TCP connections that are open on the sender's virtual IP. Delivery is best effort.
-  case flows(FlowUpdate)
+  case flows(VIPConnectionUpdate)
 }
 
 /// A request or reply between peers, with an ID and an opaque body.
-package struct PeerCall: Hashable, Sendable {
+package struct PeerRPCMessage: Hashable, Sendable {
   /// Chosen by the requester and unique within its process.
   package let id: UInt64
   package let bytes: Bytes
@@ -44,9 +44,9 @@ package enum PeerChannelKind: UInt8, Sendable, CaseIterable {
   case messages = 1
   /// Snapshot chunks only, so that they never delay a heartbeat (pitfall 39).
   case snapshot = 2
-  /// A connection that stays idle until the node fails, when its vipguard helper uses it to
-  /// announce that the node's addresses are released. It is separate so that no partly written
-  /// frame can precede that notice.
+  /// A connection that stays idle until the node fails. The node's vipguard helper then uses it to
+  /// announce that the node's addresses are released. A shared connection would not work, because
+  /// the failed node could have left a partly written frame on it.
   case guarded = 3
 }
 

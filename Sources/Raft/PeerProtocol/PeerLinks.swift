@@ -9,8 +9,9 @@ package protocol PeerLinks {
     _ members: SortedMap<NodeID, Member>, configuration: LogIndex, level: FeatureLevel)
 
   /// Buffers `frame` for `peer` until the next `flush`.
-  /// - Returns: False if there is no connection or the outbox is full. Raft frames need no handling
-  ///   in that case, and a rejected call was not applied.
+  /// - Returns: False if there is no connection or the outbox is full. The caller can ignore this
+  ///   for Raft messages, which Raft retransmits. For a request, false guarantees that the peer did
+  ///   not execute it.
   @discardableResult
   mutating func send(_ frame: PeerFrame, to peer: NodeID) -> Bool
 
@@ -32,8 +33,8 @@ package struct PeerDisconnect: Hashable, Sendable {
   /// Whether the peer's kernel closed the connection, as it does when a process dies. False after a
   /// timeout or a local close.
   package let reset: Bool
-  /// Calls that were never sent and so not applied, in order. The outcome of all other pending
-  /// calls to this peer is unknown (pitfall 60).
+  /// The request and reply frames that were never sent, in order. They had no effect on the peer.
+  /// The outcome of every other pending request to this peer is unknown (pitfall 60).
   package let unsent: [PeerFrame]
 
   package init(direction: Direction, reset: Bool, unsent: [PeerFrame]) {

@@ -78,3 +78,6 @@ extension Settings {
   @available(*, deprecated, renamed: "Settings.ValidationError")
   public typealias Fault = ValidationError
 }
+
+@available(*, deprecated, renamed: "MembershipHistory")
+public typealias Configurations = MembershipHistory

@@ -13,7 +13,8 @@ public enum Payload: Hashable, Sendable {
   case membership(Membership)
   /// A command for the state machine. Raft does not interpret its bytes.
   case command(Bytes)
-  /// An update to the leader's claim on the virtual IP. Opaque to consensus.
+  /// An update to the record of the leader's ownership of the virtual IP. Raft does not interpret
+  /// its bytes.
   case address(Bytes)
   /// Every node snapshots its state at this entry, so that snapshots can be compared across nodes.
   case snapshotMark
@@ -50,8 +51,9 @@ public struct Entry: Hashable, Sendable {
   }
 }
 
-/// A log slot as recovered from disk. A slot with a corrupt body (`faulty`) keeps its position: it
-/// counts when logs are compared in elections, but is not acknowledged until it is repaired.
+/// What was recovered from disk for one log index: an intact entry, or only the term and index of
+/// an entry whose body is corrupt (`faulty`). A corrupt entry still counts when logs are compared
+/// in elections, but is not acknowledged until it is repaired.
 public enum LogSlot: Hashable, Sendable {
   case entry(Entry)
   case faulty(LogPosition)

@@ -9,7 +9,7 @@ public struct FeatureLevel: Comparable, Hashable, Sendable, CustomStringConverti
 
   @inlinable public init(_ number: UInt8) { self.number = number }
 
-  /// The level of a cluster whose log has no level entry.
+  /// The initial feature level, which applies until a `Payload.level` log entry raises it.
   public static let first = FeatureLevel(1)
   /// The highest level that this build supports.
   public static let newest = FeatureLevel(4)

@@ -29,7 +29,8 @@ public struct DiskIncarnation: Hashable, Sendable, CustomStringConvertible {
 /// disaster recovery or restore, so that members of an earlier epoch are rejected.
 public struct ClusterID: Hashable, Sendable, CustomStringConvertible {
   public let number: UInt64
-  /// The recovery epoch (low 42 bits) and `epochID` (high 22 bits), packed as they are encoded.
+  /// The recovery epoch (the cluster's generation after a disaster recovery) in the low 42 bits,
+  /// and `epochID` in the high 22 bits. The binary encoding uses the same layout.
   package let epochWord: UInt64
 
   private static let epochBits: UInt64 = 42

@@ -53,8 +53,8 @@ public struct Member: Hashable, Sendable {
 public enum PlannedRole: Hashable, Sendable {
   /// No change is pending.
   case none
-  /// A new learner that is promoted once it catches up, replacing the given voter, if any. It is
-  /// removed if it fails to catch up (dissertation §4.2.1).
+  /// A new learner that is promoted once it catches up, and is removed if it fails to catch up
+  /// (dissertation §4.2.1). If `replacing` is set, the promoted learner takes that voter's place.
   case trial(replacing: NodeID?)
   /// A learner that is promoted once it catches up, with no time limit. Used for operator
   /// promotions and for voters that lost their disk or hard state.

@@ -63,8 +63,9 @@ public struct VoteReply: Hashable, Sendable {
   /// The candidate's term, copied from the request.
   public let candidacy: Term
   public let granted: Bool
-  /// Time since the voter last had contact with any leader (or since it started), by its own clock.
-  /// Determines how long a leader elected early must wait before claiming the virtual IP.
+  /// The time, on the voter's clock, since the voter last had contact with any leader, or since it
+  /// started. A leader that is elected before the election timeout has passed uses this to
+  /// determine how long it must wait before taking the virtual IP.
   public let leaderSilence: TimeSpan
 
   public init(candidacy: Term, granted: Bool, leaderSilence: TimeSpan) {
@@ -81,7 +82,8 @@ public struct Append: Hashable, Sendable {
   /// Consecutive entries starting at `previous.index + 1`. Empty if the leader is only probing for
   /// a log match.
   public let entries: [Entry]
-  /// The leader's commit index. The receiver caps it at the last index that this message verified.
+  /// The leader's commit index. The receiver caps it at `last.index`, because this message shows
+  /// only that the logs match up to there.
   public let commit: LogIndex
 
   public init(previous: LogPosition, entries: [Entry], commit: LogIndex) {
@@ -145,8 +147,9 @@ public struct HeartbeatReply: Hashable, Sendable {
   public let needsState: Bool
   /// Whether the replica is fit to lead: its disk is responsive and clients can reach it.
   public let isFit: Bool
-  /// How long after receiving the heartbeat this voter promises not to vote, by its own clock,
-  /// except in a leadership transfer. Zero means no promise (§6.4.1).
+  /// The duration for which this voter promises not to vote, measured on its own clock from when it
+  /// received the heartbeat. The promise does not apply to a leadership transfer. Zero means no
+  /// promise (§6.4.1).
   public let loyalty: TimeSpan
 
   public init(
@@ -196,7 +199,8 @@ public struct SnapshotReply: Hashable, Sendable {
 
 /// Instructs the target of a leadership transfer to start an election immediately (§3.10).
 public struct TimeoutNow: Hashable, Sendable {
-  /// The leader's last entry, which the transferee holds.
+  /// The position of the leader's last log entry. The target of the transfer already has this
+  /// entry.
   public let lastLog: LogPosition
 
   public init(lastLog: LogPosition) { self.lastLog = lastLog }
@@ -238,8 +242,8 @@ public struct RepairRequest: Hashable, Sendable {
 public struct RepairReply: Hashable, Sendable {
   /// The requested entries that the sender has, up to the message size limit.
   public let entries: [Entry]
-  /// Requested positions that the sender never stored. The sender is in a later term, so the
-  /// leaders that created these entries can no longer replicate them to it.
+  /// The requested positions that the replying node never stored. That node has moved to a later
+  /// term, so it would now reject these entries from the leaders that created them.
   public let absent: [LogPosition]
 
   public init(entries: [Entry], absent: [LogPosition]) {

@@ -11,7 +11,7 @@ internal import RaftTypes
 struct EntryApplier: Sendable {
   /// Committed entries not yet applied. The Raft core delivers no more until this is empty.
   private var backlog: ArraySlice<Entry> = []
-  private var budget = WorkBudget(0)
+  private var budget = EntryApplyBudget(0)
   /// The ID of the background job that is applying the first entry of `backlog`, if any.
   private var job: UInt64?
   private var jobs: UInt64 = 0
@@ -28,7 +28,7 @@ struct EntryApplier: Sendable {
     job == nil && !backlog.isEmpty ? now + .microseconds(100) : .distantFuture
   }
 
-  mutating func beginStep(work: Int) { budget = WorkBudget(work) }
+  mutating func beginStep(work: Int) { budget = EntryApplyBudget(work) }
 
   mutating func append(_ entries: [Entry]) {
     if backlog.isEmpty { backlog = entries[...] } else { backlog += entries }
@@ -36,14 +36,16 @@ struct EntryApplier: Sendable {
 
   /// Applies the first entry of the backlog, or starts a background job if the entry exceeds the
   /// work budget.
-  mutating func applyNext(_ entry: Entry, _ node: inout ReplicaState) -> WorkBudget.ApplyResult {
+  mutating func applyNext(_ entry: Entry, _ node: inout ReplicaState)
+    -> EntryApplyBudget.ApplyResult
+  {
     let outcome = node.store.apply(entry, within: &budget)
     if case .applied = outcome {
       removeFirst()
     } else {
       jobs += 1
       job = jobs
-      node.offload(.apply(entry, StoreOwnershipBox(node.store), job: jobs))
+      node.offload(.apply(entry, StoreDeallocationHandoff(node.store), job: jobs))
     }
     return outcome
   }
@@ -58,7 +60,8 @@ struct EntryApplier: Sendable {
     return entry
   }
 
-  /// Drops the backlog, because the state is corrupt or has been replaced.
+  /// Drops the committed entries that are waiting to be applied, because the store is corrupt or
+  /// has been replaced.
   mutating func discard() { (backlog, job) = ([], nil) }
 
   private mutating func removeFirst() {
@@ -70,7 +73,7 @@ struct EntryApplier: Sendable {
 /// reference and blocks on freeing it.
 ///
 /// `@unchecked Sendable` is safe because only that job accesses the box after it is created.
-package final class StoreOwnershipBox: @unchecked Sendable {
+package final class StoreDeallocationHandoff: @unchecked Sendable {
   private var store: Store?
 
   init(_ store: Store) { self.store = store }
@@ -79,9 +82,11 @@ package final class StoreOwnershipBox: @unchecked Sendable {
 }
 
 extension ReplicaState {
-  mutating func offload(_ work: StoreJob.Work, until deadline: Instant = .distantFuture) {
+  mutating func offload(
+    _ work: BackgroundKVStoreJob.StoreOperation, until deadline: Instant = .distantFuture
+  ) {
     effects.scans.append(
-      StoreJob(work: work, view: store.view(), header: header, deadline: deadline))
+      BackgroundKVStoreJob(work: work, view: store.view(), header: header, deadline: deadline))
   }
 
   /// Replaces the store. If the old store is large, it is freed on another thread to avoid blocking
@@ -89,7 +94,7 @@ extension ReplicaState {
   mutating func replaceStore(with new: Store) {
     let statistics = store.statistics
     let isLarge = statistics.keys + statistics.historyRecords > settings.limits.workPerStep
-    let old = isLarge ? StoreOwnershipBox(store) : nil
+    let old = isLarge ? StoreDeallocationHandoff(store) : nil
     store = new
     if let old { offload(.free(old)) }
   }

@@ -5,44 +5,49 @@ package struct Limits: Hashable, Sendable {
   /// Maximum accepted bootstrap proposals that a node keeps. A new proposal is needed only after a
   /// disk is wiped.
   static let foundingCommitments = 8
-  /// Maximum calls in progress, local and forwarded. At 20,000 calls per second, a stalled cluster
-  /// starts rejecting calls well before the default 5 s timeout.
+  /// The maximum number of client requests in progress, including forwarded ones. If the cluster
+  /// stalls at 20,000 requests per second, this limit is reached and new requests are rejected well
+  /// before the default 5 s timeout.
   package var calls = 16_384
   /// Maximum large reads queued for the background thread. Each pins a view of the store in memory.
   /// At a few milliseconds per read, a full queue drains before the requests time out.
   package var scans = 256
-  /// Maximum work spent applying entries per event-loop iteration, in `WorkBudget` units (about 10
-  /// ms).
+  /// Maximum work spent applying entries per event-loop iteration, in `EntryApplyBudget` units
+  /// (about 10 ms).
   package var workPerStep = 5000
   /// Maximum open watches, at about 500 bytes each.
   package var watches = 100_000
-  /// Minimum applied command bytes that trigger a snapshot. The threshold is normally the size of
-  /// the state (dissertation §5.1.2); this minimum keeps small states from being snapshotted
-  /// constantly. It equals one log segment, which replays in half a second.
+  /// The lower bound on the snapshot threshold, in bytes of commands applied since the last
+  /// snapshot. The threshold is normally the size of the store (Raft dissertation §5.1.2), so a
+  /// small store would otherwise be snapshotted constantly. The default equals one log segment,
+  /// which replays in half a second.
   package var minSnapshotBytes: UInt64 = 64 << 20
-  /// Maximum applied command bytes between snapshots, raised to the state size divided by
-  /// `snapshotStateDivisor` if that is greater. Replaying the log is about four times slower than
-  /// loading a snapshot, so replay at startup takes a few seconds or as long as the load. Write
-  /// amplification stays at most four, unless the entry count triggers the snapshot.
+  /// The upper bound on the snapshot threshold, in bytes of commands applied since the last
+  /// snapshot. The effective bound is `max(maxSnapshotBytes, store size / snapshotStateDivisor)`.
+  ///
+  /// Replaying the log is about four times slower than loading a snapshot. With this bound, replay
+  /// at startup takes a few seconds or, for a large store, about as long as loading the snapshot.
+  /// Snapshots write at most four bytes per applied byte, unless the entry count triggers them
+  /// earlier.
   package var maxSnapshotBytes: UInt64 = 1 << 30
   package var snapshotStateDivisor: UInt64 = 4
-  /// Minimum applied entries that trigger a snapshot. If the store has more records than this, its
-  /// record count is the threshold.
+  /// A snapshot is triggered when the number of entries applied since the last one reaches this
+  /// value or the number of records in the store, whichever is greater.
   package var minSnapshotEntries: UInt64 = 200_000
   /// The minimum growth of the log files that triggers a snapshot. Includes padding: small entries
   /// written one at a time take 4 KiB each.
   package var minSnapshotDiskBytes: UInt64 = 256 << 20
-  /// An early snapshot is taken after this much idle time, if at least `minIdleBytes` and
-  /// 1/`idleStateDivisor` of the state size were applied since the last one. That limits write
-  /// amplification to eight.
+  /// How long the node must be idle before it takes a snapshot early. The bytes applied since the
+  /// last snapshot must also reach both `minIdleBytes` and the store size divided by
+  /// `idleStateDivisor`. Such snapshots therefore write at most eight bytes per applied byte.
   package var idleTime = TimeSpan.seconds(2)
   /// The number of client calls after which the node counts as busy and postpones its idle
   /// snapshot, which would compete with reads for CPU.
   package var idleCalls = 2000
   package var minIdleBytes: UInt64 = 16 << 20
   package var idleStateDivisor: UInt64 = 8
-  /// A stopping node writes a snapshot if it applied this many command bytes since the last one.
-  /// Less than this replays within 0.1 s.
+  /// A stopping node writes a snapshot if it has applied at least this many bytes of commands since
+  /// the last snapshot. A smaller amount can be replayed within 0.1 s at the next start.
   package var minShutdownSnapshotBytes: UInt64 = 16 << 20
   /// Maximum size of a snapshot chunk in bytes. Sending 256 KiB takes 2 ms at 1 Gbit/s.
   package var chunkBytes = 256 << 10
@@ -51,7 +56,8 @@ package struct Limits: Hashable, Sendable {
   static let warningBytes = 1000
   /// Maximum warnings about other recovery epochs, so that they do not crowd out other warnings.
   static let epochWarnings = 3
-  /// Maximum recovery epochs tracked from incoming connections, which may be unauthenticated.
+  /// The maximum number of other recovery epochs (cluster generations created by disaster recovery)
+  /// to remember from incoming connections. Such connections may be unauthenticated.
   static let incomingEpochs = 8
   /// How long an alert about another recovery epoch stays active. Spans several monitoring scrapes.
   static let epochAlert = TimeSpan.seconds(60)

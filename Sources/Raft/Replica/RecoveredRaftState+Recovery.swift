@@ -18,8 +18,9 @@ extension RecoveredRaftState {
     var base = covered ?? .origin
     var slots = recovery.slots
     if let covered, let first = slots.first, first.position.index <= covered.index {
-      // Keep the entries that precede the snapshot for lagging followers. Start the log after the
-      // last corrupt one among them, or after the first one if none is corrupt.
+      // Keep entries that the snapshot already covers, because lagging followers may need them. If
+      // any of these entries is corrupt, the log starts after the last corrupt entry. Otherwise it
+      // starts after the oldest entry.
       let lastCorrupt = slots.lastIndex { slot in
         if case .faulty(let position) = slot { position.index <= covered.index } else { false }
       }
@@ -33,8 +34,8 @@ extension RecoveredRaftState {
     if let shutdown { adopt(shutdown) }
   }
 
-  /// Adopts the commit index of a clean shutdown, unless the disk incarnation or the log end has
-  /// changed since.
+  /// Restores the commit index that was saved at the last clean shutdown. Does nothing if the disk
+  /// incarnation or the position of the last log entry has changed since then.
   package mutating func adopt(_ shutdown: CleanShutdownRecord) {
     guard shutdown.incarnation == incarnation, shutdown.logEnd == slots.last?.position ?? base
     else { return }

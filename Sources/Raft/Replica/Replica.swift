@@ -16,17 +16,17 @@ package import WriteAheadLog
 /// its state private; this type only routes inputs and Raft output to them.
 package struct Replica: Sendable {
   package internal(set) var state: ReplicaState
-  private(set) var requests: RequestCoordinator
+  private(set) var requests: ClientRequestCoordinator
   private(set) var snapshots = SnapshotCoordinator()
   private var applier = EntryApplier()
   private var watches = WatchCoordinator()
   private var members = PeerTracker()
-  private var statuses = StatusCollector()
+  private var statuses = ClusterStatusCollector()
   private var address: VIPController
   private var services: ServiceAddressController
-  private var permissions = PermissionMonitor()
+  private var permissions = AuthChangePublisher()
   private var maintenance: StoreMaintenance
-  private var fitness: LeaderFitnessTracker
+  private var fitness: LeaderEligibilityTracker
   private var hardStates = HardStateBarrier()
   private var logClock = EntryTimestampClock()
 
@@ -50,11 +50,11 @@ package struct Replica: Sendable {
     since startTime: Instant? = nil
   ) {
     var random = SeededRandom(seed: ~seed)
-    requests = RequestCoordinator(idOffset: random.next())
+    requests = ClientRequestCoordinator(idOffset: random.next())
     address = VIPController(settings, at: now)
     services = ServiceAddressController(settings, runID: random.next())
     maintenance = StoreMaintenance(settings.history, at: now)
-    fitness = LeaderFitnessTracker(settings.consensus)
+    fitness = LeaderEligibilityTracker(settings.consensus)
     let core = RaftNode(
       id: settings.id, settings: settings.consensus, recovered: recovered, seed: seed, at: now,
       since: startTime)
@@ -199,7 +199,7 @@ package struct Replica: Sendable {
     case .forwardReply(let reply): requests.relay(reply, from: peer, &state)
     case .statusRequest(let request):
       let report = ownReport.encoded(for: request.bytes)
-      state.send(.statusReply(PeerCall(id: request.id, bytes: report)), to: peer)
+      state.send(.statusReply(PeerRPCMessage(id: request.id, bytes: report)), to: peer)
     case .statusReply(let reply):
       let requestID = requests.requestID(ofRemote: reply.id)
       if statuses.receive(reply.bytes, from: peer, for: requestID, &state) {
@@ -224,9 +224,11 @@ package struct Replica: Sendable {
     }
   }
 
-  /// Immediately suspends this node because a later recovery epoch has replaced its cluster, or
-  /// resumes it if nil. Suspending also takes a snapshot: after a restart there would be no leader
-  /// to supply the commit index, so recent state, including user accounts, could not be replayed.
+  /// Immediately suspends this node because a disaster recovery has replaced its cluster. Passing
+  /// nil resumes the node.
+  ///
+  /// Suspending also takes a snapshot. A suspended node that restarts has no leader to tell it the
+  /// commit index, so it could not rebuild recent state, including user accounts, from its log.
   private mutating func setSupersession(_ supersession: SupersedingEpoch?) {
     let isNew = supersession != nil && !state.core.isSuspended
     state.setSupersession(supersession)
@@ -271,9 +273,9 @@ package struct Replica: Sendable {
 
   // MARK: Consensus
 
-  // Whether the Raft core must be stepped again in this event-loop iteration. A new applied index
-  // alone can wait for the next iteration, which saves one step per write. A new state checksum
-  // cannot, because other nodes may be waiting for it.
+  // Whether the Raft core has input that it must process in this event-loop iteration. Reporting a
+  // new applied index can wait for the next iteration, which saves one call to the core per write.
+  // A new state checksum must be reported now, because other nodes may be waiting for it.
   private var hasInputs: Bool {
     !state.queue.isEmpty || requests.hasDelegatedWork
       || (hasApplied && reportedChecksum != snapshots.latestChecksum)
@@ -290,8 +292,9 @@ package struct Replica: Sendable {
     let time =
       state.queue.proposals.isEmpty
       ? .zero : logClock.read(at: state.now, date: state.wallClock, last: state.store.appliedTime)
-    // Save the term before stepping. A single step can end this node's leadership and start the
-    // next term, and the virtual IP must be released for the old term.
+    // Remember the current term before running the Raft core. A single call can end this node's
+    // leadership and start the next term, and the virtual IP must then be released for the old
+    // term.
     let (term, wasLeader) = (state.core.term, state.core.isLeader)
     state.core.holdsBackEntries = !applier.isEmpty
     let output = state.core.step(state.queue.take(proposingAt: time), at: state.now)
@@ -416,8 +419,9 @@ package struct Replica: Sendable {
 
   // MARK: Work at the end of each event-loop iteration
 
-  /// An unfit leader transfers leadership to a fit follower, if there is one. A fit leader that has
-  /// permanently released the virtual IP for its term starts a new term.
+  /// Transfers leadership to a healthy follower, if there is one, when this leader is unfit to
+  /// lead. If the leader is fit but has given up the virtual IP for the rest of its term, starts a
+  /// new term so that the address can be acquired again.
   private mutating func reconcileFitness() {
     fitness.hardStatePendingSince =
       hardStates.isWaiting ? fitness.hardStatePendingSince ?? state.now : nil
@@ -485,8 +489,8 @@ extension Replica {
   package var backlog: Int { mutating get { applier.count } }
   package var leaderHint: LeaderHint? { state.leaderHint }
   package var isStopping: Bool { state.isStopping }
-  /// Whether the node is still catching up, so that its state may be older than what it served
-  /// earlier, such as before a restart.
+  /// Whether the node is still catching up on the log. Until it has, its store may be older than
+  /// data that it has already returned to clients, for example before a restart.
   package var isReplayingLog: Bool { state.isReplayingLog }
   package var isDiskFull: Bool { state.diskIsFull }
   package var isDiskHung: Bool { state.diskIsHung }
@@ -507,7 +511,7 @@ extension Replica {
   /// because a new leader's heartbeats cap the commit index at what this node has acknowledged.
   package var hasAppliedInTerm: Bool { state.hasAppliedInTerm }
 
-  /// Why this node could not hold the virtual IP if it led.
+  /// The problem, if any, that would prevent this node from holding the virtual IP as leader.
   package var addressProblem: String? { fitness.addressProblem }
 
   /// The reason that this leader persistently fails to acquire the virtual IP. Nil if there is no
@@ -535,9 +539,9 @@ extension Replica {
   /// The snapshot to write at shutdown, so that the next start need not replay the log.
   package var shutdownSnapshot: (SnapshotDescriptor, StoreView)? { snapshots.snapshotAtStop(state) }
 
-  /// The record to write at a clean shutdown, which lets the next run serve stale reads without a
-  /// leader. Nil if the commit index might be lower than an index that an earlier run served to
-  /// clients.
+  /// The record that saves the commit index at a clean shutdown, so that the node can serve stale
+  /// reads after a restart without a leader. Nil if clients may have read state newer than this
+  /// commit index from the node before its last restart.
   package var cleanShutdown: CleanShutdownRecord? {
     guard state.isStopping, let floor = state.readFloor.index, floor <= state.core.commit else {
       return nil

@@ -12,15 +12,16 @@ package enum StorageJob: Hashable, Sendable {
   case hardState(HardState)
   /// Completes with `logSynced` once durable. Adjacent writes share one sync.
   case log(LogWrite)
-  /// Allows segments up to this index to be recycled. Has no completion.
+  /// Allows the log segment files up to this index to be recycled. No completion event is sent.
   case compact(LogIndex)
-  /// Rewrites the corrupt on-disk records of these entries. Has no completion.
+  /// Rewrites the corrupt on-disk records of these entries. No completion event is sent.
   case restore([Entry])
 }
 
 /// Bulk file I/O for the snapshot threads.
 package enum SnapshotJob: Sendable {
-  /// Writes this immutable view. Completes with `snapshotWritten` or `snapshotFailed`.
+  /// Writes a snapshot file from an immutable view of the store. Completes with `snapshotWritten`
+  /// or `snapshotFailed`.
   case write(SnapshotDescriptor, StoreView)
   /// Reads one chunk of a local snapshot for a follower. Completes with `chunkRead`.
   case send(SnapshotSend)
@@ -35,8 +36,8 @@ package enum SnapshotJob: Sendable {
   case readChunk(SnapshotChunkRequest, for: NodeID)
   /// Reads entries back from the log files. Completes with `logRead`.
   case readLog(LogReadRequest)
-  /// Invalidates local snapshots from this index on, because the state had diverged. Has no
-  /// completion.
+  /// Invalidates local snapshots at or after this log index, because this node's state diverged
+  /// from the cluster's. No completion event is sent.
   case invalidate(LogIndex)
 }
 
@@ -51,8 +52,8 @@ package struct OutboundFrame: Hashable, Sendable {
   }
 }
 
-/// A reply to a local client, with the tag of its call.
-package struct TaggedReply: Hashable, Sendable {
+/// A reply to a local client, with the tag that identifies the client's request.
+package struct OutboundClientReply: Hashable, Sendable {
   package let tag: UInt64
   package let reply: ClientReply
 }
@@ -78,7 +79,8 @@ package enum ReplicaEvent: Hashable, Sendable {
   case quarantined(StateHashMismatch)
   /// This leader cannot acquire the virtual IP. Repeated while the problem lasts.
   case lacksAddress(reason: String)
-  /// This node is unfit to lead, and a follower is fit.
+  /// This node is transferring leadership, because it is unfit to lead and a follower can take
+  /// over.
   case transfersLeadership(reason: String)
 }
 
@@ -88,8 +90,9 @@ package enum ReplicaError: Error, Hashable, Sendable {
   case diverged(at: LogIndex)
   /// The log requires a feature level that this binary does not support.
   case unknownLevel(FeatureLevel, at: LogIndex)
-  /// The disk lost acknowledged entries. The node may restart on it immediately after taking a new
-  /// disk incarnation.
+  /// The disk lost log entries that this node had acknowledged. The node may restart immediately
+  /// with the same data directory, but must first give the directory a new identity (disk
+  /// incarnation).
   case diskRolledBack(RolledBackDisk)
 }
 
@@ -101,21 +104,22 @@ package struct PeerSet: Hashable, Sendable {
   package let level: FeatureLevel
 }
 
-/// The actions to perform after a step, in the order of these properties.
+/// The actions that the caller must perform after `Replica.step`, in the order in which the
+/// properties are declared.
 package struct ReplicaEffects: Sendable {
   /// Virtual IP actions, which must be performed first. A release must complete before any frame is
   /// sent or any job is started, or the next leader could acquire the address while this host still
   /// has it.
-  package var address: [AddressAction] = []
+  package var address: [VIPHostAction] = []
   package var frames: [OutboundFrame] = []
   /// Jobs for the storage thread, in order. Send `frames` first, so that followers can start
   /// syncing early. This is safe because the replica withholds any frame that depends on a pending
   /// write.
   package var storage: [StorageJob] = []
-  package var responses: [TaggedReply] = []
+  package var responses: [OutboundClientReply] = []
   package var notifications: [WatchNotification] = []
   package var snapshots: [SnapshotJob] = []
-  package var scans: [StoreJob] = []
+  package var scans: [BackgroundKVStoreJob] = []
   /// The new peer set, if it changed.
   package var peers: PeerSet?
   /// Service address actions for this host. No other effect waits for them.
@@ -131,7 +135,7 @@ package struct ReplicaEffects: Sendable {
   package var stopped = false
   /// The process must end at once, with this reason.
   package var error: ReplicaError?
-  /// When the replica must be stepped again, at the latest.
+  /// The time by which `Replica.step` must be called again.
   package internal(set) var nextDeadline = Instant.distantFuture
 
   package init() {}

@@ -13,22 +13,23 @@ package enum ReplicaInput: Sendable {
   case frame(PeerFrame, from: NodeID)
   /// A peer connection closed.
   case linkLost(NodeID, PeerDisconnect)
-  /// The disk incarnation from a peer's handshake, whether or not it matches the configuration.
+  /// A peer reported its disk incarnation (data directory identity) in a handshake. It may differ
+  /// from the one recorded in the membership.
   case peerDisk(NodeID, DiskIncarnation)
   /// The highest feature level that both this peer and this node support.
   case peerLevel(NodeID, FeatureLevel)
   /// This peer refused a connection, because it does not know this node as a member.
   case rejected(by: NodeID)
-  /// A second process, at this address, uses this member's ID and disk incarnation. Repeated while
-  /// both run.
+  /// A second process at the given address is using the given member's ID and disk incarnation.
+  /// This input is sent repeatedly while both processes are running.
   case duplicateNode(NodeID, at: String)
-  /// A later recovery epoch has replaced this node's cluster, so the node must stop taking part in
-  /// Raft. Nil lifts the suspension.
+  /// A disaster recovery has replaced this node's cluster with a newer generation (recovery epoch),
+  /// so the node must stop taking part in Raft. Nil lifts the suspension.
   case superseded(SupersedingEpoch?)
   /// The reason that backups are failing, or nil once they succeed again.
   case backupError(String?)
   /// Host information to include in this node's status.
-  indirect case details(NodeDetails, warnings: [String])
+  indirect case details(NodeProcessInfo, warnings: [String])
   /// The transport could not send this frame, so the peer definitely did not receive it.
   case unsent(PeerFrame, to: NodeID)
   /// A local client's request. The response carries the same tag.
@@ -42,14 +43,14 @@ package enum ReplicaInput: Sendable {
   case unsubscribe(tag: UInt64)
   /// The result of a background history search for a watch.
   case changesFound(UInt64, Result<ChangePage, StoreRejection>)
-  /// The result of a read that ran as a `StoreJob`.
+  /// The result of a read that ran as a `BackgroundKVStoreJob`.
   case scanned(RequestID, ClientReply)
-  /// The store after an entry that was applied on another thread.
+  /// A background thread finished applying a large log entry. Carries the resulting store.
   indirect case applied(job: UInt64, Store, CommandResult?)
   /// Completions from the storage thread, in job order.
   case hardStateSaved(HardState)
   case logSynced(LogCompletion)
-  /// Whether the disk refuses writes for lack of space. The jobs wait; nothing is lost.
+  /// Whether the disk is full. While it is, storage jobs are delayed rather than dropped.
   case diskFull(Bool)
   case diskUsage(bytes: UInt64)
   /// Whether the process is close to its memory limit.
@@ -62,7 +63,8 @@ package enum ReplicaInput: Sendable {
   case chunkRead(SnapshotChunk, to: NodeID)
   /// The result of `SnapshotJob.store`, with the bytes stored so far.
   case chunkStored(LogPosition, received: UInt64)
-  /// A received snapshot is complete, verified and durable, and this is its state.
+  /// A received snapshot is complete, verified and durable. Carries the store that was loaded from
+  /// it.
   indirect case snapshotLoaded(SnapshotDescriptor, Store)
   /// The local snapshot file at this log position is corrupt.
   case snapshotDamaged(LogPosition)
@@ -75,14 +77,14 @@ package enum ReplicaInput: Sendable {
   case repair(LogPosition, RepairProgress)
   /// The result of `SnapshotJob.readChunk`.
   case repairChunkRead(SnapshotRepairChunk, to: NodeID)
-  case address(AddressEvent)
+  case address(VIPOwnershipEvent)
   /// A human-readable reason that this node cannot hold the virtual IP, such as a missing vipguard
   /// helper or a link that is down. Nil clears it.
   case addressProblem(String?)
   /// Connections to the virtual IP that were opened or closed on this node.
   case flows(opened: [Flow], closed: [Flow])
-  /// The host's lease policy for the virtual IP, which bounds how long the address can stay active
-  /// after a failure, was determined or has changed.
+  /// Reports the host's initial or changed lease policy for the virtual IP. The policy bounds how
+  /// long the address can stay active after a failure.
   case addressLeasePolicy(AddressLeasePolicy)
   /// A service address changed state on this host.
   case service(IPAddress, ServiceAddressEvent)

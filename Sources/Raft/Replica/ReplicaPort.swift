@@ -8,7 +8,7 @@ package import RaftTypes
 /// run on different threads.
 package final class ReplicaPort: ClientCallPort {
   private struct PendingCall {
-    let receiver: any ReplyReceiver
+    let receiver: any ClientReplyReceiver
     let tag: UInt64
   }
 
@@ -17,7 +17,7 @@ package final class ReplicaPort: ClientCallPort {
   package private(set) var leader: NodeID?
   package private(set) var isReplayingLog = true
   private var pending = GenerationalSlotMap<PendingCall>()
-  private var subscribers = GenerationalSlotMap<any Subscriber>()
+  private var subscribers = GenerationalSlotMap<any SubscriptionConsumer>()
 
   package init(node: NodeID) {
     header = ReplyHeader(node: node, term: .zero, index: .zero, revision: Revision(0))
@@ -27,23 +27,26 @@ package final class ReplicaPort: ClientCallPort {
   package var callCount: Int { pending.count }
   package var subscriptionCount: Int { subscribers.count }
 
-  package func submit(_ call: ClientCall, from receiver: any ReplyReceiver, tag: UInt64) {
+  package func submit(_ call: ClientCall, from receiver: any ClientReplyReceiver, tag: UInt64) {
     send(.call(call, tag: pending.add(PendingCall(receiver: receiver, tag: tag))))
   }
 
-  package func subscribe(_ call: ClientCall, for subscriber: any Subscriber) -> any Subscription {
+  package func subscribe(_ call: ClientCall, for subscriber: any SubscriptionConsumer)
+    -> any Subscription
+  {
     let tag = subscribers.add(subscriber)
     send(.subscribe(call, tag: tag))
     return WatchHandle(tag, self)
   }
 
-  /// Updates the cached replica status. Call this after each step, before delivering its responses.
+  /// Updates the cached replica status. Call this after each `Replica.step`, before delivering the
+  /// responses that the step produced.
   package func update(_ header: ReplyHeader, leader: NodeID?, isReplayingLog: Bool) {
     (self.header, self.leader, self.isReplayingLog) = (header, leader, isReplayingLog)
   }
 
   /// Delivers the response to a call.
-  package func receive(_ response: TaggedReply) {
+  package func receive(_ response: OutboundClientReply) {
     guard let waiting = pending.remove(response.tag) else {
       preconditionFailure("ReplicaPort: a response to \(response.tag), which is not pending")
     }

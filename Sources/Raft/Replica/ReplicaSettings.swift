@@ -9,12 +9,12 @@ package import WriteAheadLog
 package struct ReplicaSettings: Sendable {
   package var id: NodeID
   package var incarnation: DiskIncarnation
-  /// Nil on an empty disk.
+  /// The ID of this node's cluster, or nil if the data directory is empty.
   package var cluster: ClusterID?
   package var consensus: Settings
   package var limits = Limits()
   /// The history retention applied while this node leads. Unlimited by default.
-  package var history = HistoryLimit()
+  package var history = HistoryRetentionLimit()
   /// Process id and addresses, for the status that nodes report to each other.
   package var pid: UInt32
   package var clientAddress: String
@@ -25,13 +25,14 @@ package struct ReplicaSettings: Sendable {
   package var addressLeasePolicy: AddressLeasePolicy?
   /// Whether this node may hold service addresses.
   package var servesAddresses = false
-  /// A witness votes but does not stay leader. It can be elected, because it may have the only copy
-  /// of an entry, and then transfers leadership.
+  /// Whether this node is a witness, which votes but does not stay leader. A witness must be
+  /// electable, because it may have the only copy of a log entry. Once elected, it transfers
+  /// leadership to another node.
   package var isWitness = false
   /// Whether applied entries are reported in `ReplicaEffects.applied`.
   package var makesBackups = false
-  /// The recovery epoch that superseded this node in an earlier run. Updated by
-  /// `ReplicaInput.superseded`.
+  /// Set if this node learned, before its last restart, that a disaster recovery had replaced its
+  /// cluster. Later changes arrive as `ReplicaInput.superseded`.
   package var supersession: SupersedingEpoch?
 
   package init(

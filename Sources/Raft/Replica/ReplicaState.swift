@@ -18,7 +18,8 @@ package struct ReplicaState: Sendable {
   var readFloor: MonotonicReadBarrier
 
   var diskIsFull = false
-  /// A write has been waiting for the disk, or for room on it, for several seconds.
+  /// Whether a disk write has been blocked for several seconds because the disk is unresponsive or
+  /// full.
   var diskIsHung = false
   /// The latest attempt to write a snapshot failed.
   var hasSnapshotFailed = false
@@ -30,7 +31,8 @@ package struct ReplicaState: Sendable {
   /// The peers that reject this node as a non-member. This reveals a removal even if the node never
   /// received the log entry that removed it.
   var rejectingPeers: [NodeID] = []
-  /// The error for requests that need a leader while a later recovery epoch supersedes this node.
+  /// The error returned for requests that need a leader. Set only while this node is suspended
+  /// because a disaster recovery has replaced its cluster.
   var supersededError: ClientError?
   /// The shutdown deadline, set once a stop is requested.
   var stopDeadline: Instant?
@@ -46,7 +48,7 @@ package struct ReplicaState: Sendable {
 
   var isStopping: Bool { stopDeadline != nil }
 
-  /// Whether this node has no leader because it is not a member.
+  /// Whether this node has been removed from the cluster and knows no leader.
   package var isRemoved: Bool {
     guard core.leader == nil, let members = core.membership?.members else { return false }
     return members[settings.id] == nil || rejectingPeers.contains { members[$0] != nil }
@@ -91,7 +93,8 @@ package struct ReplicaState: Sendable {
   }
 }
 
-/// Collects inputs, so that consensus handles all proposals and all reads of a step as one batch.
+/// Collects inputs for the Raft core, so that all proposals and reads of one event-loop iteration
+/// are processed as a batch.
 struct RaftInputQueue: Sendable {
   var inputs: [Input] = []
   var proposals: [Proposal] = []

@@ -49,16 +49,18 @@ package struct CACertificate: Equatable, Sendable {
     return anchors
   }
 
-  /// Whether the certificate is a leaf that cannot serve as a trust anchor. Self-signed
-  /// certificates can, and so can X.509 v1 certificates, which have no CA flag.
+  /// Whether the certificate is a leaf that cannot serve as a trust anchor. Returns false for
+  /// self-signed certificates and for X.509 v1 certificates (which have no CA flag), because both
+  /// are valid anchors.
   private static func isUselessAsAnchor(_ der: [UInt8]) -> Bool {
     guard let certificate = try? Certificate(derEncoded: der) else { return false }
     return !certificate.isCA && certificate.version == .v3
       && certificate.issuer != certificate.subject
   }
 
-  /// Rewrites each intermediate CA whose issuer is not in `anchors` as a self-issued certificate.
-  /// BoringSSL accepts only self-issued trust anchors, and does not check their signatures.
+  /// Makes intermediate CAs usable as trust anchors. BoringSSL accepts only self-issued anchors, so
+  /// an intermediate whose issuer is not in `anchors` is rewritten to name itself as issuer. This
+  /// works because BoringSSL does not check an anchor's signature.
   static func selfIssued(_ anchors: [[UInt8]]) throws -> [[UInt8]] {
     let parsed = anchors.map { try? Certificate(derEncoded: $0) }
     return try zip(anchors, parsed).map { der, ca in

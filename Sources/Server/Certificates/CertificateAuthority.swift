@@ -43,7 +43,7 @@ package struct CertificateAuthority: Sendable {
     }
   }
 
-  // Distinguishes the CA names of different clusters.
+  // Returns a random suffix for the CA's name, so that different clusters have different CA names.
   private static func randomSuffix() -> String {
     var random = SystemRandomNumberGenerator()
     return String(random.next() as UInt32, radix: 16)
@@ -62,8 +62,9 @@ package struct CertificateAuthority: Sendable {
     return try CertificateManagementError.withContext("cannot sign a certificate") {
       var hosts = hosts
       if case .node = identity, !hosts.contains(Self.clusterName) { hosts.append(Self.clusterName) }
-      // Prefer the CA's own subject key identifier. An external CA may compute it differently, and
-      // OpenSSL uses it to find the issuer.
+      // Prefer the subject key identifier in the CA's certificate to a computed one. OpenSSL finds
+      // the issuer by this identifier, and an externally created CA may have derived it with a
+      // different method.
       let identifier =
         try certificate.extensions.subjectKeyIdentifier
         ?? SubjectKeyIdentifier(hash: certificate.publicKey)

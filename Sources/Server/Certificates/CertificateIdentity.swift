@@ -3,8 +3,8 @@ internal import X509
 
 /// The node or user in a certificate's subject.
 package enum CertificateIdentity: Hashable, Sendable {
-  /// A cluster node. `since` is the log index of the membership when the node joined. A node that
-  /// is absent from a newer membership must have been removed.
+  /// A cluster node. `since` is the log index of the membership that was current when the node
+  /// joined. If a membership with a higher index does not list the node, the node has been removed.
   case node(UInt64, since: UInt64)
   case user(String)
 
@@ -49,8 +49,8 @@ package enum CertificateIdentity: Hashable, Sendable {
 
   /// Parses a subject without checking the issuer. Returns nil if it has no valid identity.
   ///
-  /// External CAs issue only user certificates, so node subjects use a form that cannot occur by
-  /// accident.
+  /// External CAs are meant to issue only user certificates. Node subjects have a distinctive
+  /// format, so that such a certificate is not accidentally taken for a node's.
   init?(_ subject: DistinguishedName) {
     let attributes = subject.flatMap { $0 }
     let text = { (type: ASN1ObjectIdentifier) in

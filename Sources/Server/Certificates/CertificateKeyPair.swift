@@ -8,7 +8,8 @@ internal import X509
 package struct CertificateKeyPair: Sendable {
   /// The leaf certificate first, then its intermediates.
   let chain: [Certificate]
-  /// Nil if the key is not P-256, in which case it is usable only for TLS.
+  /// The parsed private key, or nil if it is not a P-256 key. Keys of other types can be used only
+  /// for TLS.
   let key: P256.Signing.PrivateKey?
   private let keyPEM: String
 

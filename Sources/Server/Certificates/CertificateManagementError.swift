@@ -6,8 +6,8 @@ package struct CertificateManagementError: Error, Hashable, Sendable, CustomStri
 
   static let mismatch = CertificateManagementError("the key does not match the certificate")
 
-  /// Runs `body`, reporting a failure as `context`. Errors from the ASN.1 and TLS libraries are
-  /// dropped, because they describe only library internals.
+  /// Runs `body`, and uses `context` as the error message if it fails. The original errors from the
+  /// ASN.1 and TLS libraries are omitted, because they describe only library internals.
   static func withContext<Result>(
     _ context: String, _ body: () throws -> Result
   ) throws(CertificateManagementError) -> Result {

@@ -8,8 +8,8 @@ package enum Limits {
   /// unattended cluster.
   static let caValidity: TimeInterval = 20 * 365 * day
 
-  /// The validity period of a node certificate. It limits the use of a stolen certificate, but lets
-  /// a node be offline for months.
+  /// The validity period of a node certificate. It is short enough to limit how long a stolen
+  /// certificate works, and long enough for a node to be offline for months.
   static let nodeValidity: TimeInterval = 180 * day
 
   /// A node renews its certificate this long before expiry, leaving two months to fix a clock or

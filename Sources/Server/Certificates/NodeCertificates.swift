@@ -59,7 +59,8 @@ package final class NodeCertificates: Sendable {
   }
 
   /// Stores an update of the cluster's CA, and uses it for all later connections.
-  package func apply(_ update: CAUpdate, at now: Date) throws(CertificateManagementError) -> [Event]
+  package func apply(_ update: CARotationStep, at now: Date) throws(CertificateManagementError)
+    -> [Event]
   {
     try files.withLock { _ throws(CertificateManagementError) in
       try options.directory.apply(update)
@@ -111,8 +112,8 @@ package final class NodeCertificates: Sendable {
     }
   }
 
-  /// Issues a new node certificate if the current one is missing, is near expiry, lacks a name, or
-  /// is from another CA.
+  /// Issues a new node certificate if the current one is missing, is near expiry, does not cover a
+  /// required host name, or was issued by another CA.
   private static func renew(
     _ options: TLSOptions, since: UInt64?, hosts: [String], at now: Date
   ) throws(CertificateManagementError) -> Date? {
@@ -127,8 +128,8 @@ package final class NodeCertificates: Sendable {
     }
     let known = old?.names ?? []
     let needed = options.hosts + hosts + [CertificateAuthority.clusterName]
-    // Keep a certificate that is still suitable. One that expires together with its CA is also
-    // kept, because renewal could not extend it.
+    // Skip renewal if the current certificate is still suitable. This includes a certificate that
+    // is near expiry only because its CA is, since a new certificate could not be valid any longer.
     if let old, old.expiry > now + Limits.renewalWindow || old.expiry >= ca.expiry,
       !old.isNotYetValid(at: now), old.chain.first?.issuer == ca.certificate.subject,
       needed.compactMap(SubjectAltName.init).allSatisfy({ known.contains($0.generalName) })

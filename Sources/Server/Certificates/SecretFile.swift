@@ -40,10 +40,11 @@ package enum SecretFile {
     return String(decoding: bytes[..<filled], as: UTF8.self)
   }
 
-  /// Whether a key file's permissions are restrictive enough. Group access is allowed for this
-  /// process's groups, because Kubernetes grants it to a pod's `fsGroup` and Debian to `ssl-cert`.
-  /// When root reads another user's file, any group is accepted, since the groups of that user's
-  /// process are unknown.
+  /// Whether a key file's permissions are restrictive enough.
+  ///
+  /// Group access is allowed if this process belongs to the file's group, because Kubernetes
+  /// (`fsGroup`) and Debian (`ssl-cert`) share keys that way. When root reads another user's file,
+  /// any group is accepted, because root cannot know which groups that user's process will have.
   private static func isPrivate(_ status: stat) -> Bool {
     guard status.st_mode & 0o007 == 0 else { return false }
     guard status.st_mode & 0o070 != 0, geteuid() != 0 || status.st_uid == 0 else { return true }
@@ -52,8 +53,8 @@ package enum SecretFile {
     return (groups.prefix(Int(max(0, count))) + [getegid()]).contains(status.st_gid)
   }
 
-  /// Replaces a file atomically. It gets its directory's owner, so that root can write on behalf of
-  /// the node's user.
+  /// Replaces a file atomically. The new file has the same owner as its directory, so that root can
+  /// write files on behalf of the node's user.
   package static func write(
     _ text: String, to path: String, isSecret: Bool
   ) throws(CertificateManagementError) {
@@ -81,8 +82,8 @@ package enum SecretFile {
     inheritOwner(path, file)
   }
 
-  /// As root, gives a new file its parent directory's owner. Failure is ignored: some containers
-  /// have no such user and need no change.
+  /// When running as root, changes a new file's owner to the owner of its parent directory. Failure
+  /// is ignored, because in some containers that user does not exist and the change is unnecessary.
   private static func inheritOwner(_ path: String, _ file: Int32) {
     let parent = path.lastIndex(of: "/").map { String(path[..<$0]) } ?? "."
     var status = stat()

@@ -38,7 +38,8 @@ struct TLSContexts: Sendable {
     _ clientAuth: TLSOptions.ClientAuthMode
   ) throws -> NIOSSLContext {
     let (own, key) = try presented.sources()
-    // Include the CA, so that a joining host can recognize it by its fingerprint.
+    // Append the CA certificate to the presented chain, so that a joining host can match it against
+    // the fingerprint in its join token.
     let chain = presented == contents.node ? try own + sources(contents.ca) : own
     var settings = TLSConfiguration.makeServerConfiguration(
       certificateChain: chain, privateKey: key)

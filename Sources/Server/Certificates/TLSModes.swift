@@ -1,16 +1,16 @@
 /// Which connections of a node are encrypted.
 package struct TLSModes: Hashable, Sendable {
-  package enum Mode: String, CaseIterable, Sendable {
+  package enum EnforcementLevel: String, CaseIterable, Sendable {
     case off
-    /// Accepts both plaintext and TLS, while a running cluster migrates.
+    /// Accepts both plaintext and TLS connections. Used while migrating a running cluster to TLS.
     case both
     case on
   }
 
-  package var clients: Mode
-  package var members: Mode
+  package var clients: EnforcementLevel
+  package var members: EnforcementLevel
 
-  package init(clients: Mode, members: Mode) {
+  package init(clients: EnforcementLevel, members: EnforcementLevel) {
     self.clients = clients
     self.members = members
   }
@@ -25,7 +25,9 @@ package struct TLSModes: Hashable, Sendable {
     var modes = TLSModes.off
     for line in text.split(separator: "\n") {
       let fields = line.split(separator: " ")
-      guard fields.count == 2, let mode = Mode(rawValue: String(fields[1])) else { return nil }
+      guard fields.count == 2, let mode = EnforcementLevel(rawValue: String(fields[1])) else {
+        return nil
+      }
       switch fields[0] {
       case "clients": modes.clients = mode
       case "members": modes.members = mode
@@ -36,8 +38,8 @@ package struct TLSModes: Hashable, Sendable {
   }
 }
 
-/// The certificate directory stores the TLS modes, unless the node's configuration overrides them.
-/// Nodes pick up changes within seconds, without a restart.
+/// The TLS modes are stored in a file in the certificate directory, and the node's configuration
+/// can override them. A node picks up changes to that file within seconds, without a restart.
 extension CertificateDirectory {
   private var desiredFile: String { path + "/wanted" }
   private var appliedFile: String { path + "/applied" }

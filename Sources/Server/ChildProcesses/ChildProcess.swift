@@ -7,7 +7,7 @@ internal import Synchronization
 package final class ChildProcess: Sendable {
   /// Whether the child runs as an independent daemon or as a task of this process.
   package enum LaunchMode: Sendable {
-    /// Runs in a session of its own, and outlives this process.
+    /// The child runs in its own session (setsid(2)) and outlives this process.
     case daemon
     /// The child is a subreaper that adopts its orphaned descendants, so that `kill` can find them
     /// all.

@@ -1,8 +1,8 @@
 internal import CProcess
 internal import Glibc
 
-/// A program to run. However it is started, it inherits no descriptor but its standard streams, and
-/// no blocked or ignored signal.
+/// Describes a program to run. The child process inherits only stdin, stdout and stderr as file
+/// descriptors, and starts with no signals blocked or ignored.
 package struct ProcessInvocation: Sendable {
   /// The program and its arguments. A name without a slash is looked up in `PATH`.
   package var arguments: [String]

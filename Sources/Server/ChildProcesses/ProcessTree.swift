@@ -5,9 +5,10 @@ internal import Synchronization
 /// A foreground command and all its descendants, including those that call setsid(2) or are
 /// orphaned. The command shares this process's terminal and process group.
 ///
-/// The command is the child of a supervisor process. The supervisor kills the tree at the deadline,
-/// even if this process is suspended, and as soon as this process dies or releases this object. The
-/// supervisor is forked without exec, which suits kvctl but not a process with a large heap.
+/// The command runs under a supervisor process, which kills the tree when the deadline passes, when
+/// this process dies, or when this object is deallocated. The deadline is enforced even if this
+/// process is suspended. The supervisor is forked without exec, which suits kvctl but not a process
+/// with a large heap.
 package final class ProcessTree: Sendable {
   /// The state last reported by the supervisor.
   package struct State: Sendable {
@@ -85,7 +86,7 @@ package final class ProcessTree: Sendable {
     }
   }
 
-  /// Blocks the thread until `state` has changed since it was last read, or for `timeout`.
+  /// Blocks until `state` differs from its last read value or `timeout` elapses.
   package func waitForChange(timeout: Duration) { _ = isReadable(within: timeout) }
 
   private func isReadable(within timeout: Duration) -> Bool {
@@ -94,7 +95,7 @@ package final class ProcessTree: Sendable {
   }
 
   private func request(_ request: child_request) {
-    // Resume the supervisor in case it was stopped.
+    // Send SIGCONT first, because a suspended supervisor process could not handle the request.
     cachedState.withLock { if $0.isSupervised { kill(supervisor, SIGCONT) } }
     _ = withUnsafeBytes(of: request) {
       send(control, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL | MSG_DONTWAIT))

@@ -1,14 +1,14 @@
 internal import BinaryCodec
 internal import JSONText
 
-/// Authenticates a user until it expires or the user's password or permissions change. It is the
-/// base64 encoding of:
+/// A login token. It is valid until it expires or the user's password or permissions change. It is
+/// the base64 encoding of:
 ///
-///     version u8 | user, sized | password version u64 | permissions version u64
+///     version u8 | user, length-prefixed | password version u64 | permissions version u64
 ///       | expiry u64 | signature
 ///
-/// The signing key is derived from the password, so any node can verify a token with the user's
-/// public key and no secret is stored.
+/// The signing key is derived from the password at login. Any node can verify a token with the
+/// user's public key, so the cluster stores no signing secret.
 struct BearerToken: Hashable, Sendable {
   let user: String
   let passwordVersion: UInt64

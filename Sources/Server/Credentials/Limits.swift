@@ -5,7 +5,8 @@ enum Limits {
   /// 16 MiB and about 0.2 s of CPU time (OWASP Password Storage Cheat Sheet).
   static let cost: UInt8 = 14
   static let passes: UInt8 = 5
-  /// The highest scrypt cost accepted from a password record: 64 MiB.
+  /// The highest scrypt cost, as log2(N), accepted from a password record. One hash at this cost
+  /// uses 64 MiB.
   static let maxCost: UInt8 = 16
   static let maxPasses: UInt8 = 16
   /// The maximum number of queued password hashing jobs. One thread drains a full queue in about a

@@ -19,7 +19,7 @@ package final class UserAuthenticator: Authenticator {
     let cachedUntil: UInt64
   }
 
-  private struct Waiter {
+  private struct PendingLogin {
     let isWanted: () -> Bool
     let completion: Completion<CachedLogin>
   }
@@ -34,7 +34,7 @@ package final class UserAuthenticator: Authenticator {
   private var tokens: [Data: BearerToken] = [:]
   /// Requests waiting for a password hash, keyed by credential digest. Concurrent logins with the
   /// same credentials share one hash computation.
-  private var waiters: [Data: [Waiter]] = [:]
+  private var waiters: [Data: [PendingLogin]] = [:]
   package private(set) var generation: UInt64 = 0
 
   /// - Parameters:
@@ -145,7 +145,7 @@ package final class UserAuthenticator: Authenticator {
     {
       return completion(.success(login))
     }
-    waiters[digest, default: []].append(Waiter(isWanted: isWanted, completion: completion))
+    waiters[digest, default: []].append(PendingLogin(isWanted: isWanted, completion: completion))
     guard waiters[digest]?.count == 1 else { return }
     let isAnyWanted = { self.waiters[digest]?.contains { $0.isWanted() } ?? false }
     queue.run(isWanted: isAnyWanted) { [strength] () -> PasswordDerivedKey? in

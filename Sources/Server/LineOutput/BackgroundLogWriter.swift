@@ -13,7 +13,7 @@ internal import Synchronization
 package final class BackgroundLogWriter: TextOutputStream, Sendable {
   private struct Queue {
     var bytes: [UInt8] = []
-    /// The number of lines dropped after these bytes.
+    /// The number of log lines dropped since the last line that fit in the queue.
     var dropped = 0
     /// Whether the thread is writing.
     var isWriting = false
@@ -80,7 +80,8 @@ package final class BackgroundLogWriter: TextOutputStream, Sendable {
     if ignoringLimit {
       queue.reportDropped(of: program)
     } else if queue.dropped > 0 || queue.bytes.count + line.count > Limits.queueBytes {
-      // Once a line is dropped, keep dropping until the count has been reported.
+      // Once a line has been dropped, drop all later lines too until the writer thread has reported
+      // how many were lost.
       queue.dropped += 1
       return
     }
@@ -113,7 +114,8 @@ package final class BackgroundLogWriter: TextOutputStream, Sendable {
       if count >= 0 {
         rest = rest.dropFirst(count)
       } else if errno == EAGAIN {
-        // Another process that shares the descriptor may have made it non-blocking.
+        // Wait until the descriptor is writable. Another process that shares the descriptor may
+        // have made it non-blocking.
         var wanted = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
         poll(&wanted, 1, -1)
       } else if errno != EINTR {

@@ -5,7 +5,7 @@ enum Limits {
   /// Maximum bytes per write(2), equal to PIPE_BUF. Pipe writes up to this size are atomic, so
   /// lines from different processes do not interleave (pipe(7)).
   static let chunkBytes = 4096
-  /// How long an exiting process waits for the log reader. A slow reader needs milliseconds, and a
-  /// stalled one must not delay a restart.
+  /// How long an exiting process waits for its queued log output to be consumed. Even a slow
+  /// consumer needs only milliseconds, and a stalled one must not delay a restart.
   static let timeoutInMilliseconds = 1000
 }

@@ -1,7 +1,8 @@
 internal import Foundation
 internal import Yams
 
-/// A parsed node.yaml. YAML's types are not applied, so a value such as `on` stays a string.
+/// A parsed node.yaml. All scalars are kept as strings, so `on`, for example, is not converted to a
+/// Boolean.
 package struct ConfigurationFile {
   /// The name of the file in a node's directory.
   package static let name = "node.yaml"

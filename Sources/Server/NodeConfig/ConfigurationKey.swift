@@ -41,8 +41,8 @@ package enum ConfigurationKey: String, CaseIterable, Sendable {
   case logFormat = "log.format"
   case auditFile = "audit.file"
 
-  /// The keys that a joining node copies from a member. Programs, allow-lists and interfaces are
-  /// configured per host.
+  /// The settings that a joining node copies from an existing member. Program paths, allow-lists
+  /// and network interfaces are excluded, because they are specific to each host.
   package static let inherited: [ConfigurationKey] = [
     .vipMode, .vipAddress, .vipPort, .profile, .readsLease, .historyKeep, .etcdRequest,
     .etcdProgress, .backupTo, .backupEvery, .backupKeep,

@@ -1,8 +1,8 @@
 /// A node's configuration as text, merged from the file and the values that override it.
 package struct ConfigurationValues {
   private let values: [ConfigurationKey: [String]]
-  /// The path of the configuration file used to locate the data directory. Nil if there is no file
-  /// or `node.data` is set outside it.
+  /// The path of the configuration file, from which the data directory is located. Nil if there is
+  /// no file, or if an override such as a flag or environment variable sets `node.data`.
   package let fileLocatingData: String?
 
   /// A flag overrides the environment, which overrides the file.
@@ -35,7 +35,7 @@ package struct ConfigurationValues {
     fileLocatingData = overrides[.nodeData] == nil ? file : nil
   }
 
-  /// The value; the items of a list are joined by commas.
+  /// The value of `key` as a string. A list is returned as comma-separated text.
   package subscript(key: ConfigurationKey) -> String? { values[key]?.joined(separator: ",") }
 
   /// The items of a YAML list, of repeated flags or of comma-separated text; nil if not set.

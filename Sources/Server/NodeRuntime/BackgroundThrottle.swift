@@ -1,18 +1,22 @@
 internal import Determinism
 import Glibc
 
-/// Computes pauses between steps of background work, leaving CPU and disk to the event loop and the
-/// log. Skips pauses when the work falls behind the log's growth.
+/// Throttles background disk work, such as writing a snapshot, by pausing after each chunk. This
+/// leaves CPU time and disk bandwidth for the event loop and the Raft log. Pauses are skipped if
+/// the log grows so fast that the work would finish too late.
 struct BackgroundThrottle {
   /// The throughput limit: half the write speed of the slowest supported disk.
   private static var bytesPerSecond: UInt64 { 96 << 20 }
-  /// The pause as a multiple of the step's duration, giving a 25% duty cycle.
+  /// The pause after a chunk of work, as a multiple of the time that the chunk took. A factor of 3
+  /// gives a 25% duty cycle.
   private static var pauseFactor: UInt64 { 3 }
-  /// The longest pause, as a multiple of the time that a step may take at `bytesPerSecond`. When
-  /// other threads delay a step, a longer pause would only make the work late.
+  /// Caps each pause at this multiple of the time needed to process the chunk at `bytesPerSecond`.
+  /// Without the cap, a chunk that other threads slowed down would also get a long pause, delaying
+  /// the work further.
   private static var pauseCap: UInt64 { 4 }
-  /// The minimum bytes of work per byte of log growth. A snapshot or spare segment is thus finished
-  /// within a quarter of the time until the next one is needed.
+  /// The background work must process at least this many bytes for each byte appended to the Raft
+  /// log; otherwise pauses are skipped. A snapshot or spare log segment therefore finishes within a
+  /// quarter of the time until the next one is needed.
   private static var workToLogRatio: UInt64 { 4 }
 
   private let initialLogBytes: UInt64
@@ -21,7 +25,8 @@ struct BackgroundThrottle {
   /// - Parameter logBytes: the bytes by which the log has grown so far.
   init(logBytes: UInt64) { initialLogBytes = logBytes }
 
-  /// The pause after a step that processed `bytes` and took `work`.
+  /// Returns how long to pause after processing a chunk of `bytes` bytes. `work` is the time that
+  /// the chunk took.
   mutating func pause(after bytes: Int, _ work: TimeSpan, logBytes: UInt64) -> TimeSpan {
     done += UInt64(bytes)
     guard done >= (logBytes - initialLogBytes) * Self.workToLogRatio else { return .zero }
@@ -32,8 +37,8 @@ struct BackgroundThrottle {
 }
 
 extension BackgroundThrottle {
-  /// Returns a closure to call with each step's byte count. It puts the calling thread to sleep as
-  /// needed.
+  /// Returns a closure that throttles the calling thread by sleeping. Call it after each chunk of
+  /// work with the chunk's size in bytes.
   static func pacing(_ growth: LogGrowthCounter) -> (Int) -> Void {
     var throttle = BackgroundThrottle(logBytes: growth.bytes)
     var startTime = BootClock.now()

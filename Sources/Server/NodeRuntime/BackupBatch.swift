@@ -8,7 +8,8 @@ package struct BackupBatch: Sendable {
   /// Describes the state after applying `entries`.
   let end: SnapshotDescriptor
   let view: StoreView
-  /// The state contains every write committed before this time. Nil if unknown.
+  /// A time such that `view` is known to contain every write committed before it. Nil if no such
+  /// time is known.
   let confirmed: LogTime?
   /// Whether a second copy of the state fits into memory, so that a snapshot can be decoded.
   let canDecode: Bool

@@ -16,8 +16,8 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
     package let snapshotTime: UInt64
     /// A counter that increases whenever there are new snapshots or log files to copy.
     package let files: Int
-    /// The number of writes of the heartbeat file, which records up to what time the backup is
-    /// complete.
+    /// How many times the backup heartbeat file has been written. That file records the time up to
+    /// which the backup is complete.
     package let heartbeats: Int
     /// The reason that a restore would fail or miss writes. Nil if the backups are healthy.
     package let failure: String?
@@ -35,13 +35,13 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
     var heartbeats = 0
     var audited: UInt64?
     var heartbeat: LogTime?
-    /// Snapshots that the scrub has found damaged.
+    /// Backup snapshots that background verification found to be corrupt.
     var corrupt: [BackupFile] = []
     var needsPruning = false
     var needsListing = true
-    // The three kinds of failure are tracked separately because each is cleared by a different
-    // event: a new snapshot, a successful heartbeat write, and a successful directory check,
-    // respectively.
+    // The three kinds of failure are tracked separately, because different events clear them. A new
+    // snapshot clears `chainFailure`. A successful write of the heartbeat file clears
+    // `heartbeatFailure`. A successful check of the backup directory clears `directoryFailure`.
     var chainFailure: String?
     var heartbeatFailure: String?
     var directoryFailure: String?
@@ -85,7 +85,7 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
 
   private static func thread(_ name: String) -> WorkerThread<Job> {
     WorkerThread(name) { jobs, _ in
-      BackgroundPriority.apply()
+      BackgroundThreadPriority.apply()
       for job in jobs { job() }
     }
   }
@@ -102,7 +102,8 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
     }
   }
 
-  /// Queues a batch, or drops it if the queue is full. The next batch then detects the gap.
+  /// Queues a batch of entries for backup, or drops it if the queue is full. The missing entries
+  /// are detected when the next batch is processed.
   package func submit(_ batch: BackupBatch) {
     let hasRoom = state.withLock { state in
       guard state.waiting < Backups.Limits.waitingLogs else { return false }
@@ -124,8 +125,9 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
     logs.submit([{ self.state.withLock { $0.noteGap(cause) } }])
   }
 
-  /// Writes the queued batches and `last`. Waits for a snapshot in progress only if it closes a gap
-  /// in the backup; any other is redone after the restart.
+  /// Stops after writing the queued batches and `last`. If a snapshot is being written, waits for
+  /// it only if it is needed to cover entries missing from the backup. Otherwise the snapshot is
+  /// taken again after the restart.
   package func stop(after last: BackupBatch?, _ done: @escaping @Sendable () -> Void) {
     if let last { logs.submit([{ self.write(last, isLast: true) }]) }
     logs.stop {
@@ -199,10 +201,10 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
     }
   }
 
-  /// Returns false, and records a failure, if the backup files extend beyond the log of this node
-  /// even though it is up to date. Such files come from another cluster with the same ID. No new
-  /// files are written then, because restore and retention would prefer the foreign files with
-  /// their higher indexes.
+  /// Checks that the existing backup files match this node's Raft log. If the node is up to date
+  /// but the files have higher indexes, they come from another cluster with the same ID. In that
+  /// case, records a failure and returns false. No new backups are written then, because restore
+  /// and retention would prefer the other cluster's files for their higher indexes.
   private func belongsToThisLog(_ batch: BackupBatch) -> Bool {
     state.withLock { state in
       guard let plan = state.plan, plan.isAheadOfNode, batch.confirmed != nil else { return true }
@@ -267,8 +269,8 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
       ) { name in
         !batch.canDecode || (try? SnapshotLoader.load(name, on: files)) != nil
       }
-      // Write the heartbeat before publishing the snapshot to the log thread, so that only one
-      // thread writes that file.
+      // Write the backup heartbeat file before telling the log backup thread about the new
+      // snapshot, so that the two threads never write that file concurrently.
       writeHeartbeat(batch, after: file)
       state.withLock { state in
         state.plan?.didWriteSnapshot(file)
@@ -349,7 +351,8 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
       }
       return true
     }
-    // Log the failure, because the new snapshot may clear it before it appears in a report.
+    // Log the failure now, because the replacement snapshot may clear it before it is ever shown in
+    // the backup status.
     if isNeeded { log.error("backup file \(cause); starting over with a new snapshot") }
   }
 

@@ -13,8 +13,8 @@ final class DiskScrubber<Files: FileSystem & Sendable>: @unchecked Sendable {
   private let files: Files
   private let mailbox: ReplicaMailbox
   private let log: Logger
-  /// Corrupt records already reported. A repair writes the record elsewhere, so the original stays
-  /// corrupt.
+  /// The corrupt log records that have already been reported. A repair writes a new copy elsewhere
+  /// and leaves the original corrupt, so later passes would otherwise report it again.
   private var reported: Set<String> = []
 
   /// The read rate limit: a tenth of the speed of the slowest supported disk.
@@ -32,7 +32,7 @@ final class DiskScrubber<Files: FileSystem & Sendable>: @unchecked Sendable {
 
   /// Verifies all files periodically until `isStopping` returns true.
   func run(until isStopping: () -> Bool) {
-    BackgroundPriority.apply()
+    BackgroundThreadPriority.apply()
     while pause(seconds: Self.passInterval, isStopping) {
       scrubOnce { bytes in self.pause(bytes: bytes, isStopping) }
     }
@@ -43,10 +43,10 @@ final class DiskScrubber<Files: FileSystem & Sendable>: @unchecked Sendable {
   ///   pass.
   func scrubOnce(_ shouldContinue: (Int) -> Bool) {
     do throws(LogError) {
-      for position in try Scrub(files).snapshots() {
+      for position in try LogScrubber(files).snapshots() {
         guard scrubSnapshot(position, shouldContinue) else { return }
       }
-      for sequence in try Scrub(files).sealedSegments() {
+      for sequence in try LogScrubber(files).sealedSegments() {
         guard scrubSegment(sequence, shouldContinue) else { return }
       }
     } catch {
@@ -70,7 +70,7 @@ final class DiskScrubber<Files: FileSystem & Sendable>: @unchecked Sendable {
   private func scrubSegment(_ sequence: UInt64, _ shouldContinue: (Int) -> Bool) -> Bool {
     var size = 0
     do throws(LogError) {
-      let found = try Scrub(files).rottenRecords(inSegment: sequence)
+      let found = try LogScrubber(files).rottenRecords(inSegment: sequence)
       size = found.size
       for record in found.records {
         guard reported.insert("\(record.path)@\(record.offset)").inserted else { continue }

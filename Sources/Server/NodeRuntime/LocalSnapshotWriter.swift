@@ -20,7 +20,7 @@ struct LocalSnapshotWriter<Files: FileSystem & Sendable>: Sendable {
   /// - Parameter isStopping: Checked before each chunk. If it returns true, the partial snapshot is
   ///   discarded.
   func perform(_ descriptor: SnapshotDescriptor, _ view: StoreView, isStopping: () -> Bool) {
-    BackgroundPriority.apply()
+    BackgroundThreadPriority.apply()
     do throws(LogError) {
       // The throttle skips its pauses when the log grows quickly, because the log cannot be
       // compacted until this snapshot is finished.

@@ -1,7 +1,7 @@
 internal import Synchronization
 
-/// The total entry bytes appended since startup. Used to keep snapshot writes ahead of the log's
-/// growth.
+/// Counts the bytes appended to the Raft log since startup. `BackgroundThrottle` uses the count to
+/// speed up snapshot writes when the log grows quickly.
 final class LogGrowthCounter: Sendable {
   private let total = Atomic<UInt64>(0)
 

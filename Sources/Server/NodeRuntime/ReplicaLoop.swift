@@ -18,8 +18,8 @@ package protocol ReplicaLoopDelegate: AnyObject {
   func failed(_ error: ReplicaError)
 }
 
-/// Runs a `Replica` on an event loop. The inputs of each iteration are processed in one step, and
-/// their effects are performed at its end.
+/// Runs a `Replica` on an event loop. At the end of each event-loop iteration, it passes all
+/// collected inputs to `Replica.step` and performs the returned effects.
 ///
 /// Not thread-safe: use it only on `eventLoop`. Other threads use a `ReplicaMailbox`.
 package final class ReplicaLoop<Files: FileSystem, Links: PeerLinks>
@@ -30,11 +30,11 @@ where Files: Sendable {
   package var links: Links
   private let storage: StorageWorker<Files>
   private let snapshots: SnapshotWorkers<Files>
-  private let scans: StoreJobWorkers
+  private let scans: KVStoreBackgroundThreads
   private let barrier: VIPReleaseBarrier
   private let log: Logger
   /// Nil if this node does not hold service addresses.
-  package weak var services: (any ServiceAddressPort)?
+  package weak var services: (any ServiceAddressDriver)?
   package weak var delegate: (any ReplicaLoopDelegate)?
   /// Called when users or roles change, before the step's responses are delivered.
   package var onPermissionsChange: (AuthTable) -> Void = { _ in }
@@ -45,7 +45,7 @@ where Files: Sendable {
 
   /// The durations of event-loop iterations since startup.
   package private(set) var iterationTimes = DurationHistogram()
-  /// How long the log took to make groups of entries durable.
+  /// A histogram of the time taken to write and sync each batch of log entries.
   package var logTimes: DurationHistogram { storage.times.all }
 
   private var inputs: [ReplicaInput] = []
@@ -53,14 +53,15 @@ where Files: Sendable {
   private var timer: Scheduled<Void>?
   private var timerAt = Instant.distantFuture
   private var hasStopped = false
-  // Whether the last applied configuration included this node. A joining node replays older ones
-  // that do not.
+  // Whether the last applied membership included this node. False while a joining node replays
+  // memberships from before it was added.
   private var wasMember: Bool
 
   package init(
     eventLoop: any EventLoop, replica: Replica, port: ReplicaPort, links: Links,
     storage: StorageWorker<Files>,
-    snapshots: SnapshotWorkers<Files>, scans: StoreJobWorkers, address: any VIPActionHandler,
+    snapshots: SnapshotWorkers<Files>, scans: KVStoreBackgroundThreads,
+    address: any VIPActionHandler,
     log: Logger
   ) {
     self.eventLoop = eventLoop
@@ -140,7 +141,8 @@ where Files: Sendable {
     if let error = effects.error { delegate?.failed(error) } else if isSent { delegate?.stopped() }
   }
 
-  /// Performs the effects that peers can observe, now or after a restart: frames and disk writes.
+  /// Sends frames and starts disk writes. These are the effects that peers can observe: frames
+  /// immediately, and disk writes after this node restarts.
   private func send(_ effects: ReplicaEffects) {
     if let peers = effects.peers {
       links.setPeers(peers.members, configuration: peers.configuration, level: peers.level)
@@ -155,8 +157,9 @@ where Files: Sendable {
     if !effects.snapshots.isEmpty { snapshots.submit(effects.snapshots) }
   }
 
-  // The timer is only ever moved earlier. Firing early costs one empty iteration, whereas rearming
-  // would cost a heap operation and a system call in every iteration.
+  // Rearms the timer only if `next` is earlier than its current deadline. A timer that fires too
+  // early costs one empty event-loop iteration, whereas always rearming it would cost a heap
+  // operation and a system call in every iteration.
   private func armTimer(_ next: Instant) {
     guard next < timerAt, !hasStopped else { return }
     timer?.cancel()

@@ -23,7 +23,7 @@ final class SnapshotTransferRunner<Files: FileSystem & Sendable>: @unchecked Sen
   }
 
   func perform(_ job: SnapshotJob) {
-    BackgroundPriority.apply()
+    BackgroundThreadPriority.apply()
     let outcome = worker.perform(job)
     mailbox.post(outcome.inputs)
     if let (file, input) = outcome.adopted { storage.adopt(file, then: input) }

@@ -46,7 +46,7 @@ package final class SnapshotWorkers<Files: FileSystem & Sendable>: Sendable {
         switch job {
         case .job(let job): transfers.perform(job)
         case .read(let position, let offset, let count, let completion):
-          BackgroundPriority.apply()
+          BackgroundThreadPriority.apply()
           completion(downloads.chunk(position, at: offset, count))
         }
       }

@@ -3,8 +3,8 @@ package import WriteAheadLog
 
 /// The storage thread, which has exclusive access to the log and the hard state.
 package final class StorageWorker<Files: FileSystem & Sendable>: Sendable {
-  private let worker: WorkerThread<StorageTask>
-  private let spares: SpareSegmentWorker<Files>
+  private let worker: WorkerThread<WALTask>
+  private let spares: WALSegmentPreallocator<Files>
   let growth = LogGrowthCounter()
   let times = LogWriteLatencies()
 
@@ -12,9 +12,9 @@ package final class StorageWorker<Files: FileSystem & Sendable>: Sendable {
   ///   - log: used by this thread alone from now on.
   ///   - files: the directory that `log` lives in.
   package init(_ log: WriteAheadLog<Files>, on files: Files, mailbox: ReplicaMailbox) {
-    let spares = SpareSegmentWorker(files: files, growth: growth)
+    let spares = WALSegmentPreallocator(files: files, growth: growth)
     self.spares = spares
-    let runner = StorageTaskRunner(
+    let runner = WALTaskRunner(
       log, spares: spares, mailbox: mailbox, growth: growth, times: times)
     worker = WorkerThread("log") { tasks, worker in runner.perform(tasks, worker) }
   }
@@ -31,7 +31,7 @@ package final class StorageWorker<Files: FileSystem & Sendable>: Sendable {
   func freeSpace() { worker.submit([.freeSpace]) }
 
   /// Finishes the queued jobs, disk space permitting, then calls `done` on the storage thread. The
-  /// process must wait for that, so that no write is left incomplete.
+  /// process must not exit before `done` is called, or a write could be left incomplete.
   package func stop(_ done: @escaping @Sendable () -> Void) {
     spares.stop()
     worker.stop(done)
@@ -40,7 +40,7 @@ package final class StorageWorker<Files: FileSystem & Sendable>: Sendable {
 
 /// Performs slow segment-file operations off the storage thread: zero-filling 64 MiB spare
 /// segments, and syncing the directory after segments are deleted.
-struct SpareSegmentWorker<Files: FileSystem & Sendable>: Sendable {
+struct WALSegmentPreallocator<Files: FileSystem & Sendable>: Sendable {
   private let worker: WorkerThread<@Sendable () -> Void>
   private let files: Files
   private let growth: LogGrowthCounter
@@ -54,7 +54,7 @@ struct SpareSegmentWorker<Files: FileSystem & Sendable>: Sendable {
   func stop() { worker.stop() }
 
   /// Runs the job in the background and reports the result to the storage thread.
-  func submit(_ spareJob: SpareSegmentJob, for storage: WorkerThread<StorageTask>) {
+  func submit(_ spareJob: SpareSegmentJob, for storage: WorkerThread<WALTask>) {
     let (files, growth) = (files, growth)
     worker.submit([
       {

@@ -1,11 +1,12 @@
 package import NIOCore
 package import VirtualIP
 
-/// Acquires and releases the virtual IP, through a loopback socket, the guard, or an operator's
-/// program.
+/// Acquires and releases the virtual IP by using a loopback socket, the vipguard helper, or an
+/// operator's program.
 package protocol VIPActionHandler: AnyObject {
-  /// Begins the action without waiting. The response to a claim comes later, as an input.
-  /// - Returns: for a release that is still in progress, a future that completes when no connection
-  ///   to the address is left and none can be made.
-  func perform(_ action: AddressAction) -> EventLoopFuture<Void>?
+  /// Starts a virtual IP action without blocking. The result of acquiring the address is delivered
+  /// later as a `ReplicaInput`.
+  /// - Returns: A future if the action is a release that has not finished yet. It completes when
+  ///   all connections to the address are closed and no new ones can be made.
+  func perform(_ action: VIPHostAction) -> EventLoopFuture<Void>?
 }

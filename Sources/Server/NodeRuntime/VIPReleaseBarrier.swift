@@ -2,17 +2,18 @@ internal import NIOCore
 internal import Replica
 internal import VirtualIP
 
-/// Holds back a node's output until a release of the virtual IP completes, without blocking the
-/// event loop.
+/// Delays a node's peer messages and disk writes until it has released the virtual IP, without
+/// blocking the event loop.
 ///
-/// A successor may claim the address as soon as it has this node's vote or last entry, so frames
-/// and disk writes must wait for the release. The wait ends at lease expiry at the latest, and to
-/// Raft it looks like a slow network and disk.
+/// The delay is needed because the next leader may acquire the address as soon as it receives this
+/// node's vote or last log entry. It lasts at most until the address lease expires. To Raft, it
+/// looks like a slow network and disk.
 final class VIPReleaseBarrier {
   private let address: any VIPActionHandler
   private var waiting: [ReplicaEffects] = []
   private var isReleasing = false
-  /// Performs held-back effects, except for their address actions.
+  /// Called to perform the effects that were delayed by a virtual IP release. It must skip their
+  /// virtual IP actions, which this barrier performs.
   var resume: (ReplicaEffects) -> Void = { _ in }
 
   init(_ address: any VIPActionHandler) { self.address = address }
@@ -32,7 +33,8 @@ final class VIPReleaseBarrier {
       rest.address.removeFirst(index + 1)
       waiting.append(rest)
       isReleasing = true
-      // Resume asynchronously, because the caller has not finished this step yet.
+      // Perform the delayed effects in a later event-loop task, because the caller is still
+      // processing the current effects.
       release.assumeIsolated().whenComplete { _ in
         release.eventLoop.assumeIsolated().execute { self.released() }
       }

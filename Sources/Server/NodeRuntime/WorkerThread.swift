@@ -18,7 +18,7 @@ final class WorkerThread<Job: Sendable>: @unchecked Sendable {
   ///   - name: The thread name, at most 15 bytes.
   ///   - perform: Runs a batch of jobs in order on the worker thread.
   init(_ name: String, _ perform: @escaping @Sendable ([Job], WorkerThread) -> Void) {
-    let group = WorkerGroup.current
+    let group = WorkerThreadGroup.current
     group?.add(self)
     DedicatedThread.start(name) {
       self.run(perform)

@@ -2,10 +2,11 @@ internal import Glibc
 internal import NIOCore
 
 extension Error {
-  /// The stream ended without TLS's closing alert, as it does when the peer's process is killed.
+  /// Whether the connection ended without a TLS close_notify alert. This happens when the peer's
+  /// process is killed.
   var isEndOfTLSStream: Bool { "\(self)".contains("uncleanShutdown") }
 
-  /// Why a connection failed, without the nesting of NIO's errors.
+  /// A short description of why a connection failed, without NIO's wrapper errors.
   var shortDescription: String {
     switch self {
     case let error as IOError: return String(cString: strerror(error.errnoCode))
@@ -19,8 +20,8 @@ extension Error {
     }
   }
 
-  /// Translates an error of the TLS handler, which is supplied from outside this module. BoringSSL
-  /// exposes its reasons only as text.
+  /// Derives a readable cause from the text of a TLS error. Matching on text is necessary because
+  /// the TLS handler comes from another module, and BoringSSL exposes its reasons only as text.
   private static func tlsCause(in text: String) -> String? {
     func mentions(_ reasons: String...) -> Bool { reasons.contains { text.contains($0) } }
     let advice = "compare the output of kvctl ca show and the clocks on both machines"

@@ -13,7 +13,8 @@ package struct ExponentialBackoff: Sendable {
     current = minDelay
   }
 
-  /// A random delay between half and all of the current interval, which then doubles.
+  /// Returns a random delay of 50% to 100% of the current backoff interval, then doubles the
+  /// interval.
   package mutating func next(_ random: inout SeededRandom) -> TimeSpan {
     let delay = random.span(from: current / 2, to: current)
     current = min(maxDelay, current * 2)

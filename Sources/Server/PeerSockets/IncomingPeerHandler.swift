@@ -20,14 +20,14 @@ final class IncomingPeerHandler: ChannelInboundHandler {
   var isEncrypted = false
   /// The identity in the peer's certificate.
   private var verifiedPeer: VerifiedPeer?
-  private let hub: PeerHub
+  private let hub: PeerConnectionManager
   private var channel: (any Channel)?
   private var state = State.awaitingHello(deadline: nil)
   private var decoder = FrameDecoder(limit: Limits.handshakeBody)
   private var closeReason = ConnectionCloseReason()
   private var delivered = false
 
-  init(of hub: PeerHub) { self.hub = hub }
+  init(of hub: PeerConnectionManager) { self.hub = hub }
 
   func channelActive(context: ChannelHandlerContext) {
     channel = context.channel
@@ -51,7 +51,7 @@ final class IncomingPeerHandler: ChannelInboundHandler {
         case .awaitingHello: handleHello(try Handshake.hello(raw))
         case .peer(let key):
           let isSigned = raw.kind == .lastWord && !isEncrypted
-          try deliver(isSigned ? SignedReleaseNotice(raw).frame : PeerFrame(raw), from: key)
+          try deliver(isSigned ? SignedAddressReleaseNotice(raw).frame : PeerFrame(raw), from: key)
         case .closed: return
         }
       }
@@ -105,7 +105,8 @@ final class IncomingPeerHandler: ChannelInboundHandler {
     if case .closed = state { nil } else { try decoder.next() }
   }
 
-  /// Closes the connection and notifies the hub as usual.
+  /// Closes the connection. Unlike `close()`, this reports the disconnect to the
+  /// `PeerConnectionManager`.
   func disconnect() { channel?.close(promise: nil) }
 
   /// Closes a connection that has not completed its handshake, and logs the reason.
@@ -140,7 +141,7 @@ final class IncomingPeerHandler: ChannelInboundHandler {
       decoder.limit = Limits.frameBody
       if isEncrypted, hello.channel == .guarded {
         try? channel.pipeline.syncOperations.addHandler(
-          ReleaseNoticeHandler(self), position: .first)
+          AddressReleaseNoticeHandler(self), position: .first)
       }
       hub.incomingOpened(self, key, hello)
     case .refused:
@@ -150,8 +151,9 @@ final class IncomingPeerHandler: ChannelInboundHandler {
     }
   }
 
-  /// Handles an address release notice that the peer's vipguard helper wrote in plaintext to a TLS
-  /// connection. The notice must carry the peer's signature.
+  /// Handles a notice that the peer has released its floating IP. The peer's vipguard helper writes
+  /// the notice in plaintext even on a TLS connection, so it is accepted only if it carries the
+  /// peer's signature.
   func receiveReleaseNotice(_ bytes: ByteBuffer) {
     guard case .peer(let key) = state, let verifiedPeer, let cluster = hello?.identity.cluster
     else {
@@ -160,8 +162,9 @@ final class IncomingPeerHandler: ChannelInboundHandler {
     bytes.withUnsafeReadableBytes { decoder.feed($0) }
     do throws(PeerError) {
       while let raw = try nextFrame() {
-        let notice = try SignedReleaseNotice(raw)
-        let signed = SignedReleaseNotice.signingInput(notice.frame, by: key.peer, of: cluster)
+        let notice = try SignedAddressReleaseNotice(raw)
+        let signed = SignedAddressReleaseNotice.signingInput(
+          notice.frame, by: key.peer, of: cluster)
         guard verifiedPeer.verify(signed, notice.signature) else { throw .unexpected(.lastWord) }
         try deliver(notice.frame, from: key)
       }

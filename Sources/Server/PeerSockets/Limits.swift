@@ -2,9 +2,9 @@ internal import NIOCore
 internal import PeerProtocol
 
 enum Limits {
-  /// The size in bytes at which a socket write stops taking more frames. It matches one
-  /// AppendEntries batch (about 1 MiB); larger writes would only delay heartbeats queued after
-  /// them.
+  /// Queued frames are combined into one socket write until it reaches this many bytes. The size
+  /// matches one AppendEntries batch (about 1 MiB). Larger writes would only delay the heartbeats
+  /// queued after them.
   static let writeBatch = 1 << 20
 
   /// The write buffer's high-water mark, in bytes. Above it, frames stay in the outbox, where
@@ -21,8 +21,8 @@ enum Limits {
   /// old and new connections overlap during a reconnect.
   static let incoming = 1536
 
-  /// Maximum number of `ProvisionalPeer`s, and of remembered handshake rejections. It equals the
-  /// maximum cluster size, and keeps non-members from exhausting memory.
+  /// Maximum number of `PeerWithNewerMembership`s, and of remembered handshake rejections. It
+  /// equals the maximum cluster size, and keeps non-members from exhausting memory.
   static let provisionalPeers = 256
 
   /// Maximum bytes per socket read, a quarter of a 1 MiB AppendEntries batch.

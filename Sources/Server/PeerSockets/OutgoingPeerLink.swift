@@ -5,10 +5,11 @@ internal import NIOPosix
 internal import PeerProtocol
 internal import RaftTypes
 
-/// The outgoing connection to one peer for one channel, with automatic reconnection.
+/// An outgoing connection to one peer for one kind of traffic (`PeerChannelKind`), with automatic
+/// reconnection.
 ///
-/// Owned by the hub and confined to its event loop. The only data received on it is the handshake
-/// response.
+/// It is owned by the `PeerConnectionManager` and confined to the hub's event loop. The peer sends
+/// nothing on this connection except the handshake response.
 final class OutgoingPeerLink {
   private enum State {
     /// Waiting for the next connection attempt.
@@ -23,24 +24,26 @@ final class OutgoingPeerLink {
   }
 
   private(set) var member: Member
-  /// The member's address before a change. Attempts alternate between both, since the member may
-  /// not have moved yet or the new address may be wrong. The handshake verifies its identity.
+  /// The member's previous address, if its address has changed. Connection attempts alternate
+  /// between the old and new addresses, because the member may not have moved yet or the new
+  /// address may be wrong. The handshake verifies which node was reached.
   private var previousAddress: String?
   private var triesPreviousAddress = false
   let channelKind: PeerChannelKind
-  private let hub: PeerHub
+  private let hub: PeerConnectionManager
   private var state = State.dialing
   private var outbox = Outbox()
   private var backOff: ExponentialBackoff
   private var addresses: [SocketAddress] = []
   private var lastFailure: PeerLinkError?
-  /// Whether the next attempt uses plaintext. If both are allowed, attempts alternate with TLS.
+  /// Whether the next connection attempt uses plaintext. If both plaintext and TLS are allowed,
+  /// attempts alternate between them.
   private var triesPlain = false
   private(set) var isEncrypted = false
   /// The identity in the last successful handshake response.
   private var responder: Handshake.Identity?
 
-  init(to member: Member, _ channelKind: PeerChannelKind, of hub: PeerHub) {
+  init(to member: Member, _ channelKind: PeerChannelKind, of hub: PeerConnectionManager) {
     self.member = member
     self.channelKind = channelKind
     self.hub = hub
@@ -112,7 +115,8 @@ final class OutgoingPeerLink {
     }
   }
 
-  /// A hint for a peer name that resolved to loopback, as installers often configure in /etc/hosts.
+  /// Returns a hint for the error message if the peer's host name resolved to a loopback address.
+  /// OS installers often add such a mapping to /etc/hosts.
   private func loopbackHint(at address: SocketAddress) -> String {
     guard let found = address.ipAddress, found.hasPrefix("127.") || found == "::1",
       let host = PeerAddress(member.peerAddress)?.host, host != found, !host.contains("localhost")
@@ -129,8 +133,8 @@ final class OutgoingPeerLink {
     member.id == other.id && member.incarnation == other.incarnation
   }
 
-  /// Uses the new address for future attempts. An open connection is kept, because the address may
-  /// change before the member moves.
+  /// Uses the member's new address for future connection attempts. An open connection is kept,
+  /// because the membership may be updated while the member is still running at its old address.
   func updateAddress(_ moved: Member) {
     let old = member.peerAddress
     member = moved
@@ -271,12 +275,13 @@ final class OutgoingPeerLink {
     }
   }
 
-  /// Reports to the delegate that the peer is in a different recovery epoch. A handshake rejection
-  /// carries no node ID, so the peer is identified by the dialed address and its certificate.
+  /// Tells the delegate that the peer is in a different recovery epoch (the cluster's generation
+  /// after a disaster recovery). A handshake rejection carries no node ID, so the peer is
+  /// identified by its certificate and the dialed address.
   private func reportOtherEpoch(_ cluster: ClusterID, on channel: any Channel) {
     guard channelKind == .messages else { return }
     let isCertified = hub.security.map { isEncrypted && $0.peer(on: channel)?.node == member.id }
-    let observation = EpochMismatchReport(
+    let observation = RecoveryEpochMismatch(
       cluster, node: member.id,
       address: triesPreviousAddress ? previousAddress ?? "" : member.peerAddress,
       source: !triesPreviousAddress && isCertified != false ? .member : .unverifiedMember)

@@ -11,14 +11,15 @@ package protocol PeerSecurity: AnyObject {
   func makeClientHandler() throws -> any ChannelHandler
   /// The member in the remote certificate, or nil if it is not a member certificate.
   func peer(on channel: any Channel) -> VerifiedPeer?
-  /// Signs a release notice with this node's key.
+  /// Uses this node's private key to sign a notice that tells peers that it has released a floating
+  /// IP.
   func sign(_ bytes: [UInt8]) -> [UInt8]?
 }
 
 /// A member identified by its TLS certificate.
 package struct VerifiedPeer: Sendable {
   package let node: NodeID
-  /// The membership index at which the member was admitted.
+  /// The log index of the cluster membership at the time that this member joined.
   package let since: LogIndex
   /// Checks the member's signature of `bytes`.
   package let verify: @Sendable (_ bytes: [UInt8], _ signature: [UInt8]) -> Bool

@@ -6,8 +6,8 @@ package struct PeerTimeouts: Sendable {
   package var handshake = TimeSpan.seconds(2)
   /// The connect timeout per address. It allows one SYN retransmission after 1 s (RFC 6298).
   package var connect = TimeSpan.seconds(2)
-  /// The reconnect delay range. The minimum is below any election timeout; the maximum bounds the
-  /// wait of a restarted node.
+  /// The range of delays between reconnect attempts. The minimum is shorter than any election
+  /// timeout. The maximum limits how long a restarted node waits for its peers to reconnect.
   package var minBackoff = TimeSpan.milliseconds(20)
   package var maxBackoff = TimeSpan.seconds(1)
   /// TCP_USER_TIMEOUT (tcp(7)). Without it, a connection that survives a partition waits out the

@@ -6,8 +6,9 @@ internal import NIOCore
 enum SocketOptions {
   typealias OptionAndValue = (ChannelOptions.Types.SocketOption, SocketOptionValue)
 
-  /// Disables Nagle's algorithm and enables keepalive, so that even a read-only side detects a dead
-  /// peer: three probes, 2 s apart, after 5 s idle.
+  /// Disables Nagle's algorithm and enables TCP keepalive, so that a dead peer is detected even on
+  /// a connection that this node only reads from. Keepalive sends three probes, 2 s apart, after 5
+  /// s of idle time.
   static func connection(_ timing: PeerTimeouts) -> [OptionAndValue] {
     [
       (.tcpOption(.tcp_nodelay), 1),

@@ -35,8 +35,9 @@ final class TLSDetector: ChannelInboundHandler, RemovableChannelHandler {
     pipeline.removeHandler(context: context, promise: nil)
   }
 
-  /// Whether the bytes start a TLS handshake record (RFC 8446 §5.1). A plaintext hello cannot
-  /// match, because these bytes as its length prefix would exceed the handshake size limit.
+  /// Whether the bytes start a TLS handshake record (RFC 8446 §5.1). A plaintext peer handshake
+  /// cannot be mistaken for one: it starts with its length, and these bytes would encode a length
+  /// above the handshake size limit.
   private static func isEncrypted(_ bytes: ByteBufferView) -> Bool {
     bytes.starts(with: [22, 3]) && bytes.dropFirst(2).first.map { $0 > 0 && $0 <= 4 } ?? false
   }

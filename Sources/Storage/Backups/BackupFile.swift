@@ -8,9 +8,9 @@ package struct BackupFile: Hashable, Sendable {
     case snapshot
     /// A run of consecutive log entries.
     case log
-    /// A `BackupHeartbeat`, which records the time up to which the backup is known to be complete.
-    /// It shares its base name with the preceding snapshot, and is the only kind of file that is
-    /// overwritten. Older releases ignore this extension.
+    /// A `BackupFreshnessRecord`, which records the time up to which the backup is known to be
+    /// complete. It shares its base name with the preceding snapshot, and is the only kind of file
+    /// that is overwritten. Older releases ignore this extension.
     case heartbeat
   }
 

@@ -18,9 +18,10 @@ package struct BackupPlanner: Sendable {
   private var retry: (from: UInt64, after: UInt64)?
   private let snapshotInterval: UInt64
 
-  /// - Parameter files: the files from this node's earlier runs, sorted by last entry index.
+  /// - Parameter files: the backup files that this node wrote before the current process started,
+  ///   sorted by last entry index.
   /// - Parameter snapshotInterval: the seconds between snapshots.
-  /// - Parameter header: reads a file's header, or returns nil if it is corrupt.
+  /// - Parameter header: reads a file's header, or returns nil if the file is corrupt.
   package init(
     _ files: [BackupFile], snapshotInterval: UInt64, header: (BackupFile) -> SnapshotDescriptor?
   ) {
@@ -54,10 +55,11 @@ package struct BackupPlanner: Sendable {
     let index = end.position.index.number
     if let old = previousRunEnd, index >= lastHandledIndex {
       previousRunEnd = nil
-      // Force a new snapshot if the existing backups may come from a different history. Two
-      // clusters restored from one snapshot share a cluster ID and recovery epoch, but their
-      // memberships list different disk incarnations. An ordinary membership change also triggers
-      // this, which only costs an early snapshot.
+      // Force a new snapshot if the state hash or membership differs from the backed-up one,
+      // because the backups may then belong to another cluster. Two clusters restored from one
+      // snapshot share a cluster ID and recovery epoch (the generation after a disaster recovery),
+      // but their memberships list different disk incarnations. An ordinary membership change also
+      // forces a snapshot, which is harmless.
       let differs = index == lastHandledIndex && old.stateHash != end.stateHash
       if differs || old.membership != end.membership { hasGap = true }
     }
@@ -84,7 +86,8 @@ package struct BackupPlanner: Sendable {
 
   /// Returns true if a snapshot should start now. The caller must then call `didWriteSnapshot` or
   /// `snapshotFailed`.
-  /// - Parameter isShuttingDown: snapshot only to close a gap, and ignore the retry delay.
+  /// - Parameter isShuttingDown: if true, a snapshot starts only if entries are missing from the
+  ///   backup, and the retry delay is ignored.
   package mutating func beginSnapshot(
     at index: LogIndex, now: UInt64, isShuttingDown: Bool = false
   ) -> Bool {
@@ -100,15 +103,16 @@ package struct BackupPlanner: Sendable {
     return true
   }
 
-  /// Records that the pending snapshot was written. It starts a new restore chain.
+  /// Records that the pending snapshot was written. A restore of the newest state now starts from
+  /// this snapshot.
   package mutating func didWriteSnapshot(_ file: BackupFile) {
     (snapshot, pendingSnapshot, retry) = (file, nil, nil)
     logs.removeAll { $0.entries.upperBound <= file.entries.upperBound }
   }
 
   /// Records that the pending snapshot failed.
-  /// - Parameter wasCostly: whether it filled the disk or was fully written, which makes the retry
-  ///   wait longer.
+  /// - Parameter wasCostly: whether the attempt filled the disk or failed only after writing the
+  ///   whole snapshot. If so, the retry delay is longer.
   package mutating func snapshotFailed(wasCostly: Bool) {
     guard let (startTime, closesGap) = pendingSnapshot else { return }
     (pendingSnapshot, hasGap) = (nil, hasGap || closesGap)

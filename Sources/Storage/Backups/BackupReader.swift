@@ -18,10 +18,11 @@ package struct BackupReader<Files: FileSystem> {
     /// The time after which writes may be missing. Nil if the state is known to be complete for the
     /// requested second.
     package fileprivate(set) var completeUntil: LogTime?
-    /// The time of the newest heartbeat which shows that later entries were backed up, although
-    /// their files are missing from the directory. Nil if there is no such heartbeat.
+    /// Set if a heartbeat file shows that a node backed up later entries whose log files are
+    /// missing from the directory. The value is the time of the newest such heartbeat.
     package fileprivate(set) var missingUntil: LogTime?
-    /// Whether the directory also contains backups from a later recovery epoch.
+    /// Whether the directory also contains backups from a later recovery epoch (the cluster's
+    /// generation after a disaster recovery).
     package fileprivate(set) var hasLaterEpoch = false
 
     /// The descriptor for a snapshot of this state.
@@ -48,7 +49,7 @@ package struct BackupReader<Files: FileSystem> {
 
   private let files: Files
   private let all: [BackupFile]
-  private let heartbeats: [BackupHeartbeat]
+  private let heartbeats: [BackupFreshnessRecord]
 
   /// - Parameter selector: restricts the reader to one cluster's files, or nil to use all files.
   package init(_ files: Files, only selector: BackupSelector? = nil) throws(FileSystemError) {
@@ -59,7 +60,7 @@ package struct BackupReader<Files: FileSystem> {
     // Read the heartbeats before listing the backup files. A running node keeps updating its
     // heartbeat, which could otherwise refer to log files created after the listing.
     heartbeats = try list().filter { $0.kind == .heartbeat }
-      .compactMap { BackupHeartbeat($0, in: files) }
+      .compactMap { BackupFreshnessRecord($0, in: files) }
     all = try list()
   }
 
@@ -73,9 +74,10 @@ package struct BackupReader<Files: FileSystem> {
     return first...last
   }
 
-  /// Returns an earlier recovery epoch that kept writing backups after `epoch` stopped, if any.
-  /// This happens when a recovery was only a drill and the original cluster kept running. The files
-  /// do not show which of the two clusters the operator kept.
+  /// Returns an earlier recovery epoch (a generation of the cluster) whose backups continue after
+  /// those of `epoch` end, if any. This happens when a disaster recovery was only a drill and the
+  /// original cluster kept running. The files do not show which of the two clusters the operator
+  /// kept.
   package func earlierEpoch(outliving epoch: ClusterID) -> ClusterID? {
     let files = all.filter { $0.kind != .heartbeat }
     let last = files.filter { $0.cluster == epoch }.map(\.createdAt).max() ?? .max
@@ -101,7 +103,8 @@ package struct BackupReader<Files: FileSystem> {
     }.map(\.membership)
   }
 
-  /// The time of the newest heartbeat; nil in a directory that has none.
+  /// The newest time recorded in any node's heartbeat file, or nil if the backup directory has no
+  /// such file.
   package var lastHeartbeat: LogTime? { heartbeats.map(\.time).max() }
 
   /// Restores the state at the end of the second containing `time`, or the latest state if `time`
@@ -162,9 +165,10 @@ package struct BackupReader<Files: FileSystem> {
     }
   }
 
-  /// Whether this snapshot's recovery epoch was created after `time` by restoring an older backup.
-  /// Such an epoch's first snapshot has the old backup's timestamp, so it would wrongly be chosen
-  /// over the epoch that was actually running at `time`.
+  /// Whether the snapshot comes from a cluster generation (recovery epoch) that was created after
+  /// `time` by restoring an older backup. The first snapshot of such a generation carries the old
+  /// backup's timestamp. Without this check, a restore would choose it instead of a snapshot of the
+  /// generation that was running at `time`.
   private func wasRestored(_ head: SnapshotDescriptor, after time: LogTime) -> Bool {
     let startTime = all.lazy.filter { $0.cluster == head.cluster }.map(\.createdAt).min() ?? 0
     return startTime > time.milliseconds / 1000
@@ -181,7 +185,8 @@ package struct BackupReader<Files: FileSystem> {
     }
   }
 
-  /// - Returns: whether an entry after `end` was reached.
+  /// Applies the backed-up log entries to `state`, up to the time `end`.
+  /// - Returns: whether the replay reached an entry later than `end`.
   private func replay(_ state: inout RestoredState, until end: LogTime) throws(RestoreError) -> Bool
   {
     var damaged: BackupFile?

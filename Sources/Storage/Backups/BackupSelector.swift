@@ -21,8 +21,9 @@ package struct BackupSelector: Hashable, Sendable, CustomStringConvertible {
     (number, epochWord) = (cluster.number, allEpochs ? nil : cluster.epochWord)
   }
 
-  /// Returns one selector per independent cluster history. A cluster's recovery epochs form a
-  /// single history, unless two separate disaster recoveries produced the same epoch number.
+  /// Returns one selector per independent cluster history. Each disaster recovery starts a new
+  /// generation of a cluster, called a recovery epoch. These epochs count as one history, unless
+  /// two separate recoveries produced the same epoch number.
   package static func histories(of clusters: [ClusterID]) -> [BackupSelector] {
     var distinct: [ClusterID] = []
     for cluster in clusters where !distinct.contains(cluster) { distinct.append(cluster) }

@@ -40,9 +40,9 @@ package struct BackupWriter<Files: FileSystem> {
     try? BackupVerifier.open(file, in: files).descriptor
   }
 
-  /// The ID of another cluster or recovery epoch whose files would make a restore from this
-  /// directory fail or return the wrong state. Earlier recovery epochs of this cluster are
-  /// harmless.
+  /// Looks for files of another cluster that would make a restore from this directory fail or
+  /// return the wrong state, and returns that cluster's ID. Another recovery epoch (generation
+  /// after a disaster recovery) of this cluster also counts, unless it is an earlier one.
   package func foreignCluster() throws(FileSystemError) -> ClusterID? {
     try files.list("").lazy.compactMap { BackupFile(name: $0)?.cluster }.first {
       $0.number != cluster.number || $0.epoch >= cluster.epoch && $0 != cluster
@@ -80,7 +80,7 @@ package struct BackupWriter<Files: FileSystem> {
   package func writeHeartbeat(
     _ state: SnapshotDescriptor, at time: LogTime, after snapshot: BackupFile
   ) throws(LogError) {
-    try write(snapshot.heartbeat, state, [BackupHeartbeat(state: state, time: time).body])
+    try write(snapshot.heartbeat, state, [BackupFreshnessRecord(state: state, time: time).body])
   }
 
   private func file(
@@ -114,8 +114,9 @@ package struct BackupWriter<Files: FileSystem> {
     }
   }
 
-  /// Keeps the newest `count` intact snapshots and all files after the oldest of them. Corrupt
-  /// snapshots do not count, because a restore needs their predecessors.
+  /// Deletes this node's old backups, keeping the newest `count` intact snapshots and all files
+  /// after the oldest of them. A corrupt snapshot is not counted, because a restore must fall back
+  /// to the snapshot before it.
   /// - Parameter corrupt: snapshots known to be corrupt despite valid headers.
   package func prune(keeping count: Int, corrupt: [BackupFile] = []) throws(FileSystemError) {
     let own = BackupFile.all(try files.list("")).filter(isOwn)

@@ -5,7 +5,8 @@ package enum Limits {
   /// day, and its backup lags by up to ten seconds.
   package static let logSeconds = 10
   package static let logBytes = 8 << 20
-  /// The maximum entry batches queued for a slow disk, about 128 MiB. Further batches are dropped.
+  /// The maximum number of batches of log entries that may wait for a slow backup disk, about 128
+  /// MiB in total. Further batches are dropped.
   package static let waitingLogs = 16
   /// The minimum delay before retrying a failed snapshot, which may fill the disk on every attempt.
   static let retrySeconds: UInt64 = 60
@@ -19,13 +20,13 @@ package enum Limits {
   /// The average number of backup bytes read and checksummed per verification pass, which adds up
   /// to 70 GB a day.
   static let scrubbedBytes = 8 << 20
-  /// A node that has not caught up with a quorum for this long reports its backups as failing.
-  /// Elections take far less time.
+  /// If a node cannot confirm with a quorum that its state is current for this many seconds, it
+  /// reports its backups as failing. An ordinary election is far too short to trigger this.
   package static let unconfirmedSeconds = 30
   /// The maximum time in seconds for writing and copying the last backup files at shutdown. Must
   /// stay below systemd's 15-second stop timeout.
   package static let stopSeconds = 10
-  /// The maximum uncompressed size read from one log file: far more than `logBytes` plus one
-  /// event-loop iteration's entries.
+  /// The maximum number of uncompressed bytes read from one backup log file. Valid files are far
+  /// smaller: they hold at most `logBytes` plus the entries applied in one event-loop iteration.
   static let readBytes = 1 << 30
 }

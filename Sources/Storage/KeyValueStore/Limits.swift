@@ -6,42 +6,44 @@ enum Limits {
   /// The maximum number of items in a range read that runs inline instead of on a background
   /// thread. Copying them takes about 30 µs.
   static let inlineReadItems = 128
-  /// The maximum versions of one key that an inline read traverses: about 10 µs if each is a cache
-  /// miss.
+  /// The maximum number of versions of one key that a read may traverse without moving to a
+  /// background thread. Traversing them takes about 10 µs if every version is a cache miss.
   static let inlineReadVersions = 128
-  /// The maximum key and value bytes in one page, and in all pages of one transaction. Twice the
-  /// API's default maximum value size would suffice.
+  /// The maximum total size in bytes of the keys and values in one page of a range read. All range
+  /// reads in a transaction share this limit. It only needs to be twice the API's default maximum
+  /// value size.
   static let pageBytes = 4 << 20
   /// The maximum total size in bytes of the previous key-value pairs that one command may return.
   /// They must fit in one network frame together with the command's range results.
   static let previousBytes = 4 << 20
-  /// From feature level 4, each returned previous value counts as at least this many bytes against
-  /// `previousBytes`, which caps their number at about 200,000. More values, with their metadata,
-  /// would not fit in a network frame or HTTP response, and the client would never get the result
-  /// of an applied deletion.
+  /// The minimum number of bytes charged against `previousBytes` for each previous key-value pair
+  /// that a command returns, from feature level 4 on. This limits a result to about 200,000 pairs.
+  /// More pairs and their metadata would not fit in a network frame or HTTP response, so a deletion
+  /// would be applied but the client would never get its result.
   static let previousItemBytes = 20
   /// The maximum keys that one log entry deletes individually, at about 2 µs each. Larger ranges
   /// become a `RangeDeletion`.
   static let tombstoneLimit = 128
-  /// The maximum number of keys that one transaction's comparisons may visit. Each takes about 50
-  /// ns, during which all other writes wait. If the store has more keys than this, its key count is
-  /// the limit.
+  /// The maximum number of keys that one transaction's comparisons may visit. Each visit takes
+  /// about 50 ns and blocks all other writes. In a store with more keys than this, the limit rises
+  /// to the number of stored keys.
   static let comparedKeys = 3_000_000
   /// The base number of compacted key versions freed per applied log entry. Two more are freed for
-  /// each version that the entry adds, so the backlog drains under any load. Freeing one takes 1 to
-  /// 2 µs, so the number is kept low: at 15,000 entries/s, 14 per entry would use a third of two
-  /// CPUs.
+  /// each version that the entry adds, so the backlog drains under any load. The number is low
+  /// because freeing a version takes 1 to 2 µs. For example, freeing 14 versions per entry at
+  /// 15,000 entries/s would use a third of a two-CPU machine.
   static let collectedPerEntry = 2
   /// The number of extra compacted key versions that a log entry frees for each millisecond since
   /// the previous entry, so that garbage collection also progresses under light load.
   static let collectedPerMillisecond: UInt64 = 20
-  /// The maximum number of compacted key versions that one log entry frees on account of elapsed
-  /// time. Freeing them takes 1 to 2 ms.
+  /// The upper limit on the extra key versions that one log entry frees under
+  /// `collectedPerMillisecond`. Freeing this many takes 1 to 2 ms.
   static let collectionBatch: UInt64 = 1000
   /// The maximum number of open client sessions. The session table is copy-on-write, and at this
   /// size each copy is 0.6 MB.
   static let sessions = 10_000
-  /// The maximum VIP claims in a snapshot, equal to the number that `VIPClaimHistory` keeps.
+  /// The maximum number of virtual IP claims (records of a leader taking over the address) in a
+  /// snapshot. It equals the number that `VIPClaimHistory` keeps.
   static let claims = 64
   /// The maximum size of a cached response in bytes: 40 MB in total with all sessions in use.
   static let responseBytes = 4096
@@ -75,15 +77,17 @@ enum Limits {
   /// level 4). Enough for about 300,000 short keys, or a sustained 500 writes per second.
   static let idempotencyBytes = 64 << 20
   static let idempotencyExpiryBatch = 16
-  /// The maximum revision timestamps kept, at 16 bytes each: one per second for more than a day.
+  /// The maximum number of entries in the table that maps times to revisions. An entry takes 16
+  /// bytes. At one entry per second, the table covers more than a day.
   static let timestamps = 100_000
   /// The maximum length of an idempotency key or a lock name.
   static let nameBytes = 1024
   /// After a restore, `Store.resume` sets the revision to the Unix time multiplied by this value.
   /// It is ten times the highest write rate, so no revision is ever reused.
   static let revisionsPerSecond: UInt64 = 1_000_000
-  /// If a restored revision is already above the time-based value that `Store.resume` would assign,
-  /// it is rounded up to the next multiple of this. Equals eleven days at `revisionsPerSecond`.
+  /// After a restore, `Store.resume` normally derives the new revision from the current time. If
+  /// the restored revision is already higher, it is instead rounded up to the next multiple of this
+  /// value, which corresponds to eleven days at `revisionsPerSecond`.
   static let revisionJump: UInt64 = 1_000_000_000_000
   /// The maximum target of a `raiseRevision` command. It is half of 2^53, JavaScript's integer
   /// limit, to leave room for later writes.
@@ -102,8 +106,9 @@ enum Limits {
   static let changesPerPage = 2000
   /// The maximum revisions searched for one watch response: a few milliseconds.
   static let revisionsSearchedPerPage = 50_000
-  /// If a watch is at most this many changes behind, it scans the revision index, which is then
-  /// faster than searching the B+trees for any key range.
+  /// A watch that lags by at most this many changes is served from the revision index. For so few
+  /// changes, scanning the index is faster than searching the B+trees, whatever key range is
+  /// watched.
   static let changesWithoutTrees = 32
   /// The maximum number of puts and deletes per transaction, enforced by the command decoder.
   static let writesPerTransaction: UInt16 = 1024
@@ -112,19 +117,21 @@ enum Limits {
   /// The maximum number of compacted records removed from the revision index per call to
   /// `Store.freeDropped`.
   static let trimmedWhenIdle = 500
-  /// Conversion rates for estimating a command's cost: how many keys compared, keys copied, old
-  /// versions traversed or bytes processed equal one `WorkBudget` item (about 2 µs).
+  /// These constants convert a command's work into `EntryApplyBudget` items, each worth about 2 µs.
+  /// They give the number of key comparisons, key copies, old versions traversed and bytes
+  /// processed that count as one item.
   static let visitsPerItem = 16
   static let copiesPerItem = 8
   static let oldVersionsPerItem = 4
   static let bytesPerItem = 4096
-  /// The `WorkBudget` cost of a change to users or roles.
+  /// The `EntryApplyBudget` cost of a change to users or roles.
   static let authChangeWork = 1000
-  /// The maximum estimated cost, in `WorkBudget` items, of a read-only transaction that runs inline
-  /// instead of on a background thread. Equals about 0.4 ms.
+  /// The maximum estimated cost, in `EntryApplyBudget` items, of a read-only transaction that runs
+  /// inline instead of on a background thread. Equals about 0.4 ms.
   static let inlineTransactionWork = 200
-  /// The maximum size of a lease expiry bucket that is searched linearly to remove a revoked
-  /// lease's ID. In larger buckets, the stale ID stays until the bucket is due.
+  /// Revoking a lease removes its ID from its expiry bucket (the list of leases to check at a given
+  /// time) only if the bucket has at most this many IDs, because the search is linear. In a larger
+  /// bucket, the stale ID stays until the bucket is checked.
   static let expiryBucketSearch = 1024
   /// The size of each snapshot chunk except the last. A busy link transfers one in about 2 ms.
   static let chunkBytes = 256 << 10

@@ -19,7 +19,7 @@ public struct Store: Sendable {
   var contents: StoreView
   // Old versions awaiting compaction. Kept outside `contents` so that views do not share the queue.
   // Rebuilt when a snapshot is restored.
-  var garbage = GarbageQueue()
+  var garbage = ObsoleteVersionQueue()
   var reclaimer = VersionReclaimer()
   /// Leases from which the current command has detached a key.
   var detachedLeases: [UInt64] = []
@@ -29,7 +29,7 @@ public struct Store: Sendable {
   /// Creates an empty store at revision 1, with no log entries applied.
   public init() { contents = StoreView() }
 
-  init(contents: StoreView, garbage: GarbageQueue) {
+  init(contents: StoreView, garbage: ObsoleteVersionQueue) {
     self.contents = contents
     self.garbage = garbage
   }
@@ -82,8 +82,8 @@ public struct Store: Sendable {
     case .genesis, .membership, .snapshotMark: advance(to: entry.index, time: entry.logTime)
     case .termStart(let bytes):
       advance(to: entry.index, time: entry.logTime)
-      // The first entry of a term carries no virtual IP claim if its leader has no virtual IP
-      // configured.
+      // A leader's first log entry normally announces that it will take over the virtual IP. A
+      // leader without a configured virtual IP omits this claim, so there is nothing to record.
       guard let claim = try? VIPClaim(decoding: bytes) else { return nil }
       contents.addresses.claim(claim, in: entry.term, at: entry.logTime)
     case .level(let level):
@@ -92,8 +92,8 @@ public struct Store: Sendable {
       if contents.level >= IdempotencyTable.uniqueKeysLevel {
         contents.idempotency.removeDuplicates()
       }
-      // Record a timestamp for the current revision as a starting point, because feature level 1
-      // did not record when revisions were written.
+      // Feature level 1 did not record when revisions were written. On upgrading from that level,
+      // give the time-to-revision table its first entry, for the current revision.
       contents.timestamps.record(
         contents.revision, in: contents.appliedTime.milliseconds / 1000,
         oldest: contents.oldestRevision)
@@ -105,15 +105,16 @@ public struct Store: Sendable {
     return nil
   }
 
-  /// Advances the applied index and time for an entry without a command, which expires sessions and
-  /// frees compacted history.
+  /// Applies a log entry that has no command. This advances the applied index and time, expires
+  /// sessions and frees compacted history.
   /// - Precondition: `index` follows the last applied index.
   public mutating func advance(to index: LogIndex, time: LogTime) {
     let elapsed = advanceApplied(index, time)
     collectGarbage(elapsed: elapsed, added: 0)
   }
 
-  /// - Returns: the elapsed log time in milliseconds.
+  /// Advances the applied index and time to those of a new log entry.
+  /// - Returns: the milliseconds elapsed since the previous entry's timestamp.
   private mutating func advanceApplied(_ index: LogIndex, _ time: LogTime) -> UInt64 {
     precondition(
       index == contents.appliedIndex.next,
@@ -149,7 +150,7 @@ public struct Store: Sendable {
   public var statistics: StoreStatistics { contents.statistics }
   /// The number of compacted versions still in memory because an older view may read them.
   public var heldVersions: Int { reclaimer.count }
-  /// The history of virtual IP claims.
+  /// The history of which leaders claimed, acquired and released the virtual IP.
   public var addresses: VIPClaimHistory { contents.addresses }
 
   /// Reads one page of a range, at the current or an older revision.
@@ -162,11 +163,13 @@ public struct Store: Sendable {
     try contents.read(keys)
   }
 
-  /// Whether the query is expensive and should run on a view in the background.
+  /// Whether the query is expensive enough to run on a background thread, against an immutable
+  /// `StoreView`.
   public func isScan(_ query: RangeQuery) -> Bool { contents.isScan(query) }
 
-  /// - Parameter user: the owner of any session, lease or idempotency key created, or nil if
-  ///   unauthenticated.
+  /// Executes one operation against the store.
+  /// - Parameter user: the authenticated caller, or nil if there is none. This user owns any
+  ///   session, lease or idempotency key that the operation creates.
   mutating func execute(_ operation: Command.Operation, for user: String?) -> CommandResult {
     let next = contents.revision.next
     switch operation {

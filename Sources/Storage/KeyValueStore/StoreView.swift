@@ -14,7 +14,7 @@ public struct StoreView: Sendable {
   var index = RevisionIndex()
   /// The key version that compaction dropped most recently, or nil if none was dropped since the
   /// store was created or restored.
-  var lastDropped: GarbageQueue.ObsoleteVersion?
+  var lastDropped: ObsoleteVersionQueue.ObsoleteVersion?
   /// Holding this reference stops `VersionReclaimer` from freeing versions that this view can read.
   var epoch = ReclamationEpoch()
   var sessions = SessionTable()
@@ -37,8 +37,8 @@ public struct StoreView: Sendable {
   public internal(set) var appliedTime = LogTime.zero
   /// Sum of the hashes of all records, wrapping.
   var recordHash: UInt64 = 0
-  /// The number of retained superseded versions and tombstones, excluding the keys counted by
-  /// `deletions`.
+  /// The number of superseded versions and tombstones that are still stored. Keys removed by range
+  /// deletions are counted separately, in `deletions`.
   var historyCount = 0
   /// Key and value bytes of the live records; `historyBytes` is the same for historical records.
   var liveBytes = 0
@@ -49,21 +49,23 @@ public struct StoreView: Sendable {
   /// The oldest revision that can be read.
   public var oldestRevision: Revision { max(compacted, Revision(1)) }
 
-  /// A never reused ID for an object created by the current entry. Log indexes repeat after a
-  /// restore, but revisions jump ahead (`Store.resume`), so their sum stays unique. Feature level 1
+  /// A unique ID for an object, such as a lease or session, that the current log entry creates. It
+  /// is the sum of the log index and the revision. Log indexes repeat after a restore from backup,
+  /// but the revision then jumps ahead (`Store.resume`), so the sum never repeats. Feature level 1
   /// uses the index alone.
   var uniqueID: UInt64 {
     level > .first ? appliedIndex.number + revision.number : appliedIndex.number
   }
 
-  /// A hash that is equal on all replicas at the same applied index, whether they got there by log
-  /// or by snapshot.
+  /// A hash that is equal on all replicas at the same applied index, whether they applied the log
+  /// or restored a snapshot.
   ///
   /// It covers all fields of every retained record, all tables (including sessions with their
-  /// cached responses, and VIP claims) and all counters. Record hashes are summed, so a write costs
-  /// one hash, independent of operation order and tree shape. Liveness is implied: a key's newest
-  /// record is live unless it is a tombstone. Two states that would respond differently to any
-  /// request have different hashes, except with probability 2^-64.
+  /// cached responses, and VIP claims) and all counters. Record hashes are summed, so a write
+  /// computes only one hash, and the sum does not depend on operation order or tree shape. Whether
+  /// a record is live need not be hashed, because a key's newest record is live unless it is a
+  /// tombstone. Two states that would respond differently to any request have different hashes,
+  /// except with probability 2^-64.
   public var stateHash: UInt64 {
     var hash = StateHash(seed: 3)
     hash.combine(recordHash)

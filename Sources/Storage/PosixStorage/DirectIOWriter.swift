@@ -5,8 +5,8 @@ internal import SystemPackage
 /// Writes whole sectors with O_DIRECT (open(2)) from an aligned buffer, to avoid caching pages that
 /// are never read.
 ///
-/// If a write starts inside a sector, the preceding bytes come from the previous write or from the
-/// file.
+/// If a write starts in the middle of a sector, the sector's earlier bytes must be written again.
+/// They are taken from a cached copy of the last sector written, or else read from the file.
 struct DirectIOWriter: ~Copyable {
   enum WriteResult: Equatable {
     case written
@@ -68,7 +68,8 @@ struct DirectIOWriter: ~Copyable {
   /// Drops the cached last sector. Call before the file is modified by other means.
   mutating func invalidateTail() { tail = nil }
 
-  // Loads the `count` existing bytes that precede the write in its first sector into the buffer.
+  // Prepares a write that starts in the middle of a sector, by loading the first `count` bytes of
+  // that sector into the buffer. `first` is the sector's file offset.
   private mutating func loadPrefix(_ count: Int, at first: Int) -> Bool {
     guard count > 0 else { return true }
     let prefix = UnsafeMutableRawBufferPointer(rebasing: buffer[..<count])

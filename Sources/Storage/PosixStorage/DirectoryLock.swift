@@ -28,10 +28,11 @@ public final class DirectoryLock: Sendable {
   /// creation time of the lock file.
   public let isCopied: Bool
 
-  /// Acquires the lock and writes this process's PID to the file.
+  /// Acquires the lock and writes this process's PID to the lock file.
   ///
-  /// - Parameter birth: returns a file descriptor's creation time, or 0 if unknown. The node passes
-  ///   it to detect a copied directory. If nil, the recorded creation time is preserved.
+  /// - Parameter birth: returns the creation time of an open file, or 0 if unknown. Comparing it
+  ///   with the time recorded in the lock file reveals a copied directory. If `birth` is nil, the
+  ///   recorded time is left unchanged.
   public init(directory: String, birth: ((Int32) -> UInt64)? = nil) throws(DirectoryLockError) {
     descriptor = try Self.openFile(directory, create: true)
     do throws(DirectoryLockError) {
@@ -82,15 +83,15 @@ public final class DirectoryLock: Sendable {
           options: create ? [.create, .closeOnExec] : .closeOnExec,
           permissions: [.ownerReadWrite, .groupRead, .otherRead])
       }
-      if create { Ownership.follow(directory, descriptor: descriptor.rawValue) }
+      if create { FileOwnership.follow(directory, descriptor: descriptor.rawValue) }
       return descriptor
     } catch {
       throw .file(error)
     }
   }
 
-  // Retries, because `holder(of:)` briefly takes a shared lock, which must not be mistaken for a
-  // running node.
+  // Takes the exclusive lock, retrying if it is busy. `holder(of:)` briefly takes a shared lock to
+  // inspect the directory, and a single attempt could mistake that for a running node.
   private static func acquire(
     _ descriptor: FileDescriptor, _ directory: String
   ) throws(DirectoryLockError) {

@@ -1,18 +1,18 @@
 /// Size and retry limits for file I/O.
 enum Limits {
-  /// The number of zero bytes written between syncs when preallocating a segment. A write-ahead log
-  /// sync may queue behind one such chunk, or one per node if nodes share a disk, since they rotate
-  /// segments together; 4 MiB delay it by 9 ms. Much smaller chunks make preallocation too slow on
-  /// disks with slow syncs.
+  /// The number of zero bytes written between syncs when preallocating a log segment. A sync of the
+  /// write-ahead log may have to wait for one such chunk, and waiting for 4 MiB takes 9 ms. Nodes
+  /// that share a disk preallocate at the same time, so the wait can be one chunk per node. Much
+  /// smaller chunks make preallocation too slow on disks with slow syncs.
   static let zeroFillChunkSize = 1 << 20
-  /// Bytes truncated per step before a file is removed. On a file system mounted with `discard`, a
-  /// 4 KiB sync waits up to 36 ms while 400 MiB are freed at once, but at most 7 ms with 16 MiB
-  /// steps, which take no longer overall.
+  /// A large file is truncated in steps of this many bytes before it is removed. On a file system
+  /// mounted with `discard`, freeing 400 MiB at once delays a concurrent 4 KiB sync by up to 36 ms.
+  /// Steps of 16 MiB cut that delay to at most 7 ms without making the removal slower.
   static let shrinkStep = 16 << 20
 
-  /// The maximum number of attempts to lock the data directory. `DirectoryLock.holder(of:)` takes
-  /// the lock for microseconds, so 50 attempts 2 ms apart cannot mistake that check for a running
-  /// node.
+  /// The maximum number of attempts to lock the data directory. An attempt can collide with
+  /// `DirectoryLock.holder(of:)`, but that holds the lock only for microseconds. If 50 attempts 2
+  /// ms apart all fail, another process really is using the directory.
   static let lockAttempts = 50
   static let lockRetryMicroseconds: UInt32 = 2000
 

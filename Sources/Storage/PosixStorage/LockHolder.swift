@@ -6,8 +6,9 @@ internal import SystemPackage
 /// The PID in the lock file is not reliable: it is relative to the holder's PID namespace, and may
 /// name another process if the holder runs in a container or has exited.
 public enum LockHolder: Hashable, Sendable, CustomStringConvertible {
-  /// A process that locked the directory with `DirectoryLock`. `pid` is its PID in the caller's
-  /// namespace, `own` its PID in its own namespace, and `program` its command name.
+  /// A process that locked the directory with `DirectoryLock`. `pid` is the PID as seen by the
+  /// caller. `own` is the PID that the process sees for itself, which differs inside a container.
+  /// `program` is the command name.
   case owner(pid: Int32, own: Int32, program: String)
   /// A process that locked the file by other means, such as flock(1).
   case stranger(pid: Int32, program: String)
@@ -56,7 +57,7 @@ public enum LockHolder: Hashable, Sendable, CustomStringConvertible {
   /// Finds the PID that holds the file's flock(2) lock, from a /proc/locks line such as `2: FLOCK
   /// ADVISORY WRITE 2825 fe:00:16220268 0 EOF`.
   private static func lockingPID(of file: FileDescriptor, _ recordedPID: Int32?) -> Int32? {
-    let list = ProcessFile.lines("/proc/locks")
+    let list = ProcFileReader.lines("/proc/locks")
     // Sandboxes such as gVisor have no /proc/locks. There, use the PID recorded in the lock file if
     // that process has the file open.
     guard !list.isEmpty else { return recordedPID.flatMap { hasOpen(file, $0) ? $0 : nil } }
@@ -91,7 +92,7 @@ public enum LockHolder: Hashable, Sendable, CustomStringConvertible {
     let info = table("/proc/self/fdinfo/\(file.rawValue)")
     let inode = info["ino"]?.first ?? "\(status.st_ino)"
     let mount = info["mnt_id"]?.first ?? ""
-    let device = ProcessFile.lines("/proc/self/mountinfo").lazy.map { $0.split(separator: " ") }
+    let device = ProcFileReader.lines("/proc/self/mountinfo").lazy.map { $0.split(separator: " ") }
       .first { $0.count > 2 && $0[0] == mount }?[2].split(separator: ":").compactMap { UInt32($0) }
     // Split `st_dev` into major and minor numbers (makedev(3)). Bits 8 to 19 are the major number,
     // and the bits on either side form the minor number.
@@ -119,7 +120,7 @@ public enum LockHolder: Hashable, Sendable, CustomStringConvertible {
   /// Parses a file with lines of the form `name: value value`.
   private static func table(_ path: String) -> [String: [String]] {
     var table: [String: [String]] = [:]
-    for line in ProcessFile.lines(path) {
+    for line in ProcFileReader.lines(path) {
       let parts = line.split(separator: ":", maxSplits: 1)
       guard parts.count == 2 else { continue }
       table[String(parts[0])] = parts[1].split { $0 == "\t" || $0 == " " }.map(String.init)

@@ -106,7 +106,8 @@ public final class PosixFile: StoredFile, Sendable {
     }
   }
 
-  // Must be called before any modification that does not use the O_DIRECT writer.
+  // Discards the O_DIRECT writer's cached copy of the last sector. Call this before modifying the
+  // file by any other means, which would make that copy stale.
   private func invalidateCachedSector() { directWriter.withLock { $0?.invalidateTail() } }
 
   /// Reserves the file's blocks, so that later writes cannot run out of space, and then fills them
@@ -122,7 +123,8 @@ public final class PosixFile: StoredFile, Sendable {
     try truncate(to: size)
   }
 
-  // Bypasses the page cache to avoid an extra copy and its memory.
+  // Fills the file with `size` zero bytes. The writes bypass the page cache, which saves memory and
+  // a copy.
   private func writeZeros(_ size: Int, _ throttle: (Int) -> Void) throws(FileSystemError) {
     let zeros = [UInt8](repeating: 0, count: min(size, Limits.zeroFillChunkSize))
     for start in stride(from: 0, to: size, by: Limits.zeroFillChunkSize) {
@@ -135,7 +137,7 @@ public final class PosixFile: StoredFile, Sendable {
 
   /// When running as root, changes the file's owner to the owner of `directory`.
   func inheritOwner(_ directory: String) {
-    Ownership.follow(directory, descriptor: descriptor.rawValue)
+    FileOwnership.follow(directory, descriptor: descriptor.rawValue)
   }
 
   /// Truncates or extends the file with ftruncate(2).
@@ -149,10 +151,10 @@ public final class PosixFile: StoredFile, Sendable {
   func isExclusivelyOwned() -> Bool {
     var status = stat()
     guard fstat(descriptor.rawValue, &status) == 0, status.st_nlink == 1 else { return false }
-    // The kernel grants a write lease only if no other descriptor has the file open. The
-    // lease-break signal is changed from SIGIO, which would kill this process, to SIGURG, which is
-    // ignored. F_SETSIG and F_SETLEASE are hard-coded because fcntl.h defines them only with
-    // _GNU_SOURCE.
+    // Request a file write lease (fcntl(2)), which the kernel grants only if no other descriptor
+    // has the file open. If someone opens the file during the lease, the kernel sends SIGIO, which
+    // would kill this process. So first change that signal to SIGURG, which is ignored. F_SETSIG
+    // and F_SETLEASE are hard-coded because fcntl.h defines them only with _GNU_SOURCE.
     let (setSignal, setLease): (CInt, CInt) = (10, 1024)
     guard fcntl(descriptor.rawValue, setSignal, SIGURG) == 0,
       fcntl(descriptor.rawValue, setLease, F_WRLCK) == 0

@@ -17,15 +17,18 @@ public struct PosixFileSystem: FileSystem, Sendable {
   public let root: String
   private let access: Access
 
-  /// - Parameter root: the data directory, which must exist for everything but `makeRoot`.
+  /// - Parameter root: the path of the data directory. All methods except `makeRoot` require the
+  ///   directory to exist.
   public init(root: String, access: Access = .readWrite) {
     self.root = root
     self.access = access
   }
 
-  /// Durably creates the data directory and any missing parents. Its parent is synced even if the
-  /// directory exists, because its creator may have crashed before syncing; an unreadable parent is
-  /// then skipped.
+  /// Durably creates the data directory and any missing parents.
+  ///
+  /// If the data directory already exists, its parent is still synced, because the process that
+  /// created the directory may have crashed before syncing. In that case only, the sync is skipped
+  /// if the parent is not readable.
   public func makeRoot() throws(FileSystemError) {
     var current = FilePath(root).isAbsolute ? FilePath("/") : FilePath(".")
     for component in FilePath(root).components {
@@ -158,7 +161,7 @@ public struct PosixFileSystem: FileSystem, Sendable {
   /// Returns true if the directory was created, false if it already existed.
   private func makeDirectory(_ path: FilePath) throws(FileSystemError) -> Bool {
     guard mkdir(path.string, 0o700) != 0 else {
-      Ownership.follow(path.removingLastComponent().string, path: path.string)
+      FileOwnership.follow(path.removingLastComponent().string, path: path.string)
       return true
     }
     guard errno == EEXIST else {

@@ -4,9 +4,9 @@ package import RaftTypes
 /// Stores the commit index at a clean shutdown. After a restart, the node can then apply its log
 /// without waiting for a leader, and can tell when it has caught up with the state it last served.
 package struct CleanShutdownRecord: Hashable, Sendable {
-  /// The disk incarnation at shutdown. Together with `logEnd`, it reveals whether the data
-  /// directory was modified afterwards, by disaster recovery or by an older release that ignores
-  /// this record.
+  /// The disk incarnation (the ID under which the cluster knows this disk) at shutdown. If it or
+  /// `logEnd` differs at the next start, the data directory was modified after the shutdown.
+  /// Disaster recovery can do that, as can an older release that ignores this record.
   package let incarnation: DiskIncarnation
   package let logEnd: LogPosition
   /// The commit index at shutdown. The node has served no state newer than this index.

@@ -1,9 +1,10 @@
-/// Exponential backoff for compression attempts. An attempt takes longer than writing the bytes, so
-/// incompressible data should not be tried chunk after chunk.
+/// Exponential backoff for compression attempts. Compressing a chunk takes longer than writing it,
+/// so attempts should be rare while the data is incompressible.
 ///
-/// After a failed attempt one chunk is skipped, then two, four and so on up to
-/// `Limits.maxCompressionSkips`, until an attempt saves enough. From the second failure on, the
-/// interval is odd, so that two alternating kinds of chunk are both tried.
+/// After an attempt that saves too little, one chunk is skipped, then two, four and so on up to
+/// `Limits.maxCompressionSkips`. A successful attempt ends the backoff. From the second failure on,
+/// an even number of chunks is skipped. If compressible and incompressible chunks alternate, the
+/// attempts therefore reach both kinds.
 struct CompressionBackoff {
   private var nextSkipCount = 1
   private var remainingSkips = 0

@@ -17,3 +17,21 @@ public typealias SnapshotMender = SnapshotFileRepairer
 
 @available(*, deprecated, renamed: "SpareSegmentJob")
 public typealias SpareOrder = SpareSegmentJob
+
+@available(*, deprecated, renamed: "RecoveryEpochMigration")
+public typealias EpochChange = RecoveryEpochMigration
+
+@available(*, deprecated, renamed: "LogInspectionResult")
+public typealias LogFinding = LogInspectionResult
+
+@available(*, deprecated, renamed: "UnrestorableSnapshot")
+public typealias LostSnapshot = UnrestorableSnapshot
+
+@available(*, deprecated, renamed: "MemberAddressOverrides")
+public typealias MovedMembers = MemberAddressOverrides
+
+@available(*, deprecated, renamed: "LogRecoveryDiagnostic")
+public typealias RecoveryNote = LogRecoveryDiagnostic
+
+@available(*, deprecated, renamed: "LogScrubber")
+public typealias Scrub = LogScrubber

@@ -5,11 +5,11 @@ public import RaftTypes
 public struct DiskIdentity: Hashable, Sendable {
   public let cluster: ClusterID
   public let node: NodeID
-  /// Identifies this disk to the cluster. Changes when the hard state is lost, because the node's
-  /// earlier votes are then unknown.
+  /// The ID under which the cluster knows this disk. If the Raft hard state (term and vote) is
+  /// lost, the disk gets a new ID, because the node no longer knows how it voted.
   public let incarnation: DiskIncarnation
-  /// The first incarnation, chosen when the disk was formatted. It never changes and tags the log,
-  /// so that entries stay valid when the hard state is lost.
+  /// The value that `incarnation` had when the disk was formatted. Log segments are labeled with
+  /// this permanent ID, so they remain valid when a lost hard state forces `incarnation` to change.
   public let origin: DiskIncarnation
 
   /// - Parameter origin: the first incarnation, or nil if it equals `incarnation`.

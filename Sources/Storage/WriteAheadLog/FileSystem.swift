@@ -57,9 +57,9 @@ public protocol StoredFile {
   /// Writes all of `bytes` at `offset`, in one system call where the system allows it.
   func write(_ bytes: Bytes, at offset: Int) throws(FileSystemError)
 
-  /// Writes `bytes`, bypassing the page cache if the file system allows it. For data that ends at a
-  /// sector boundary and is not read until the next start. The first sector is rewritten in full,
-  /// preserving its content before `offset`.
+  /// Writes `bytes`, bypassing the page cache if the file system allows it. Use this for data that
+  /// ends at a sector boundary and is not read until the node restarts. If `offset` is inside a
+  /// sector, that whole sector is rewritten, and its bytes before `offset` are preserved.
   func writeThrough(_ bytes: Bytes, at offset: Int) throws(FileSystemError)
 
   /// Sets the file length to `size` and fills it with zeros, so that later writes need no

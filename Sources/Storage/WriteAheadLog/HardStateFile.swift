@@ -5,8 +5,9 @@ internal import RaftTypes
 /// first is durable, so a crash leaves at least one intact. Both are durable before `save` returns,
 /// so corruption of either loses nothing (pitfall 68).
 ///
-/// Each copy records the disk incarnation that wrote it. A copy from an earlier incarnation is
-/// ignored: that hard state was lost, so the copy may predate the last vote.
+/// Each copy records the disk incarnation, an ID that changes whenever the hard state is lost. A
+/// copy with an earlier incarnation is ignored, because it dates from before the loss and may lack
+/// the node's last vote.
 struct HardStateFile<Files: FileSystem> {
   private let file: Files.File
   private let identity: DiskIdentity
@@ -36,7 +37,8 @@ struct HardStateFile<Files: FileSystem> {
     try stateFile.save(.blank)
   }
 
-  /// Overwrites or creates the file with `hardState` for a new disk incarnation.
+  /// Overwrites or creates the file with `hardState`. Used when the disk gets a new incarnation ID
+  /// because its previous hard state was lost.
   static func renew(
     _ files: Files, _ identity: DiskIdentity, _ hardState: HardState
   ) throws(LogError) -> HardStateFile {
@@ -60,7 +62,7 @@ struct HardStateFile<Files: FileSystem> {
   /// Reads the newer valid copy of the hard state and rewrites the other copy if it differs.
   /// Returns nil if the file is missing or neither copy is valid.
   static func open(
-    _ files: Files, _ identity: DiskIdentity, _ notes: inout [RecoveryNote]
+    _ files: Files, _ identity: DiskIdentity, _ notes: inout [LogRecoveryDiagnostic]
   ) throws(LogError) -> HardStateFile? {
     guard let file = try openIfExists(files) else { return nil }
     let sectors = try mirror.read(file)
@@ -82,8 +84,8 @@ struct HardStateFile<Files: FileSystem> {
     return stateFile
   }
 
-  /// Returns the stored hard state and the indexes of corrupt or stale copies, without repairing
-  /// them.
+  /// Reads the hard state without repairing the file. Also returns which of the file's two
+  /// redundant copies (0 or 1) are corrupt or stale.
   static func inspect(
     _ files: Files, _ identity: DiskIdentity
   ) throws(LogError) -> (hardState: HardState?, lost: [Int]) {
@@ -95,7 +97,7 @@ struct HardStateFile<Files: FileSystem> {
     )
   }
 
-  /// Makes `hardState` durable in both copies.
+  /// Writes `hardState` to both redundant sectors of the file and syncs them.
   mutating func save(_ hardState: HardState) throws(FileSystemError) {
     try write(hardState, first: 0)
   }
@@ -110,12 +112,12 @@ struct HardStateFile<Files: FileSystem> {
     self.hardState = hardState
   }
 
-  private struct DecodedCopy: Equatable {
+  private struct VersionedHardState: Equatable {
     let generation: UInt64
     let hardState: HardState
   }
 
-  private static func newest(of copies: [DecodedCopy?]) -> DecodedCopy? {
+  private static func newest(of copies: [VersionedHardState?]) -> VersionedHardState? {
     copies.compactMap { $0 }.max { $0.generation < $1.generation }
   }
 
@@ -130,8 +132,8 @@ struct HardStateFile<Files: FileSystem> {
 
   private static func decode(
     _ sectors: [MirroredSectors.DecodedSector?], _ identity: DiskIdentity
-  ) throws(LogError) -> [DecodedCopy?] {
-    var copies: [DecodedCopy?] = []
+  ) throws(LogError) -> [VersionedHardState?] {
+    var copies: [VersionedHardState?] = []
     for copy in sectors {
       copies.append(try copy.flatMap { found throws(LogError) in try decode(found, identity) })
     }
@@ -140,7 +142,7 @@ struct HardStateFile<Files: FileSystem> {
 
   private static func decode(
     _ copy: MirroredSectors.DecodedSector, _ identity: DiskIdentity
-  ) throws(LogError) -> DecodedCopy? {
+  ) throws(LogError) -> VersionedHardState? {
     let owner: DiskIdentity
     let hardState: HardState
     do {
@@ -161,6 +163,6 @@ struct HardStateFile<Files: FileSystem> {
         path: OnDiskFormat.hardStateFile, found: "\(owner)", expected: "\(identity)")
     }
     guard owner.incarnation == identity.incarnation else { return nil }
-    return DecodedCopy(generation: copy.generation, hardState: hardState)
+    return VersionedHardState(generation: copy.generation, hardState: hardState)
   }
 }

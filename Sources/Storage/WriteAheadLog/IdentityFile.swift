@@ -1,14 +1,16 @@
 internal import BinaryCodec
 
-/// Stores the `DiskIdentity`. The file is written under a temporary name, and its rename is the
-/// commit point of formatting. It is rewritten only when the disk starts a new incarnation.
+/// Stores the `DiskIdentity`. The file is written under a temporary name, and the data directory
+/// counts as formatted once the file is renamed. It is rewritten only when the disk gets a new
+/// incarnation ID after losing its hard state.
 enum IdentityFile {
   private static let mirror = MirroredSectors(magic: 0x5344_4951, path: OnDiskFormat.identityFile)
 
   static func writePartial(
     _ files: some FileSystem, _ identity: DiskIdentity
   ) throws(FileSystemError) {
-    // The partial file is overwritten, never removed: it distinguishes an interrupted format from a
+    // Overwrite an existing `identity.partial` instead of deleting and recreating it. Its presence
+    // shows that formatting was interrupted. Without it, a crash here would look like a formatted
     // directory that lost its identity file.
     let path = OnDiskFormat.identityPartial
     let file = try files.exists(path) ? try files.open(path) : try files.create(path)
@@ -23,11 +25,11 @@ enum IdentityFile {
     try files.syncDirectory("")
   }
 
-  /// Reads the identity, or returns nil if there is no file. With `repairing`, a corrupt or stale
-  /// copy is rewritten from the other. Throws if both are corrupt, because the data's owner is then
-  /// unknown.
+  /// Reads the identity, or returns nil if there is no file. The file holds two copies. If
+  /// `repairing` is true, a corrupt or stale copy is rewritten from the good one. Throws if both
+  /// are corrupt, because it is then unknown which cluster and node the data belongs to.
   static func read(
-    _ files: some FileSystem, repairing: Bool, _ notes: inout [RecoveryNote]
+    _ files: some FileSystem, repairing: Bool, _ notes: inout [LogRecoveryDiagnostic]
   ) throws(LogError) -> DiskIdentity? {
     do {
       guard try files.exists(OnDiskFormat.identityFile) else { return nil }

@@ -2,16 +2,17 @@ internal import EntryFormat
 
 /// Size limits and thresholds of the log and its files.
 enum Limits {
-  /// The uncompressed size at which a record accepts no more entries. 1 MiB bounds the loss from
-  /// one corrupt sector and the time to decode a record. Larger records would save nothing more.
+  /// The uncompressed size at which a log record accepts no more entries. A corrupt sector
+  /// invalidates its whole record, so 1 MiB limits that loss, as well as the time to decode a
+  /// record. Larger records would be no more efficient.
   static let recordTarget = 1 << 20
 
   /// The maximum uncompressed size of a record body in bytes: one entry with the largest allowed
   /// payload, plus the entry's header.
   static let rawRecord = EntryFormat.payloadLimit + EntryFormat.headerSize
 
-  /// The minimum size in bytes of a record body that is compressed. Records are padded to a full
-  /// sector, which would cancel out the savings on smaller bodies.
+  /// Record bodies smaller than this many bytes are not compressed. Records are padded to a full
+  /// sector, which would cancel out the savings.
   static let compressionThreshold = 8 << 10
 
   /// A compressed block is kept only if it saves at least `size / minSavingDivisor` bytes. For
@@ -38,7 +39,8 @@ enum Limits {
   /// ms on a slow disk.
   static let snapshotUnsyncedAtShutdown = 16 << 20
 
-  /// Bytes per write when filling the reserve file. Larger writes are no faster.
+  /// The bytes per write when creating the reserve file, which sets aside disk space for use when
+  /// the disk is full. Larger writes are no faster.
   static let reserveWriteSize = 1 << 20
 
   /// The maximum length in bytes of one member address in the `addresses` file.
@@ -46,7 +48,8 @@ enum Limits {
   /// The maximum size in bytes of the `addresses` file: enough for 256 members.
   static let addressFile = 256 << 10
 
-  /// The maximum number of newer recovery epochs recorded in the `epochs` file.
+  /// The maximum number of recovery epochs (cluster generations created by disaster recovery) that
+  /// the `epochs` file lists as newer than this node's own.
   static let supersessions = 16
   /// The maximum number of recovery epochs that an operator can tell a node to ignore: enough for a
   /// weekly recovery drill for twenty years.
@@ -58,7 +61,7 @@ enum Limits {
   /// The maximum size in bytes of an encoded snapshot descriptor: enough for 256 members with two
   /// 300-byte addresses each.
   static let snapshotHeader = 256 << 10
-  /// The maximum size of the cluster bootstrap file. A proposal for nine founding members with long
-  /// names takes under 8 KiB.
+  /// The maximum size in bytes of the cluster bootstrap file. A proposed initial membership of nine
+  /// nodes with long names takes under 8 KiB.
   static let foundingFile = 1 << 17
 }

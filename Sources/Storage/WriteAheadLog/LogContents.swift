@@ -10,8 +10,8 @@ public struct LogContents: Equatable, Sendable {
   public private(set) var snapshots: [SnapshotFile] = []
   /// The log position immediately before the first entry in `slots`.
   public var base: LogPosition { replay.base }
-  /// The log up to the first unreadable record. Entries with corrupt bodies appear as `.faulty`
-  /// slots.
+  /// The log entries up to the first unreadable record. If only a record's body is corrupt, its
+  /// entries appear as `.faulty` placeholders that keep their term and index.
   public var slots: [LogSlot] { replay.slots }
   /// The corruption found, in file order.
   public private(set) var damages: [CorruptionReport] = []
@@ -23,7 +23,7 @@ public struct LogContents: Equatable, Sendable {
 
   /// Reads a whole directory, changing nothing. Throws like `LogInspection.run`.
   public init(_ files: some FileSystem) throws(LogError) {
-    var findings: [LogFinding] = []
+    var findings: [LogInspectionResult] = []
     try LogInspection(files).run { findings.append($0) }
     guard case .identity(let identity)? = findings.first else {
       preconditionFailure("LogContents: an inspection begins with the identity")
@@ -33,7 +33,7 @@ public struct LogContents: Equatable, Sendable {
 
   /// Reads only the directory's identity. Throws like `LogInspection.run`.
   public static func identity(_ files: some FileSystem) throws(LogError) -> DiskIdentity {
-    var notes: [RecoveryNote] = []
+    var notes: [LogRecoveryDiagnostic] = []
     guard let identity = try IdentityFile.read(files, repairing: false, &notes) else {
       throw .file(.notFound(path: OnDiskFormat.identityFile))
     }
@@ -54,8 +54,9 @@ public struct LogContents: Equatable, Sendable {
     hasLog = true
   }
 
-  /// - Parameter findings: the results of one `LogInspection`, excluding the leading identity.
-  init(_ identity: DiskIdentity, _ findings: some Sequence<LogFinding>) {
+  /// - Parameter findings: the results of one `LogInspection` run, without the first result, which
+  ///   is passed as `identity`.
+  init(_ identity: DiskIdentity, _ findings: some Sequence<LogInspectionResult>) {
     self.identity = identity
     for finding in findings { apply(finding) }
     if !hasLog { isLogCut = true }
@@ -78,7 +79,7 @@ public struct LogContents: Equatable, Sendable {
     base == position || slot(at: position.index)?.position == position
   }
 
-  private mutating func apply(_ finding: LogFinding) {
+  private mutating func apply(_ finding: LogInspectionResult) {
     switch finding {
     case .identity, .tornTail: break
     case .ballot(let found, _): ballot = found

@@ -7,8 +7,8 @@ public enum LogError: Error, Equatable, Sendable {
   /// The disk is full and nothing was written. The caller should reject the write and keep serving.
   /// The log accepts writes again once space is available (pitfall 51).
   case diskFull(path: String)
-  /// Acknowledged data is corrupt beyond what peers can repair entry by entry. The node must not
-  /// start, and reports the file, offset and remedy to the operator.
+  /// Acknowledged data is corrupt, and fetching individual entries from peers cannot repair it. The
+  /// node must not start. It reports the file, offset and remedy to the operator.
   case damaged(CorruptionReport)
   /// The file has an unsupported format version. Run the release that wrote it.
   case unsupportedVersion(path: String, found: Int, supported: Int)

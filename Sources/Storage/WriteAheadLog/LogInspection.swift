@@ -13,8 +13,8 @@ public struct LogInspection<Files: FileSystem> {
   /// Calls `visit` for each result. Throws only if inspection is impossible: the identity is
   /// unreadable or the file system fails. An unformatted directory throws `.file(.notFound)` for
   /// the identity file.
-  public func run(_ visit: (LogFinding) -> Void) throws(LogError) {
-    var notes: [RecoveryNote] = []
+  public func run(_ visit: (LogInspectionResult) -> Void) throws(LogError) {
+    var notes: [LogRecoveryDiagnostic] = []
     guard let identity = try IdentityFile.read(files, repairing: false, &notes) else {
       throw .file(.notFound(path: OnDiskFormat.identityFile))
     }
@@ -36,7 +36,7 @@ public struct LogInspection<Files: FileSystem> {
   }
 
   private func inspectSnapshot(
-    _ position: LogPosition, _ visit: (LogFinding) -> Void
+    _ position: LogPosition, _ visit: (LogInspectionResult) -> Void
   ) throws(LogError) {
     let reader = try SnapshotReader(files, path: SnapshotFormat.path(position))
     let lost = try reader.findCorruptHeaderCopy()
@@ -54,7 +54,7 @@ public struct LogInspection<Files: FileSystem> {
   }
 
   private func inspectSegments(
-    _ identity: DiskIdentity, _ visit: (LogFinding) -> Void
+    _ identity: DiskIdentity, _ visit: (LogInspectionResult) -> Void
   ) throws(LogError) {
     let sequences = try names(OnDiskFormat.logDirectory)
       .compactMap(OnDiskFormat.segmentSequence).sorted()
@@ -73,7 +73,7 @@ public struct LogInspection<Files: FileSystem> {
   }
 
   private func inspectRecords(
-    _ reader: SegmentReader, isLast: Bool, _ visit: (LogFinding) -> Void
+    _ reader: SegmentReader, isLast: Bool, _ visit: (LogInspectionResult) -> Void
   ) throws(LogError) {
     var scanner = reader.scanner()
     while let record = try scanner.next() {
@@ -104,7 +104,7 @@ public struct LogInspection<Files: FileSystem> {
   }
 
   private func reportingErrors(
-    _ visit: (LogFinding) -> Void, _ body: () throws(LogError) -> Void
+    _ visit: (LogInspectionResult) -> Void, _ body: () throws(LogError) -> Void
   ) {
     do {
       try body()

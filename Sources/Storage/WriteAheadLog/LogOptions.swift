@@ -4,16 +4,17 @@ public struct LogOptions: Hashable, Sendable {
   /// The segment size in bytes. At the default of 64 MiB, rotation is rare and a recycled file is
   /// reused within minutes under load.
   public let segmentSize: Int
-  /// The size of the reserve file, which is released on a full disk to make room for a snapshot and
-  /// the next segment.
+  /// The size in bytes of the reserve file. When the disk is full, this file is deleted to free
+  /// space for a snapshot and the next log segment.
   public let reserveSize: Int
-  /// The maximum number of recycled segments kept for reuse. On a busy log each snapshot frees
-  /// segments totaling the state size, up to 1 GiB (more for states above 4 GiB). Keeping them all
-  /// avoids zero-filling new segments while clients write.
+  /// The maximum number of obsolete segment files kept for reuse. Under heavy load, each snapshot
+  /// makes about as many bytes of log obsolete as the state machine holds, up to 1 GiB (more if the
+  /// state exceeds 4 GiB). Keeping all those files avoids zero-filling new segments while clients
+  /// write.
   public let spareLimit: Int
-  /// How many bytes of older log to load at startup, counted back from the segment that contains
-  /// the newest snapshot's index. These entries let slightly lagging followers catch up without a
-  /// snapshot.
+  /// How many bytes of log to load at startup even though the newest snapshot already covers them.
+  /// They are counted backward from the segment that contains the snapshot's index. These entries
+  /// let slightly lagging followers catch up without a snapshot.
   public let readTail: Int
 
   /// The number of bytes reserved at the end of the last segment, so that a new leader's first

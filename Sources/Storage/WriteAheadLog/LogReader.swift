@@ -15,7 +15,8 @@ public struct LogReader<Files: FileSystem> {
 
   /// The location where an earlier read ended, cached because reads are usually sequential.
   private struct ReadCursor {
-    /// The first index requested; `highest` is the highest index scanned so far.
+    /// The first log index requested by the read that created this cursor. `highest` is the highest
+    /// log index that the cursor has scanned.
     let first: LogIndex
     var highest: LogIndex
     var sequence: UInt64
@@ -27,7 +28,8 @@ public struct LogReader<Files: FileSystem> {
     func canResume(at first: LogIndex) -> Bool { self.first <= first && highest < first }
   }
 
-  /// Read sizes in bytes: enough for a full record, then, on retry, for one maximum-size entry.
+  /// The numbers of bytes to read from a segment at a time. The first size fits a normal record.
+  /// The second is used on retry, and fits a record that holds an entry of the maximum size.
   private static var windowSizes: [Int] {
     [2 * Limits.recordTarget, Limits.rawRecord + 4 * OnDiskFormat.sectorSize]
   }
@@ -67,8 +69,8 @@ public struct LogReader<Files: FileSystem> {
     if cursors.count > Self.maxCursors { cursors.removeFirst() }
   }
 
-  /// Removes and returns the cached cursor closest before `first` within the given segments, if
-  /// any.
+  /// Finds the cached cursor that is closest to the log index `first` without having passed it, and
+  /// removes it from the cache. Only cursors in the given segments are considered.
   private mutating func takeCursor(before first: LogIndex, within headers: [SegmentHeader])
     -> ReadCursor?
   {
@@ -82,7 +84,7 @@ public struct LogReader<Files: FileSystem> {
 
   /// The headers of the segments that may have the entry at `first` and later ones, oldest first.
   private func segments(from first: LogIndex) throws(LogError) -> [SegmentHeader] {
-    var notes: [RecoveryNote] = []
+    var notes: [LogRecoveryDiagnostic] = []
     guard let identity = try IdentityFile.read(files, repairing: false, &notes) else { return [] }
     let names: [String]
     do { names = try files.list(OnDiskFormat.logDirectory) } catch { throw LogError(error) }
@@ -123,8 +125,9 @@ public struct LogReader<Files: FileSystem> {
     }
   }
 
-  /// Reads the records in one window of `window` bytes.
-  /// - Returns: true if records were read and the search is still incomplete.
+  /// Reads `window` bytes of the segment at the cursor, and searches the records in them for the
+  /// wanted entries.
+  /// - Returns: true if at least one record was read and some entries are still missing.
   private mutating func scanWindow(
     _ header: SegmentHeader, _ file: Files.File, _ window: Int, using cursor: inout ReadCursor,
     for search: inout EntrySearch
@@ -160,7 +163,7 @@ public struct LogReader<Files: FileSystem> {
     private var entries: [Entry?]
     private var missing: Int
 
-    /// - Parameter positions: ascending, at least one.
+    /// - Parameter positions: the log positions to find, in ascending order. Must not be empty.
     init(_ positions: [LogPosition]) {
       self.positions = positions
       entries = Array(repeating: nil, count: positions.count)

@@ -2,14 +2,15 @@ internal import RaftTypes
 
 /// Rebuilds the in-memory log by applying records in order.
 struct LogReplay: Equatable {
-  /// The position before the first slot, which is also the last position if the log is empty.
+  /// The log position just before the first entry in `slots`. If `slots` is empty, this is the end
+  /// of the log.
   private(set) var base: LogPosition
   private(set) var slots: [LogSlot]
 
   private var lastSkipped: LogIndex
 
-  /// - Parameter lastSkipped: the index of the last entry whose record was skipped, or zero if none
-  ///   was.
+  /// - Parameter lastSkipped: the index of the last entry that replay passed over without loading
+  ///   it into memory, or zero if no entry was skipped.
   init(base: LogPosition, slots: [LogSlot] = [], lastSkipped: LogIndex = .zero) {
     self.base = base
     self.slots = slots
@@ -26,7 +27,8 @@ struct LogReplay: Equatable {
     return slots[index.distance(from: first)]
   }
 
-  /// - Parameter entries: nil if the record body is corrupt.
+  /// Applies one on-disk record to the in-memory log.
+  /// - Parameter entries: the record's entries, or nil if its body is corrupt.
   /// - Returns: false if the record would leave a gap in the log.
   mutating func apply(_ header: RecordHeader, _ entries: [Entry]?) -> Bool {
     apply(

@@ -43,8 +43,9 @@ struct MirroredSectors {
     }
   }
 
-  /// Rewrites and syncs each intact copy in turn. The data read may exist only in the page cache if
-  /// the previous process died before syncing or its sync failed.
+  /// Rewrites and syncs each intact copy of the value, one at a time. A copy that was just read is
+  /// not necessarily on disk: it may exist only in the page cache if the previous process died
+  /// before syncing or its sync failed.
   func makeDurable(_ copies: [DecodedSector?], in file: some StoredFile) throws(FileSystemError) {
     for (slot, copy) in copies.enumerated() {
       guard let copy else { continue }

@@ -87,8 +87,8 @@ enum OnDiskFormat {
     (offset + sectorSize - 1) / sectorSize * sectorSize
   }
 
-  /// The offset of the header copy for the record at `head`. Always in a different sector from the
-  /// primary header.
+  /// Returns the offset of a record's second header, given the offset `head` of its first header
+  /// and its body size `stored`. The two headers are always in different sectors.
   static func copyOffset(head: Int, stored: Int) -> Int {
     sectorBoundary(from: head + recordHeaderSize + stored)
   }

@@ -9,7 +9,7 @@ internal import RaftTypes
 struct RecordBatch {
   /// The record that still accepts entries. Its header placeholder and uncompressed body are at the
   /// end of the buffer.
-  private struct OpenRecord {
+  private struct UnsealedRecord {
     let kind: RecordHeader.RecordType
     let term: Term
     let first: LogIndex
@@ -25,9 +25,10 @@ struct RecordBatch {
   private(set) var chain: UInt32
   private(set) var compressor: RecordCompressor
   private let sequence: UInt64
-  private var open: OpenRecord?
+  private var open: UnsealedRecord?
 
-  /// - Parameter compressor: the previous segment's compressor, to preserve its backoff state.
+  /// - Parameter compressor: the compressor used for the previous segment. Reusing it preserves its
+  ///   knowledge of whether recent records were compressible.
   init(
     sequence: UInt64, start: Int, chain: UInt32, compressor: RecordCompressor = RecordCompressor()
   ) {
@@ -38,21 +39,22 @@ struct RecordBatch {
   }
 
   var isEmpty: Bool { buffer.count == 0 }
-  /// The offset of the next record, assuming that the open record does not compress.
+  /// The latest possible segment offset at which the next record starts. It assumes that the record
+  /// still being filled will be stored uncompressed.
   var worstCaseEnd: Int {
     open.map { end($0.head, buffer.count - $0.body) } ?? start + buffer.count
   }
 
-  /// Adds `chunk`, extending the open record if possible. Returns false if it would end beyond the
-  /// offset `limit`.
-  mutating func add(_ chunk: RecordChunk, below limit: Int) -> Bool {
+  /// Adds the entries in `chunk` to the record being filled, or to a new record if that is not
+  /// possible. Returns false if the record would extend beyond the segment offset `limit`.
+  mutating func add(_ chunk: SingleRecordEntries, below limit: Int) -> Bool {
     if var record = open, accepts(chunk, below: limit, in: record) {
       record.count += chunk.entries.count
       open = record
     } else {
       close()
       guard end(buffer.count, chunk.size) <= limit else { return false }
-      open = OpenRecord(
+      open = UnsealedRecord(
         kind: chunk.kind, term: chunk.term, first: chunk.first, count: chunk.entries.count,
         head: buffer.count)
       buffer.write(zeros: OnDiskFormat.recordHeaderSize)
@@ -65,14 +67,17 @@ struct RecordBatch {
     return true
   }
 
-  private func accepts(_ chunk: RecordChunk, below limit: Int, in record: OpenRecord) -> Bool {
+  private func accepts(_ chunk: SingleRecordEntries, below limit: Int, in record: UnsealedRecord)
+    -> Bool
+  {
     let raw = buffer.count - record.body + chunk.size
     return record.kind == chunk.kind && record.term == chunk.term
       && record.first + record.count == chunk.first
       && raw <= Limits.recordTarget && end(record.head, raw) <= limit
   }
 
-  /// The end offset in the segment of the record whose header is at buffer offset `head`.
+  /// Returns the segment offset at which a record ends. `head` is the offset of the record's header
+  /// within the buffer, and `stored` is the size of its body.
   private func end(_ head: Int, _ stored: Int) -> Int {
     OnDiskFormat.nextRecord(head: start + head, stored: stored)
   }

@@ -1,7 +1,8 @@
 internal import BinaryCodec
 
-/// Compresses record bodies, backing off when recent ones were incompressible. Decisions depend
-/// only on the records, so equal logs have equal bytes.
+/// Compresses record bodies, and tries less often while recent bodies have been incompressible. The
+/// decision to compress depends only on the records, so the same sequence of records always
+/// produces the same bytes.
 struct RecordCompressor {
   private var backoff = CompressionBackoff()
 

@@ -4,8 +4,8 @@ internal import RaftTypes
 /// The 64-byte header of a log record. It is written twice, in different sectors: before and after
 /// the body.
 ///
-/// A decoded header has lengths within `Limits`, at least one entry, and no more entries than fit
-/// in the uncompressed length.
+/// Decoding guarantees that the lengths are within `Limits`, that the record has at least one
+/// entry, and that the uncompressed body is large enough for the stated number of entries.
 struct RecordHeader: Equatable {
   enum RecordType: UInt8 {
     /// Appends entries from index `first`, replacing any existing log suffix from that index.

@@ -8,15 +8,16 @@ struct RecoveredLog<Files: FileSystem> {
   let file: Files.File
   private(set) var batch: RecordBatch
   private(set) var replay: LogReplay
-  // Records before this location are not replayed. Those in the same segment are only verified;
-  // earlier segments are not read.
+  // The location of the first record to load into memory. Earlier records in the same segment are
+  // only verified, and earlier segments are not read.
   private let replayStart: RecordLocation
-  // Set when a later record overwrites skipped entries, so the log must be read again from the
-  // start.
+  // Whether the log must be read again from the start. This is set when a record overwrites entries
+  // before `replayStart`, which were not loaded into memory.
   private var needsFullReplay = false
   /// Whether the log's last sector is unreadable, so that no record can be appended in it.
   private(set) var endIsUnreadable = false
-  /// Segments made obsolete by a reset but not yet recycled because of a crash, oldest first.
+  /// Segments that became obsolete when a snapshot replaced the log, but that a crash prevented
+  /// from being recycled. Oldest first.
   let obsoleteSegments: [LogSegment]
 
   var last: LogPosition { replay.last }
@@ -38,16 +39,17 @@ struct RecoveredLog<Files: FileSystem> {
     }
   }
 
-  /// Reads the required segments, then rewrites and syncs the last batch of records.
+  /// Reads the segments that are needed at startup, then rewrites and syncs the last batch of
+  /// records.
   ///
-  /// Earlier segments are not read: the headers give the log's position, and their records matter
-  /// only if the snapshot is corrupt. The scrubber verifies them.
+  /// For older segments, only the headers are read, to determine their log positions. Their records
+  /// are needed only if the snapshot is corrupt, and the background scrubber verifies them later.
   ///
   /// - Parameter covered: the last index covered by a valid snapshot.
   /// - Parameter tail: how many bytes to load from segments that the snapshot fully covers.
   static func read(
     _ files: Files, _ identity: DiskIdentity, covered: LogIndex, tail: Int,
-    _ notes: inout [RecoveryNote]
+    _ notes: inout [LogRecoveryDiagnostic]
   ) throws(LogError) -> RecoveredLog {
     var attemptNotes = notes
     var log = try RecoveredLog(files, identity, covered: covered, tail: tail, &attemptNotes)
@@ -61,7 +63,7 @@ struct RecoveredLog<Files: FileSystem> {
 
   private init(
     _ files: Files, _ identity: DiskIdentity, covered: LogIndex, tail: Int,
-    _ notes: inout [RecoveryNote]
+    _ notes: inout [LogRecoveryDiagnostic]
   ) throws(LogError) {
     let headers = try Self.headers(files, identity)
     let start = headers.lastIndex { $0.isReset } ?? 0
@@ -86,8 +88,9 @@ struct RecoveredLog<Files: FileSystem> {
     let base = toRead.first?.base ?? first.base
     replay = LogReplay(base: base, lastSkipped: unread.isEmpty ? .zero : base.index)
     batch = RecordBatch(sequence: end.sequence, start: OnDiskFormat.firstRecord, chain: 0)
-    // For a segment that is not read, use the next segment's base index as its highest index. Any
-    // higher entries in it were overwritten by later appends.
+    // The highest log index of an unread segment is taken from the next segment's header, which
+    // records the last index before that segment. If the unread segment contains higher indexes,
+    // later appends have overwritten those entries.
     segments = zip(unread, live.dropFirst()).map { header, next in
       LogSegment(
         sequence: header.sequence, size: header.size, highestIndex: next.base.index)
@@ -139,7 +142,7 @@ struct RecoveredLog<Files: FileSystem> {
   }
 
   private mutating func read(
-    _ reader: SegmentReader, _ next: SegmentHeader?, _ notes: inout [RecoveryNote]
+    _ reader: SegmentReader, _ next: SegmentHeader?, _ notes: inout [LogRecoveryDiagnostic]
   ) throws(LogError) {
     notes += reader.unreadable.map { .unreadableSector(path: reader.path, offset: $0) }
     var segment = LogSegment(
@@ -165,7 +168,7 @@ struct RecoveredLog<Files: FileSystem> {
   }
 
   private mutating func apply(
-    _ record: SegmentScanner.ScannedRecord, _ path: String, _ notes: inout [RecoveryNote]
+    _ record: SegmentScanner.ScannedRecord, _ path: String, _ notes: inout [LogRecoveryDiagnostic]
   ) throws(LogError) {
     let header = record.header
     if header.kind == .append, replayStart.isAfter(header) {
@@ -215,7 +218,7 @@ struct RecoveredLog<Files: FileSystem> {
   // records of a recycled file, or a torn write. Throws if synced data turns out to be unreadable.
   private mutating func recoverTail(
     _ reader: SegmentReader, _ scanner: SegmentScanner, durable: Int,
-    _ notes: inout [RecoveryNote]
+    _ notes: inout [LogRecoveryDiagnostic]
   ) throws(LogError) {
     if let proof = try scanner.evidenceOfDurability() {
       throw Self.gapError(

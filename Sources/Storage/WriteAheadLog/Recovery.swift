@@ -3,17 +3,18 @@ public import RaftTypes
 /// The state that `WriteAheadLog.open` recovered from a data directory.
 public struct Recovery: Equatable, Sendable {
   public let identity: DiskIdentity
-  /// The Raft hard state (term and vote) of this disk incarnation.
+  /// The Raft hard state (term and vote).
   public let ballot: HardState
   /// The initial state for the state machine.
   public let state: RecoveredState
   /// Snapshots that are damaged and could be repaired from other nodes, newest first.
   public let damaged: [LogPosition]
-  /// The contiguous log. It starts at or before the entry after the snapshot; earlier entries are
-  /// kept for slow followers. Empty if there is only a snapshot, whether valid or corrupt.
+  /// The log entries, without gaps. They start no later than the first index after the snapshot.
+  /// Entries that the snapshot already covers may be included, for slow followers. The array is
+  /// empty if the disk holds only a snapshot, whether valid or corrupt.
   public let slots: [LogSlot]
   /// Repairs and warnings from recovery, in order, to be shown to the operator.
-  public let notes: [RecoveryNote]
+  public let notes: [LogRecoveryDiagnostic]
 
   /// The snapshot to restore the state machine from. Nil if the log is replayed from entry 1, or if
   /// the required snapshot is corrupt.
@@ -33,13 +34,13 @@ public enum RecoveredState: Equatable, Sendable {
   /// The log starts after a snapshot that cannot be restored, and no older snapshot can be used
   /// instead. The node can store and acknowledge entries and vote, but cannot apply entries until
   /// it gets a valid snapshot.
-  case lost(LostSnapshot)
+  case lost(UnrestorableSnapshot)
 }
 
 /// A snapshot on the disk that cannot be restored.
-public struct LostSnapshot: Hashable, Sendable {
-  /// The last position covered, from the file name. It is committed, because snapshots only contain
-  /// committed entries.
+public struct UnrestorableSnapshot: Hashable, Sendable {
+  /// The position of the last log entry that the snapshot covers, parsed from the file name. That
+  /// entry is committed, because snapshots contain only committed entries.
   public let position: LogPosition
   /// The descriptor from the file header, or nil if neither header copy is valid.
   public let descriptor: SnapshotDescriptor?
@@ -55,7 +56,7 @@ public struct LostSnapshot: Hashable, Sendable {
 }
 
 /// A repair made or a problem detected while opening the log.
-public enum RecoveryNote: Hashable, Sendable {
+public enum LogRecoveryDiagnostic: Hashable, Sendable {
   /// A torn write at the end of the log was truncated. Its entries were never acknowledged.
   case tornTailCut(path: String, offset: Int)
   /// A record's body is corrupt. Its entries are marked faulty until the leader resends them.
@@ -66,8 +67,9 @@ public enum RecoveryNote: Hashable, Sendable {
   case copyRewritten(path: String, copy: Int)
   /// One copy of a snapshot's header is lost and cannot be rewritten; the other one is used.
   case copyLost(path: String, copy: Int)
-  /// The hard state was lost or discarded, so earlier votes are unknown. The node keeps its log and
-  /// continues with a new disk incarnation that has never voted.
+  /// The hard state was lost or discarded, so the node's earlier votes are unknown. The node keeps
+  /// its log, but takes a new disk incarnation ID, so that the cluster treats the disk as one that
+  /// has never voted.
   case incarnationRenewed(from: DiskIncarnation, to: DiskIncarnation)
   /// A snapshot file is corrupt.
   case snapshotDamaged(path: String, offset: Int, finding: String)
@@ -81,7 +83,8 @@ public enum RecoveryNote: Hashable, Sendable {
   case logReplaced(by: LogPosition)
   /// A file that a crash left unfinished was removed.
   case unfinishedRemoved(path: String)
-  /// There is no room for the reserve file: writes are refused once the current segment is full.
+  /// The disk is too full to create the reserve file, which sets aside space for compaction. Writes
+  /// are rejected once the current log segment is full.
   case reserveMissing
   /// A sector could not be read and is treated as corrupt.
   case unreadableSector(path: String, offset: Int)

@@ -34,8 +34,9 @@ struct SegmentHeader: Equatable {
     return writer.bytes
   }
 
-  /// Encodes both header copies, each padded to a full sector. A partial write would make the
-  /// kernel read the sector first, which can fail in a recycled segment.
+  /// Encodes both header copies, each padded to a full sector. Writing only part of a sector would
+  /// make the kernel read that sector first, and a recycled segment file may have unreadable
+  /// sectors.
   func encodedTwice() -> [UInt8] {
     let header = encoded()
     let sector = header + [UInt8](repeating: 0, count: OnDiskFormat.sectorSize - header.count)

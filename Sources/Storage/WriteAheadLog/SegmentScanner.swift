@@ -43,7 +43,8 @@ struct SegmentScanner {
 
   private var end: Int { origin + bytes.count }
 
-  /// The next record, or nil if no header continues the checksum chain.
+  /// Returns the next record, or nil if there is none. A record counts only if its header contains
+  /// the checksum of the preceding record.
   mutating func next() throws(LogError) -> ScannedRecord? {
     guard let scanned = try record(at: position) else { return nil }
     position = scanned.header.end
@@ -51,8 +52,9 @@ struct SegmentScanner {
     return scanned
   }
 
-  /// The offset of a later intact header which proves that the data at `position` was synced. If
-  /// there is one, the gap at `position` is corruption rather than a torn write.
+  /// Searches beyond `position` for an intact record header that was written after the data at
+  /// `position` had been synced, and returns its offset. Such a header proves that the unreadable
+  /// data at `position` is corruption rather than a torn write.
   func evidenceOfDurability() throws(LogError) -> Int? {
     try firstHeaderOffset { $0.durable > position }
   }
@@ -85,8 +87,9 @@ struct SegmentScanner {
     let second =
       if let first { try copy(of: head, at: first.copyOffset) } else { try searchCopy(of: head) }
     guard let header = first ?? second else { return nil }
-    // Both headers are intact but differ: a batch that failed on a full disk was rewritten at the
-    // same offset, and that write was torn. The checksum determines which header matches the body.
+    // The record's two headers are both intact but differ. This happens if a write failed on a full
+    // disk and its retry at the same offset was torn. Use the body's checksum to determine which
+    // header is right.
     if let first, let second, first != second {
       if let body = verifiedBody(second) {
         return ScannedRecord(header: second, body: body, headIsValid: false, copyIsValid: true)
@@ -117,9 +120,9 @@ struct SegmentScanner {
     return header
   }
 
-  // Without the primary header the body length is unknown, so every sector boundary is tried. A
-  // client cannot forge a copy inside a value: it must contain the record's offset and the previous
-  // checksum.
+  // Finds the second header of a record whose first header is corrupt. The body length is unknown,
+  // so every sector boundary is tried. A client cannot forge a header inside a value, because a
+  // valid header must contain the record's offset and the previous record's checksum.
   private func searchCopy(of head: Int) throws(LogError) -> RecordHeader? {
     let first = OnDiskFormat.copyOffset(head: head, stored: 0)
     let last = min(

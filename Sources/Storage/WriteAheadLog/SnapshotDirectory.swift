@@ -5,21 +5,21 @@ struct SnapshotDirectory {
   /// At most two restorable snapshots, newest first. Only the first is fully verified.
   let usable: [SnapshotFile]
   /// Corrupt snapshots that are newer than any usable one, newest first.
-  let damaged: [LostSnapshot]
+  let damaged: [UnrestorableSnapshot]
   /// Paths of older snapshots that can be removed.
   let obsolete: [String]
   /// Paths of files left incomplete by a crash, and of outdated partial transfers.
   let unfinished: [String]
 
   /// The newest snapshot, if it is damaged.
-  var lost: LostSnapshot? { damaged.first }
+  var lost: UnrestorableSnapshot? { damaged.first }
   /// The term of the newest snapshot, usable or not.
   var term: Term { (lost?.position ?? usable.first?.descriptor.position)?.term ?? .zero }
 
   /// - Parameter restore: loads a snapshot's state. Called again for an older snapshot if the newer
   ///   one is corrupt.
   init<Files: FileSystem>(
-    _ files: Files, _ cluster: ClusterID, _ notes: inout [RecoveryNote],
+    _ files: Files, _ cluster: ClusterID, _ notes: inout [LogRecoveryDiagnostic],
     restoring restore: (inout SnapshotReader<Files>) throws(LogError) -> Void
   ) throws(LogError) {
     let names: [String]
@@ -34,7 +34,7 @@ struct SnapshotDirectory {
         > (b.position.index, b.position.term, a.isQuarantined ? 1 : 0)
     }
     var usable: [SnapshotFile] = []
-    var damaged: [LostSnapshot] = []
+    var damaged: [UnrestorableSnapshot] = []
     var obsolete: [String] = []
     for name in found {
       if usable.count < 2, !name.isQuarantined,
@@ -60,7 +60,7 @@ struct SnapshotDirectory {
 
   private static func read<Files: FileSystem>(
     _ files: Files, _ position: LogPosition, _ cluster: ClusterID, verifyFully: Bool,
-    _ notes: inout [RecoveryNote],
+    _ notes: inout [LogRecoveryDiagnostic],
     restoring restore: (inout SnapshotReader<Files>) throws(LogError) -> Void
   ) throws(LogError) -> SnapshotFile? {
     let path = SnapshotFormat.path(position)
@@ -94,13 +94,14 @@ struct SnapshotDirectory {
     }
   }
 
-  // The header of a corrupt snapshot may still be intact and provide the membership.
+  // Describes a snapshot that cannot be restored. Its header is still read if possible, because the
+  // header contains the cluster membership.
   private static func lost<Files: FileSystem>(
     _ files: Files, _ name: SnapshotFormat.FileName, _ cluster: ClusterID
-  ) -> LostSnapshot {
+  ) -> UnrestorableSnapshot {
     let descriptor = (try? SnapshotReader(files, path: name.path))?.descriptor
     let matches = descriptor?.position == name.position && descriptor?.cluster == cluster
-    return LostSnapshot(
+    return UnrestorableSnapshot(
       position: name.position, descriptor: matches ? descriptor : nil,
       isRepairable: !name.isQuarantined)
   }

@@ -30,7 +30,7 @@ public struct SnapshotFileRepairer<Files: FileSystem> {
   private var header: [UInt8] = []
   private var offset = 0
   private var checksum: UInt32 = 0
-  private var totals = SnapshotTotals()
+  private var totals = SnapshotTrailerTotals()
   private var isComplete = false
 
   /// The number of bytes to request from a peer: enough for any header, chunk or trailer.
@@ -47,8 +47,8 @@ public struct SnapshotFileRepairer<Files: FileSystem> {
     }
   }
 
-  /// Reads up to `pieceSize` unverified bytes of the local snapshot, for a peer that is repairing
-  /// its copy.
+  /// Reads up to `pieceSize` bytes of the local snapshot file for a peer that is repairing the same
+  /// snapshot. The bytes are not verified here, because the peer checks them.
   public static func piece(
     _ files: Files, _ position: LogPosition, at offset: Int
   ) throws(LogError) -> [UInt8] {
@@ -72,8 +72,8 @@ public struct SnapshotFileRepairer<Files: FileSystem> {
     return isComplete ? .whole : .going
   }
 
-  /// Verifies a peer's bytes for `offset` and, if they are valid, writes their first header, chunk
-  /// or trailer.
+  /// Repairs the file at `offset` with bytes received from a peer. Only the first element in
+  /// `bytes` (a header, chunk or trailer) is used, and it is written only if it is valid.
   /// - Returns: whether the bytes were accepted.
   public mutating func accept(_ bytes: Bytes, at offset: Int) throws(LogError) -> Bool {
     guard offset == self.offset, !isComplete, let length = verifyAndAdvance(bytes) else {

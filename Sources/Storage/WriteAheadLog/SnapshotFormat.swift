@@ -49,7 +49,7 @@ enum SnapshotFormat {
     return (writer.bytes, checksum)
   }
 
-  static func trailer(_ totals: SnapshotTotals, previous: UInt32) -> [UInt8] {
+  static func trailer(_ totals: SnapshotTrailerTotals, previous: UInt32) -> [UInt8] {
     var writer = ByteWriter(capacity: trailerSize)
     writer.write(UInt32(0))
     writer.write(totals.chunks)
@@ -64,9 +64,10 @@ enum SnapshotFormat {
     [UInt8](repeating: 0, count: OnDiskFormat.sectorBoundary(from: end) - end) + header
   }
 
-  /// Durably rewrites the padding and header copy after offset `end`. The file is truncated first,
-  /// because an unreadable sector cannot be partially overwritten, so the primary header must
-  /// already be durable.
+  /// Durably rewrites the padding and the second header, which follow offset `end`. The file is
+  /// truncated first, because an unreadable sector cannot be partially overwritten. Truncation
+  /// removes the old second header, so the caller must ensure that the first header is already
+  /// durable.
   static func writeTail(
     header: [UInt8], after end: Int, to file: some StoredFile
   ) throws(FileSystemError) {
@@ -127,7 +128,7 @@ enum SnapshotFormat {
 }
 
 /// The totals stored in a snapshot's trailer.
-struct SnapshotTotals: Equatable {
+struct SnapshotTrailerTotals: Equatable {
   var chunks: UInt64 = 0
   var rawBytes: UInt64 = 0
   var rawChecksum: UInt32 = 0

@@ -6,7 +6,7 @@ package struct SnapshotFramer: Sendable {
   package let header: [UInt8]
   /// The number of bytes encoded so far, including the header.
   private(set) var size: Int
-  private(set) var totals = SnapshotTotals()
+  private(set) var totals = SnapshotTrailerTotals()
   private var checksum: UInt32
   private var backoff = CompressionBackoff()
 

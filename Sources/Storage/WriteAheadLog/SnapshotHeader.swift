@@ -3,8 +3,9 @@ internal import RaftTypes
 
 /// Finds the header of a snapshot file, at its beginning or at its end.
 enum SnapshotHeader {
-  /// Returns the descriptor and the raw header. If both copies are invalid, throws the error for
-  /// the first.
+  /// Reads either of the file's two header copies, and returns the decoded descriptor and the
+  /// header's raw bytes. If both copies are invalid, throws the error from the copy at the start of
+  /// the file.
   static func find(
     in file: some StoredFile, size: Int, path: String
   ) throws(LogError) -> (SnapshotDescriptor, [UInt8]) {

@@ -16,7 +16,7 @@ public struct SnapshotReader<Files: FileSystem> {
   private let seed: UInt32
   private var offset: Int
   private var checksum: UInt32
-  private var totals = SnapshotTotals()
+  private var totals = SnapshotTrailerTotals()
   private var isFinished = false
 
   /// Opens the finished snapshot of `position`. Throws like `init(_:path:)`.
@@ -44,8 +44,9 @@ public struct SnapshotReader<Files: FileSystem> {
     checksum = seed
   }
 
-  /// Returns the file length without the suffix that snapshots downloaded with etcdctl have:
-  /// padding to a multiple of 512 bytes and a SHA-256 digest, both of which etcdctl requires.
+  /// Returns the file length without the suffix added for etcdctl, if present. A snapshot
+  /// downloaded with etcdctl is padded to a multiple of 512 bytes and ends with a SHA-256 digest,
+  /// because etcdctl requires both.
   private static func unpaddedSize(of file: Files.File, length: Int, header: [UInt8]) -> Int {
     let (block, digest) = (512, 32)
     let start = length - digest - (header.count + block - 1) / block * block
@@ -103,10 +104,11 @@ public struct SnapshotReader<Files: FileSystem> {
   /// copy, if any.
   func findCorruptHeaderCopy() throws(LogError) -> Int? { try corruptHeaderOffset(try stateEnd()) }
 
-  /// Calls `restore`, verifies any chunks it left unread, and rewrites a corrupt header copy.
-  /// Throws `.damaged` if the state is corrupt.
-  /// - Returns: the corrupt copy (0 or 1), if any, and whether it was rewritten. Failing to rewrite
-  ///   it is not an error.
+  /// Calls `restore` to load the snapshot, then verifies any chunks that `restore` did not read. If
+  /// one of the file's two headers is corrupt, tries to rewrite it. Throws `.damaged` if the state
+  /// is corrupt.
+  /// - Returns: which header (0 or 1) was corrupt, if any, and whether it was rewritten. A failed
+  ///   rewrite is not an error.
   mutating func verifyAndRepair(
     restoring restore: (inout SnapshotReader) throws(LogError) -> Void = { _ in }
   ) throws(LogError) -> (copy: Int, isWritten: Bool)? {
@@ -137,7 +139,7 @@ public struct SnapshotReader<Files: FileSystem> {
     var reader = self
     reader.offset = bodyOffset
     reader.checksum = seed
-    reader.totals = SnapshotTotals()
+    reader.totals = SnapshotTrailerTotals()
     reader.isFinished = false
     while try reader.next() != nil {}
     return reader.offset + SnapshotFormat.trailerSize
@@ -154,8 +156,9 @@ public struct SnapshotReader<Files: FileSystem> {
     return isIntact ? nil : end
   }
 
-  /// Reads up to `count` unverified file bytes for streaming; empty at the end of the file. The
-  /// receiver verifies the complete file.
+  /// Reads up to `count` raw bytes of the file to send to another node. Returns an empty array at
+  /// the end of the file. The bytes are not verified here, because the receiver verifies the
+  /// complete file.
   public func fileBytes(_ count: Int, at offset: Int) throws(LogError) -> [UInt8] {
     precondition(offset >= 0 && offset <= size, "byte \(offset) of \(size) of \(path)")
     do {

@@ -69,8 +69,8 @@ public struct SnapshotReceiver<Files: FileSystem> {
     do {
       try file.sync()
     } catch {
-      // After a failed sync the kernel marks unwritten pages clean. Remove the file so that no
-      // later transfer resumes from it.
+      // After a failed sync, the kernel marks pages clean even though they never reached the disk,
+      // so the file cannot be trusted. Remove it so that no later transfer resumes from it.
       cancel()
       throw LogError(error)
     }
@@ -84,7 +84,8 @@ public struct SnapshotReceiver<Files: FileSystem> {
             finding:
               "the file contains a different snapshot, taken at \(reader.descriptor.position)"))
       }
-      // One of the header copies in the sender's file may be corrupt.
+      // Repair as well as verify, because one of the two headers may already have been corrupt in
+      // the sender's file.
       _ = try reader.verifyAndRepair()
       finalSize = try reader.currentSize()
     } catch {

@@ -1,5 +1,6 @@
-/// A background job that creates a spare segment, or recycles or removes an obsolete file. It costs
-/// a directory sync or 64 MiB of zero-filling, so it runs off the log's thread.
+/// A background job that preallocates a file for a future log segment (a spare), or recycles or
+/// removes an obsolete file. A job syncs a directory or writes 64 MiB of zeros, which is too slow
+/// for the thread that writes the log.
 public struct SpareSegmentJob: Hashable, Sendable {
   enum FileOperation: Hashable, Sendable {
     case create
@@ -12,8 +13,8 @@ public struct SpareSegmentJob: Hashable, Sendable {
   let number: UInt64
   let size: Int
 
-  /// Runs the job and makes its result durable. A failure leaves no incomplete spare, but a file to
-  /// be removed may still exist.
+  /// Runs the job and makes its result durable. A failed job never leaves an incomplete spare
+  /// segment, but a failed removal may leave its file in place.
   /// - Parameter rest: called with the length of each zero-filled chunk, so that the caller can
   ///   throttle.
   public func carryOut(
@@ -38,8 +39,9 @@ public struct SpareSegmentJob: Hashable, Sendable {
     }
   }
 
-  // Durably rename the file before truncating it: a short segment found after a crash would count
-  // as corruption.
+  // Removes an obsolete file by renaming, shrinking and then deleting it. The rename must be
+  // durable first, because crash recovery would treat a shortened file with a segment's name as
+  // corruption.
   private func remove(_ path: String, on files: some FileSystem) throws(FileSystemError) {
     let isSnapshot = path.hasPrefix(OnDiskFormat.snapshotDirectory + "/")
     let directory = isSnapshot ? OnDiskFormat.snapshotDirectory : OnDiskFormat.logDirectory
@@ -53,8 +55,9 @@ public struct SpareSegmentJob: Hashable, Sendable {
       guard case .notFound = error else { throw error }
     }
     try files.syncDirectory(directory)
-    // On a retry, an earlier sync may have failed, so the rename may not be durable (fsync(2),
-    // NOTES). The file is then removed without being truncated first.
+    // Shrink the file only if this attempt renamed it. If an earlier attempt renamed it, that
+    // attempt's sync may have failed, so the rename may not be durable (fsync(2), NOTES). The file
+    // is then deleted without shrinking.
     if isRenamed { try? files.giveBackBlocks(of: temporaryPath) }
     try files.removeIfExists(temporaryPath)
     try files.syncDirectory(directory)

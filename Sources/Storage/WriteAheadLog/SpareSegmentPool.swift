@@ -1,11 +1,12 @@
 internal import BinaryCodec
 internal import Determinism
 
-/// Manages preallocated segment files and the reserve file that holds space for a full disk.
+/// Manages spares (preallocated files for future log segments) and the reserve file, which sets
+/// aside disk space for emergencies.
 ///
-/// When there is no space for a spare, the reserve file is removed so that a snapshot can be
-/// written and the log compacted. No new spare is created until the reserve fits too, so appends
-/// never use the space that compaction needs.
+/// When the disk is too full for a spare, the reserve file is deleted so that a snapshot can be
+/// written and the log compacted. No new spare is created until there is space for both the spare
+/// and the reserve file. Appends therefore never use the space that compaction needs.
 struct SpareSegmentPool<Files: FileSystem> {
   let files: Files
   let options: LogOptions
@@ -47,8 +48,9 @@ struct SpareSegmentPool<Files: FileSystem> {
     return spares.remove(at: best)
   }
 
-  /// Queues an obsolete segment for recycling or removal. Its stale records carry the old sequence
-  /// number, so they are never read as new.
+  /// Queues an obsolete segment for recycling or removal. Recycling needs no erasing: the old
+  /// records carry the old segment's sequence number, so they cannot be mistaken for records of the
+  /// new segment.
   mutating func retire(segment path: String, size: Int) {
     obsolete.append(ObsoleteFile(path: path, size: size, isRecyclable: true))
   }
@@ -57,8 +59,8 @@ struct SpareSegmentPool<Files: FileSystem> {
     obsolete.append(ObsoleteFile(path: path, size: 0, isRecyclable: false))
   }
 
-  /// Frees disk space for a snapshot: queues all spares but one for removal, and removes queued
-  /// segments instead of recycling them.
+  /// Frees disk space for a snapshot. All preallocated segment files except one are queued for
+  /// deletion. Obsolete segments that were waiting to be recycled are deleted too.
   mutating func releaseSpares() {
     for index in obsolete.indices { obsolete[index].isRecyclable = false }
     for spare in spares.dropFirst() {
@@ -118,8 +120,8 @@ struct SpareSegmentPool<Files: FileSystem> {
     jobFinished(job, succeeded: true)
   }
 
-  /// Recreates a missing reserve file if that leaves `size` bytes free. Returns whether the reserve
-  /// exists.
+  /// Recreates the reserve file if it is missing, provided that at least `size` bytes of disk space
+  /// would remain free. Returns whether the reserve file now exists.
   @discardableResult
   mutating func restoreReserve(leavingFree size: Int = 0) -> Bool {
     guard !hasReserve else { return true }

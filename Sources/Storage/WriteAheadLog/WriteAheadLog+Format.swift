@@ -38,15 +38,16 @@ extension WriteAheadLog {
     return [genesis, Entry(position: next, logTime: genesis.logTime, payload: .level(level))]
   }
 
-  /// Formats an empty directory from a snapshot of an earlier epoch or another cluster. The log
-  /// starts empty after the snapshot. An empty hard state is safe, because no votes were cast under
-  /// the new cluster ID or epoch. An interrupted format can be repeated; a directory with data
-  /// throws `.alreadyFormatted`.
+  /// Formats an empty directory from a snapshot, for a restore or disaster recovery. The snapshot's
+  /// state comes from another cluster or from an earlier recovery epoch (generation) of this one.
+  /// The log starts empty after the snapshot. The hard state also starts empty, which is safe
+  /// because no votes were cast under the new cluster ID or epoch. Interrupted formatting can be
+  /// repeated. Throws `.alreadyFormatted` if the directory has data.
   ///
   /// - Parameter snapshot: the descriptor for the snapshot file's header.
   /// - Parameter state: appends the serialized state. If it throws, the error is rethrown and the
   ///   directory stays unformatted.
-  /// - Precondition: `snapshot` belongs to this cluster and its membership lists this disk
+  /// - Precondition: `snapshot` has this cluster's ID, and its membership lists this disk
   ///   incarnation.
   @discardableResult
   public static func format(
@@ -100,7 +101,7 @@ extension WriteAheadLog {
     _ files: Files, _ identity: DiskIdentity, base: LogPosition, _ entries: [Entry],
     _ options: LogOptions
   ) throws(FileSystemError) {
-    let chunks = RecordChunk.chunks(.append, entries)
+    let chunks = SingleRecordEntries.chunks(.append, entries)
     let size = OnDiskFormat.segmentSize(
       nominal: options.segmentSize, stored: chunks.first?.size ?? 0)
     let job = SpareSegmentJob(action: .create, number: 1, size: size)
@@ -114,14 +115,14 @@ extension WriteAheadLog {
     try file.sync()
   }
 
-  /// Throws if the directory contains node data or, with `requireEmpty`, other files. Leftovers of
-  /// an interrupted format are allowed.
+  /// Throws if the directory contains node data. If `requireEmpty` is true, also throws if it
+  /// contains unrelated files. Files left by interrupted formatting are always allowed.
   private static func checkUnformatted(_ files: Files, requireEmpty: Bool) throws(LogError) {
     let names: [String]
     do {
       let all = try files.list("")
-      // During cluster bootstrap the directory already contains certificates, so unrelated files
-      // are allowed.
+      // Allow unrelated files if the cluster bootstrap file exists, because a bootstrapping node
+      // has already stored its certificates in the directory.
       names = all.filter {
         requireEmpty && !all.contains(OnDiskFormat.foundingFile)
           ? ![OnDiskFormat.lockFile, OnDiskFormat.lostAndFoundDirectory].contains($0)

@@ -12,17 +12,20 @@ public enum LogOpenResult<Files: FileSystem> {
 extension WriteAheadLog {
   /// Opens a data directory and recovers its contents.
   ///
-  /// Truncates a torn tail, keeps corrupt records as faulty slots, and throws `.damaged` rather
-  /// than lose data that may have been acknowledged. The caller must hold the directory lock.
-  /// - Parameter renewal: a fresh, never used disk incarnation, assigned if the hard state is lost.
-  /// - Parameter restore: loads the newest snapshot using `next`, so that startup reads it only
-  ///   once. If that snapshot is corrupt, the closure is called again for the older one and must
-  ///   start over. The loaded state must be discarded if the result has no `snapshot`.
+  /// A torn write at the end of the log is truncated. Entries in corrupt records are kept as
+  /// `.faulty` placeholders. Throws `.damaged` rather than lose data that may have been
+  /// acknowledged. The caller must hold the directory lock.
+  /// - Parameter renewal: a disk incarnation ID that has never been used. It is assigned to the
+  ///   disk if the hard state is lost.
+  /// - Parameter restore: loads the newest snapshot by calling `SnapshotReader.next`, so that one
+  ///   pass both loads and verifies the file. If that snapshot is corrupt, the closure is called
+  ///   again for the older one and must start over. The caller must discard the loaded state if the
+  ///   result has no `snapshot`.
   public static func open(
     _ files: Files, _ options: LogOptions = LogOptions(), renewal: DiskIncarnation,
     restoring restore: (inout SnapshotReader<Files>) throws(LogError) -> Void = { _ in }
   ) throws(LogError) -> LogOpenResult<Files> {
-    var notes: [RecoveryNote] = []
+    var notes: [LogRecoveryDiagnostic] = []
     guard var identity = try IdentityFile.read(files, repairing: true, &notes) else {
       try rejectDataWithoutIdentity(files)
       return .unformatted
@@ -61,9 +64,9 @@ extension WriteAheadLog {
         slots: continuity == .contiguous ? opened.replay.slots : [], notes: notes))
   }
 
-  /// Durably deletes the hard state, invalidating this disk's votes and acknowledgements: the next
-  /// `open` assigns a new disk incarnation. The log is kept. Use this when a disk has lost
-  /// acknowledged data. The log must not be open.
+  /// Durably deletes the hard state but keeps the log. The next `open` then gives the disk a new
+  /// incarnation ID, which invalidates its earlier votes and acknowledgements. Use this when a disk
+  /// has lost acknowledged data. The log must not be open.
   public static func forgetPromises(_ files: Files) throws(LogError) {
     do {
       try files.removeIfExists(OnDiskFormat.hardStateFile)
@@ -86,12 +89,13 @@ extension WriteAheadLog {
     }
   }
 
-  /// Starts a new disk incarnation after the hard state was lost. The identity is written first: an
-  /// empty hard state under the old incarnation would allow a double vote.
+  /// Gives the disk a new incarnation ID after its hard state was lost. The identity file is
+  /// written before the new hard state. In the opposite order, a crash could leave the old ID with
+  /// no record of its vote, and the node could vote twice in one term.
   private static func renewIncarnation(
     _ files: Files, _ identity: inout DiskIdentity, _ renewal: DiskIncarnation,
     _ hardState: HardState,
-    _ notes: inout [RecoveryNote]
+    _ notes: inout [LogRecoveryDiagnostic]
   ) throws(LogError) -> HardStateFile<Files> {
     precondition(
       renewal != identity.incarnation && renewal != identity.origin,
@@ -102,7 +106,8 @@ extension WriteAheadLog {
     return try HardStateFile.renew(files, identity, hardState)
   }
 
-  // Node data without an identity file is either an interrupted format or data loss.
+  // Checks a directory that has no identity file. Node data in it is acceptable only if formatting
+  // was interrupted. Otherwise the identity file was lost, and this method throws.
   private static func rejectDataWithoutIdentity(_ files: Files) throws(LogError) {
     do {
       let names = try files.list("").filter { $0 != OnDiskFormat.lockFile }
@@ -126,13 +131,14 @@ extension WriteAheadLog {
     case replaced(by: LogPosition)
   }
 
-  /// Determines whether the log continues the newest snapshot or is replaced by it. Throws if there
-  /// is a gap between them.
+  /// Determines whether the log continues from the newest snapshot or must be discarded in favor of
+  /// that snapshot. Throws if there is a gap between them.
   ///
-  /// A corrupt snapshot follows the same rules, using the position in its file name. Its state is
-  /// lost unless an older snapshot and the log can rebuild it.
+  /// If the newest snapshot is corrupt, the same decision is made using the log position in its
+  /// file name. The state machine's state then counts as lost, unless an older snapshot and the log
+  /// can rebuild it.
   private static func reconcile(
-    _ snapshotDirectory: SnapshotDirectory, _ log: LogReplay, _ notes: inout [RecoveryNote]
+    _ snapshotDirectory: SnapshotDirectory, _ log: LogReplay, _ notes: inout [LogRecoveryDiagnostic]
   ) throws(LogError) -> (RecoveredState, LogContinuity) {
     let usable = snapshotDirectory.usable.first
     let start = usable?.descriptor.position ?? .origin
@@ -176,7 +182,7 @@ extension WriteAheadLog {
   /// file.
   private static func prepareSpares(
     _ files: Files, _ options: LogOptions, _ snapshotDirectory: SnapshotDirectory,
-    _ notes: inout [RecoveryNote]
+    _ notes: inout [LogRecoveryDiagnostic]
   ) throws(LogError) -> SpareSegmentPool<Files> {
     do {
       let names = try files.list(OnDiskFormat.logDirectory).sorted()

@@ -24,7 +24,7 @@ extension WriteAheadLog {
   }
 
   /// Syncs the current segment and starts a new one that is large enough for `chunk`.
-  func rotate(for chunk: RecordChunk) throws(LogError) {
+  func rotate(for chunk: SingleRecordEntries) throws(LogError) {
     try syncBatch()
     try startSegment(stored: chunk.size, base: last, previous: batch.chain, isReset: false)
   }
@@ -34,9 +34,9 @@ extension WriteAheadLog {
     try startSegment(stored: 0, base: last, previous: batch.chain, isReset: false)
   }
 
-  // Syncs pending records before a segment rotation. A partial rotation cannot be undone, so even a
-  // full disk permanently fails the log here. Segments are preallocated, so only copy-on-write file
-  // systems can run out of space at this point.
+  // Syncs pending records before switching to a new segment. A half-finished switch cannot be
+  // undone, so any error here, even a full disk, makes the log reject all further writes. Segments
+  // are preallocated, so only copy-on-write file systems can run out of space at this point.
   private func syncBatch() throws(LogError) {
     guard !batch.isEmpty else { return }
     try poisonOnFailure { () throws(FileSystemError) in
@@ -81,10 +81,11 @@ extension WriteAheadLog {
   }
 
   /// Durably discards the whole log, including entries that conflict with the snapshot (Raft §7,
-  /// pitfall 32), so that the log ends at the snapshot. Call after `adopt` for a received snapshot.
-  /// `.diskFull` leaves the log unchanged.
-  /// - Precondition: `snapshot` or a newer one is on disk. A newer one is followed by its own
-  ///   reset, which recovery performs if the node crashes first.
+  /// pitfall 32), so that the log ends at the snapshot. Call this after `adopt` for a received
+  /// snapshot. If it throws `.diskFull`, the log is unchanged.
+  /// - Precondition: `snapshot` or a newer snapshot is on disk. If a newer one is on disk, another
+  ///   reset to that snapshot must follow. Should the node crash before then, startup recovery
+  ///   performs that reset.
   public func reset(to snapshot: SnapshotDescriptor) throws(LogError) {
     try rejectIfPoisoned()
     precondition(
@@ -103,9 +104,10 @@ extension WriteAheadLog {
     while segments.count > 1 { dropOldest() }
   }
 
-  /// Like `restart`, for use at startup. On a full disk it reuses the space of segments at or below
-  /// `position`. Later segments are kept, so that a crash leaves no gap between the snapshot and
-  /// the log.
+  /// Discards the log at startup and starts an empty one after `position`. If the disk is full, it
+  /// reuses the space of the oldest segment, provided that the segment has no entries after
+  /// `position`. A segment with later entries is kept, because a crash could then leave a gap
+  /// between the snapshot and the log.
   func restartReclaimingSpace(after position: LogPosition) throws(LogError) {
     do throws(LogError) {
       return try restart(after: position)

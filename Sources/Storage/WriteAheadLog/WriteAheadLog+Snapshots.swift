@@ -1,9 +1,9 @@
 internal import RaftTypes
 
 extension WriteAheadLog {
-  /// Registers a finished snapshot and keeps only the newest two, ordered by index rather than name
-  /// or time (pitfall 34). A snapshot that is not the newest is itself discarded (pitfall 33).
-  /// Background jobs remove the files.
+  /// Registers a finished snapshot. Only the two newest snapshots are kept, as determined by log
+  /// index rather than file name or time (pitfall 34). If a newer snapshot is already registered,
+  /// `snapshot` is discarded (pitfall 33). Background jobs remove the discarded files.
   /// - Returns: whether `snapshot` became the newest.
   @discardableResult
   public func adopt(_ snapshot: SnapshotFile) throws(LogError) -> Bool {

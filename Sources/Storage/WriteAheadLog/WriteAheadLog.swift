@@ -74,10 +74,10 @@ public final class WriteAheadLog<Files: FileSystem> {
       head.index.number >= 1 && head.index <= last.index.next
         && end.index == head.index + (entries.count - 1),
       "append \(head.position)...\(end.position) to a log that ends at \(last)")
-    let chunks = RecordChunk.chunks(.append, entries)
-    // The first append of a new term may use the space reserved for elections. Otherwise full disks
-    // would block reads too, because a new leader serves none until a quorum has stored an entry of
-    // its term.
+    let chunks = SingleRecordEntries.chunks(.append, entries)
+    // The first append of a new term may use the space reserved at the end of the segment. A new
+    // leader cannot serve reads until a quorum has stored an entry of its term, so without this
+    // reserve, full disks would block reads as well as writes.
     let isElection = last.term < hardStateFile.hardState.term
     try spares.reserve(requiredSegmentSizes(for: chunks, keepingElectionReserve: !isElection))
     for chunk in chunks {
@@ -89,13 +89,14 @@ public final class WriteAheadLog<Files: FileSystem> {
     }
   }
 
-  /// Repairs corrupt entries. Each entry replaces the faulty slot at its position, or is ignored if
-  /// there is none. Nothing is truncated, so a crash during repair cannot lose later entries.
-  /// Durable after `sync`. Throws like `append`.
+  /// Repairs corrupt entries. Each given entry replaces the corrupt entry with the same term and
+  /// index, and is ignored if there is no such entry. Nothing is truncated, so a crash during
+  /// repair cannot lose later entries. The repair is durable after `sync`. Throws the same errors
+  /// as `append`.
   public func fill(_ entries: [Entry]) throws(LogError) {
     try rejectIfPoisoned()
     let wanted = entries.filter { faulty[$0.index] == $0.term }
-    let chunks = RecordChunk.chunks(.repair, wanted)
+    let chunks = SingleRecordEntries.chunks(.repair, wanted)
     try spares.reserve(requiredSegmentSizes(for: chunks, keepingElectionReserve: false))
     for chunk in chunks { try enqueue(chunk) }
     for entry in wanted { faulty.remove(entry.index) }
@@ -128,7 +129,7 @@ public final class WriteAheadLog<Files: FileSystem> {
     return durable
   }
 
-  private func enqueue(_ chunk: RecordChunk) throws(LogError) {
+  private func enqueue(_ chunk: SingleRecordEntries) throws(LogError) {
     if !batch.add(chunk, below: segments[segments.count - 1].size) {
       try rotate(for: chunk)
       let fits = batch.add(chunk, below: segments[segments.count - 1].size)
@@ -138,10 +139,13 @@ public final class WriteAheadLog<Files: FileSystem> {
     segments[segments.count - 1].highestIndex = max(highest, chunk.next.previous)
   }
 
-  // The sizes of the additional segments that `chunks` need, assuming no merging or compression.
-  // The end of each segment is reserved for elections: other entries use it only once the next
-  // segment exists, so a full disk still has space for a new term.
-  private func requiredSegmentSizes(for chunks: [RecordChunk], keepingElectionReserve: Bool)
+  // Returns the sizes of the additional segment files needed to store `chunks`, assuming that each
+  // chunk becomes one uncompressed record.
+  //
+  // The end of each segment is reserved for a new leader's first entry, so that this entry can be
+  // stored even on a full disk. Other entries may use that space only after the next segment file
+  // has been allocated.
+  private func requiredSegmentSizes(for chunks: [SingleRecordEntries], keepingElectionReserve: Bool)
     -> [Int]
   {
     var needed: [Int] = []

@@ -8,7 +8,7 @@ import RaftTypes
 import Replica
 
 /// Three replicas, each with the real API services, running on simulated time.
-final class APITestCluster: ServiceEnvironment {
+final class APITestCluster: TimeAndRandomSource {
   /// A request's result, which is nil until the request completes.
   final class PendingResult<Value> {
     var result: Result<Value, ClientError>?

@@ -44,7 +44,7 @@ final class APITestNode: AuditSink, Authenticator {
       guard let reply = cluster.replicas[number].responses.removeValue(forKey: tag) else {
         continue
       }
-      port.receive(TaggedReply(tag: tag, reply: reply))
+      port.receive(OutboundClientReply(tag: tag, reply: reply))
     }
     for tag in cluster.replicas[number].watchUpdates.keys.sorted() where tag >= 1 << 32 {
       for update in cluster.replicas[number].watchUpdates.removeValue(forKey: tag) ?? [] {

@@ -13,7 +13,7 @@ struct LockServiceTests {
   private let cluster = APITestCluster()
 
   private func acquire(
-    _ name: String = "a", _ lease: LockAcquisition.Lease, scope: LockQueue.Scope = .prefix,
+    _ name: String = "a", _ lease: LockAcquisition.Lease, scope: LockQueue.EntryKeyFilter = .prefix,
     _ options: LockWaiter.Options = .init(), in context: RequestContext? = nil,
     for span: TimeSpan = .milliseconds(100)
   ) -> APITestCluster.PendingResult<LockAcquisition.Grant> {

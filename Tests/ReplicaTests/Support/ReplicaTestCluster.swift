@@ -18,7 +18,7 @@ struct ReplicaTestCluster {
     var responses: [UInt64: ClientReply] = [:]
     /// Watch updates delivered to clients, by tag.
     var watchUpdates: [UInt64: [WatchUpdate]] = [:]
-    var addressActions: [AddressAction] = []
+    var addressActions: [VIPHostAction] = []
     var snapshotJobs: [SnapshotJob] = []
     /// Service address actions that the host has yet to perform.
     var serviceActions: [ServiceAddressAction] = []
@@ -27,7 +27,7 @@ struct ReplicaTestCluster {
     var logReads: [LogReadRequest] = []
     var snapshotSends: [SnapshotSend] = []
     /// Pending background jobs, which tests run explicitly.
-    var scans: [StoreJob] = []
+    var scans: [BackgroundKVStoreJob] = []
     var events: [ReplicaEvent] = []
     var hasStopped = false
     var shutdown: CleanShutdownRecord?
@@ -53,7 +53,7 @@ struct ReplicaTestCluster {
   /// Whether VIP claims are granted. If false, they stay pending.
   var grantsClaims = true
   /// If set, VIP claims are rejected with this reason.
-  var rejection: AddressRejection?
+  var rejection: VIPClaimRejection?
   var now = Instant(nanoseconds: 1_000_000_000)
   /// How far the wall clock is ahead of `now`, in milliseconds.
   var wallClockOffset: UInt64 = 0

@@ -48,7 +48,7 @@ final class InMemoryNode {
     storage = InMemoryStorage(log)
     gateway = InMemoryRequestPort(member.id)
     let services = ClientRequestDispatcher(
-      port: gateway.port, environment: EventLoopEnvironment(loop))
+      port: gateway.port, environment: EventLoopTimeAndRandomSource(loop))
     server = HTTPServer(on: loop, port: gateway, services: services)
     gateway.node = self
     gateway.port.send = { [weak self] in self?.offer($0) }

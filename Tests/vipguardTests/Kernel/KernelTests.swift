@@ -80,7 +80,7 @@ struct KernelTests {
       let released = try harness.policy.receive(.release(Term(1)))
       let after = try harness.isAnswered
       try harness.policy.handleDisconnect(isDead: false)
-      let left = try LeftoverAddresses.addresses()
+      let left = try OrphanedAddressFinder.addresses()
       return [before, isClaimed, during, released == [.released(Term(1))], after, !left.isEmpty]
     }
     #expect(responses == [false, true, true, true, false, false])

@@ -2,9 +2,9 @@ internal import ClientProtocol
 internal import Glibc
 internal import KeyValueClient
 
-/// Tests conflict detection under full CPU load by adding a service address that another host uses.
-/// The cluster must not claim the address until that host releases it, and must claim it
-/// afterwards.
+/// Tests IP address conflict detection under full CPU load. The test configures a service address
+/// (floating IP) that a host outside the cluster already uses. No node may take the address while
+/// that host has it, and one node must take it after the host releases it.
 package struct AddressConflictScenario {
   package static let watchedAddressCount = 1
 
@@ -14,7 +14,7 @@ package struct AddressConflictScenario {
   package init(_ lab: ServiceAddressTestHarness) { self.lab = lab }
 
   package func run(for duration: Duration) async throws {
-    try lab.setAddress("add", address, in: LabTopology.observer)
+    try lab.setAddress("add", address, in: TestNetworkTopology.observer)
     let owner = try await lab.holders(of: [address])[address]
     let load = try (0..<2 * sysconf(Int32(_SC_NPROCESSORS_ONLN))).map { _ in
       try ChildProcess(
@@ -37,7 +37,7 @@ package struct AddressConflictScenario {
     let entry = try await lab.client.serviceAddresses().addresses.first
     try lab.require("it was never assigned", entry?.holder == nil && entry?.history.isEmpty == true)
     lab.emit("ok: \(address) was never assigned, and its owner answered every ping")
-    try lab.setAddress("delete", address, in: LabTopology.observer)
+    try lab.setAddress("delete", address, in: TestNetworkTopology.observer)
     try await lab.wait("the cluster takes the free address", within: .seconds(180)) {
       ![nil, owner].contains(lab.observer.holder(of: address))
     }

@@ -4,9 +4,11 @@ package enum AddressFaultKind: String, CaseIterable, Sendable {
   case move
   case sick, kill, link, freeze
   case oneWay = "one-way"
-  /// The leader transfers leadership, is killed or is frozen, alternating by round.
+  /// Forces a leader change. Successive rounds take turns transferring leadership, killing the
+  /// leader and suspending it.
   case leader
-  /// Two of the five nodes fail, which still leaves a quorum, and a third fails its health check.
+  /// Two of the five nodes fail, which still leaves a quorum. On a third node, the service's health
+  /// check fails.
   case several
 
   /// Returns the maximum allowed median and 99th percentile of the downtime, in milliseconds.

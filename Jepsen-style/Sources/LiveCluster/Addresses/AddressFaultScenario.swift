@@ -32,7 +32,8 @@ package struct AddressFaultScenario {
   package init(_ lab: ServiceAddressTestHarness, seed: UInt64) async throws {
     (self.lab, random) = (lab, SeededRandom(seed: seed))
     let check =
-      "--check http://127.0.0.1:\(LabHTTPServer.port)/health --interval \(Self.checkInterval)ms"
+      "--check http://127.0.0.1:\(TestBackendHTTPServer.port)/health "
+      + "--interval \(Self.checkInterval)ms"
     for address in addresses {
       _ = try ExternalCommand.run(
         lab.kvctlCommand("address add \(address) --name web \(check) --rise 1 --fall 1"))
@@ -46,12 +47,12 @@ package struct AddressFaultScenario {
     var (gaps, broken, unaffected) = ([UInt64](), 0, 0)
     for number in 0..<rounds {
       try await lab.spread(addresses)
-      // Wait a random time, so that the fault does not always start at the same point in the health
-      // check and sublease renewal cycles.
+      // Wait a random time, so that the fault's timing varies relative to the periodic health
+      // checks and renewals of subleases (a node's time-limited permission to hold an address).
       try await Task.sleep(for: .milliseconds(random.below(Self.checkInterval)))
-      var connections: [String: LabHTTPConnection] = [:]
+      var connections: [String: TestBackendConnection] = [:]
       for address in addresses {
-        connections[address] = await LabHTTPConnection(to: address)
+        connections[address] = await TestBackendConnection(to: address)
         try lab.require("a client reaches \(address)", await connections[address]?.get() != nil)
       }
       let (leader, term) = try await lab.leadership()
@@ -134,8 +135,9 @@ package struct AddressFaultScenario {
     }
   }
 
-  /// Moves one address to another host and measures how long pings go unanswered. The time before
-  /// the old holder applies the move is not downtime, because that host still serves the address.
+  /// Moves one address to another host and measures how long pings go unanswered. Downtime does not
+  /// start at the move request, because the old host keeps serving the address until it applies
+  /// that request.
   private mutating func move(_ round: inout FaultRound) async throws {
     let address = addresses.pick(&random)
     let from = round.holders[address] ?? 0
@@ -145,8 +147,9 @@ package struct AddressFaultScenario {
     round.downtime = lab.observer.history(of: address).downtime(since: round.startTime)
   }
 
-  /// Forces a leader change and measures the downtime of the other nodes' addresses, until all
-  /// address subleases granted by the old leader have expired.
+  /// Forces a leader change and measures the downtime of addresses held by the other nodes. The
+  /// measurement continues until every sublease (time-limited permission to hold an address) from
+  /// the old leader has expired.
   private func changeLeader(_ round: inout FaultRound) async throws {
     let span = lab.lab.plan.sublease * 1.2
     if let fault = [nil, HostFault.killed, .frozen][round.number % 3] {

@@ -6,8 +6,8 @@ internal import Synchronization
 /// Determines which host holds each address, without querying Quoin or sharing code with it.
 ///
 /// The observer sends numbered pings as Ethernet broadcasts, so every host with the address replies
-/// regardless of ARP caches. Two replies to one ping mean two holders. It must be created in the
-/// network namespace of the lab's client.
+/// regardless of ARP caches. Two replies to one ping mean that two hosts hold the address. The
+/// observer must be created in the network namespace of the test network's client host.
 final class AddressHolderObserver: Sendable {
   private struct State {
     var watchedAddresses: [String] = []
@@ -100,12 +100,12 @@ final class AddressHolderObserver: Sendable {
     func octets(_ text: String) -> [UInt8] { text.split(separator: ".").compactMap { UInt8($0) } }
     let ethernet =
       [UInt8](repeating: 0xFF, count: 6)
-      + LabTopology.clientMAC.split(separator: ":").compactMap { UInt8($0, radix: 16) }
+      + TestNetworkTopology.clientMAC.split(separator: ":").compactMap { UInt8($0, radix: 16) }
       + withUnsafeBytes(of: etherType.bigEndian, Array.init)
     let header: [UInt8] = [0x45, 0, 0, UInt8(frameSize - 14), 0, 0, 0, 0, 64, 1, 0, 0]
     let echo: [UInt8] = [8, 0, 0, 0, 0, 0, 0, 0]
     return ethernet
-      + withChecksum(header + octets(LabTopology.clientAddress) + octets(address), at: 10)
+      + withChecksum(header + octets(TestNetworkTopology.clientAddress) + octets(address), at: 10)
       + withChecksum(echo + withUnsafeBytes(of: (sweep, BootClock.now), Array.init), at: 2)
   }
 

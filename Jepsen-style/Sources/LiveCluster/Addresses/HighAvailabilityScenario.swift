@@ -10,7 +10,7 @@ package struct HighAvailabilityScenario {
   private let lab: ServiceAddressTestHarness
   private let firstAddress = ServiceAddressTestHarness.addresses(1)[0]
   private static let check = "--interval 200ms --fall 2 --check"
-  private static let service = "127.0.0.1:\(LabHTTPServer.port)"
+  private static let service = "127.0.0.1:\(TestBackendHTTPServer.port)"
 
   package init(_ lab: ServiceAddressTestHarness) { self.lab = lab }
 
@@ -32,8 +32,9 @@ package struct HighAvailabilityScenario {
     for entry in try await lab.client.serviceAddresses().addresses {
       try await lab.client.removeServiceAddress(entry.address)
     }
-    // The next topology reuses the addresses, so wait until the nodes' health reports for them have
-    // expired, which takes half a sublease duration.
+    // The next topology reuses the same addresses, so wait until the nodes' old health reports for
+    // those addresses have expired. A report lasts half as long as a sublease (a node's
+    // time-limited permission to hold an address).
     try await lab.wait("no address and no report is left") {
       let table = try await lab.client.serviceAddresses()
       return table.addresses.isEmpty
@@ -62,7 +63,8 @@ package struct HighAvailabilityScenario {
     lab.emit("  ok: \(expectation)")
   }
 
-  /// Requires the condition to hold from now on for two sublease durations.
+  /// Checks that `condition` stays true for twice the duration of a sublease (a node's time-limited
+  /// permission to hold an address).
   private func expectStable(_ expectation: String, _ condition: () async -> Bool) async throws {
     for _ in 0..<20 {
       try lab.require(expectation, await condition())
@@ -77,7 +79,8 @@ package struct HighAvailabilityScenario {
     try await lab.holders(of: [firstAddress], except: hosts)[firstAddress] ?? 0
   }
 
-  /// Waits until both the observer and a client find the first address on `host`.
+  /// Waits until `host` answers both the observer's pings and a client's HTTP request to the first
+  /// service address.
   private func expectServing(_ host: Int, _ when: String) async throws {
     try await expectEventually("\(when): node \(host) serves \(firstAddress)") {
       holder == host ? await lab.server(firstAddress) == host : false
@@ -102,9 +105,9 @@ package struct HighAvailabilityScenario {
     let addresses = try add(5, "--name web")
     let before = try await lab.holders(of: addresses)
     try lab.require("each node has one address", Set(before.values).count == 5)
-    var connections: [LabHTTPConnection] = []
+    var connections: [TestBackendConnection] = []
     for address in addresses.dropFirst() {
-      connections.append(await LabHTTPConnection(to: address))
+      connections.append(await TestBackendConnection(to: address))
     }
     let victim = try await holder(except: [])
     try await lab.withFaults([(victim, .killed)]) { _ in
@@ -116,7 +119,8 @@ package struct HighAvailabilityScenario {
     }
   }
 
-  /// Tests an N+M pool of three addresses on five nodes, including the reported failure tolerance.
+  /// Tests a pool of three active nodes, each with one address, and two standby nodes. Also checks
+  /// how many node failures the cluster reports that the pool can tolerate.
   private func pool() async throws {
     let addresses = try add(3, "--name workers --policy pool")
     func tolerates(_ count: UInt64) async -> Bool {
@@ -190,12 +194,12 @@ package struct HighAvailabilityScenario {
     let victim = try await holder(except: [])
     try await expectServing(victim, "at first")
     try await expectEventually("a session is stored") {
-      await LabHTTPConnection(to: firstAddress).get("/session/cart/tea") != nil
+      await TestBackendConnection(to: firstAddress).get("/session/cart/tea") != nil
     }
     try await lab.withFaults([(victim, .killed)]) { _ in
       try await expectServing(try await holder(except: [victim]), "node \(victim) is killed")
       try await expectEventually("the new holder has the session") {
-        await LabHTTPConnection(to: firstAddress).get("/session/cart") == "tea"
+        await TestBackendConnection(to: firstAddress).get("/session/cart") == "tea"
       }
     }
   }
@@ -203,7 +207,7 @@ package struct HighAvailabilityScenario {
   /// Tests a Kubernetes control plane address, whose health check uses HTTPS with an untrusted
   /// certificate.
   private func kubernetes() async throws {
-    let target = "https://127.0.0.1:\(LabHTTPServer.securePort)/health"
+    let target = "https://127.0.0.1:\(TestBackendHTTPServer.securePort)/health"
     try add(1, "--name control-plane --nodes 1,2,3 \(Self.check) \(target)")
     try await lab.settle()
     try await expectServing(1, "at first")
@@ -222,7 +226,8 @@ package struct HighAvailabilityScenario {
     try TextFile.write("#!/bin/sh\n\(script)\n", to: hook)
     chmod(hook, 0o755)
     var expected: [String] = []
-    // Hook runs are ordered per node, but not across nodes.
+    // Checks the hook log against the expected invocations. Their order is guaranteed only within
+    // one node, not across nodes.
     func logMatches() -> Bool {
       let found = TextFile.read(hook + ".log").split(separator: "\n").map(String.init)
       return found.sorted { $0.prefix(1) < $1.prefix(1) }

@@ -10,19 +10,19 @@ enum HostFault: String, CaseIterable, Sendable {
   /// The host's service fails its health check.
   case sick
 
-  func inject(at host: Int, in lab: NetworkLab) throws(HarnessError) {
+  func inject(at host: Int, in lab: NamespaceTestCluster) throws(HarnessError) {
     guard let fault = labFault(host, lab) else {
       return try TextFile.write("", to: lab.hostDirectory(host) + "/sick")
     }
     try fault.inject()
   }
 
-  func heal(at host: Int, in lab: NetworkLab) throws(HarnessError) {
+  func heal(at host: Int, in lab: NamespaceTestCluster) throws(HarnessError) {
     unlink(lab.hostDirectory(host) + "/sick")
     try labFault(host, lab)?.heal()
   }
 
-  private func labFault(_ host: Int, _ lab: NetworkLab) -> HostFaultInjector? {
+  private func labFault(_ host: Int, _ lab: NamespaceTestCluster) -> HostFaultInjector? {
     switch self {
     case .killed: HostFaultInjector(.kill, at: host, round: 0, in: lab)
     case .frozen: HostFaultInjector(.freeze, at: host, round: 0, in: lab)

@@ -1,7 +1,8 @@
 internal import KeyValueClient
 
-/// Kills a follower of a five-node cluster with 100 service addresses. Its addresses must fail over
-/// in time, without interrupting other addresses or causing an election.
+/// Kills one follower in a five-node cluster that has 100 service addresses (floating IPs). The
+/// follower's addresses must fail over within the time limit, without interrupting other addresses
+/// or causing an election.
 package struct ManyAddressesScenario {
   package static let watchedAddressCount = 100
   private static let limitMilliseconds: UInt64 = 500
@@ -49,8 +50,9 @@ package struct ManyAddressesScenario {
       for address in moved {
         try lab.require("a client reaches \(address)", await lab.server(address) != nil)
       }
-      // Keep observing for one sublease duration: if the failover delayed another node's sublease
-      // renewal, that node would drop its addresses within this time.
+      // Keep observing for the duration of one sublease (a node's time-limited permission to hold
+      // an address). If the failover kept another node from renewing its sublease, that node would
+      // drop its addresses within this time.
       try await Task.sleep(for: lab.lab.plan.sublease)
     }
     try await lab.settle()

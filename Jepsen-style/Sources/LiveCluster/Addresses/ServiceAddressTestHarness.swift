@@ -9,25 +9,27 @@ package struct ServiceAddressViolationError: Error, CustomStringConvertible {
   package let description: String
 }
 
-/// Runs an HTTP server on each host of a `NetworkLab`, and independently observes which host holds
-/// each service address.
+/// Runs an HTTP server on each host of a `NamespaceTestCluster`, and independently observes which
+/// host holds each service address.
 package final class ServiceAddressTestHarness {
-  let lab: NetworkLab
+  let lab: NamespaceTestCluster
   let observer: AddressHolderObserver
   let client: KeyValueClient
   let reaper: ProcessGroupReaper
   let emit: (String) -> Void
   private var services: [ChildProcess] = []
 
-  /// Starts the HTTP servers and the observer. The lab must be ready, and this process must be in
-  /// the client's network namespace.
+  /// Starts the HTTP servers and the ping observer. The test network `lab` must already be running,
+  /// and this process must be in the network namespace of its client host.
   /// - Parameter watched: The number of addresses that the observer pings.
-  package init(_ lab: NetworkLab, watched: Int, emit: @escaping (String) -> Void) async throws {
+  package init(_ lab: NamespaceTestCluster, watched: Int, emit: @escaping (String) -> Void)
+    async throws
+  {
     (self.lab, self.emit) = (lab, emit)
     reaper = try ProcessGroupReaper(log: lab.hostDirectory(1) + "/janitor.log")
     client = KeyValueClient(
       ClientConfiguration(
-        endpoints: lab.plan.hosts.map(LabTopology.node), deadline: .seconds(10),
+        endpoints: lab.plan.hosts.map(TestNetworkTopology.node), deadline: .seconds(10),
         connectTimeout: .milliseconds(100), replyTimeout: .milliseconds(500)))
     observer = try AddressHolderObserver(period: .milliseconds(watched > 10 ? 50 : 5))
     guard let program = ExecutablePaths.ownPath else { throw HarnessError("/proc is not mounted") }
@@ -35,13 +37,13 @@ package final class ServiceAddressTestHarness {
       let arguments = [program, "addresses", "service", "\(host)", lab.hostDirectory(host)]
       services.append(
         try ChildProcess(
-          LabNamespaces.enter(LabTopology.host(host)) + arguments,
+          TestNetworkNamespaces.enter(TestNetworkTopology.host(host)) + arguments,
           log: lab.hostDirectory(host) + "/service.log",
           group: reaper.group))
     }
     for host in lab.plan.hosts {
       try await wait("host \(host) serves") {
-        await server(LabTopology.publicAddress(host)) == host
+        await server(TestNetworkTopology.publicAddress(host)) == host
       }
     }
     try await verifyObserver()
@@ -58,19 +60,20 @@ package final class ServiceAddressTestHarness {
     emit("the observer received \(observer.responses) replies, never two to one ping")
   }
 
-  /// Returns `count` IP addresses that are unused on the lab network.
+  /// Returns `count` IP addresses that are unused on the test network.
   static func addresses(_ count: Int) -> [String] {
     Array(
-      (101..<250).map { "10.77.0.\($0)" }.filter { $0 != LabTopology.clientAddress }.prefix(count))
+      (101..<250).map { "10.77.0.\($0)" }.filter { $0 != TestNetworkTopology.clientAddress }.prefix(
+        count))
   }
 
   /// Negative control: assigns one address to two hosts and checks that the observer detects both.
   private func verifyObserver() async throws {
     let address = "10.77.0.99"
     observer.watch([address])
-    for host in [1, 2] { try setAddress("add", address, in: LabTopology.host(host)) }
+    for host in [1, 2] { try setAddress("add", address, in: TestNetworkTopology.host(host)) }
     try await wait("the observer notices two holders") { !observer.overlaps.isEmpty }
-    for host in [1, 2] { try setAddress("delete", address, in: LabTopology.host(host)) }
+    for host in [1, 2] { try setAddress("delete", address, in: TestNetworkTopology.host(host)) }
     try await wait("the address is gone") { observer.holder(of: address) == nil }
     observer.forget(address)
   }
@@ -85,7 +88,7 @@ package final class ServiceAddressTestHarness {
 
   func kvctlCommand(_ arguments: String) -> [String] {
     let endpoints = lab.plan.hosts.filter { lab.node($0).isRunning }.map {
-      "\(LabTopology.node($0))"
+      "\(TestNetworkTopology.node($0))"
     }
     return [lab.kvctl] + arguments.split(separator: " ").map(String.init)
       + ["--endpoints", endpoints.joined(separator: ",")]
@@ -99,7 +102,8 @@ package final class ServiceAddressTestHarness {
     }
   }
 
-  /// Keeps the faults active while `body` runs. `body` receives each fault's start time by host.
+  /// Injects the faults and keeps them active while `body` runs. `body` receives a dictionary that
+  /// maps each affected host to the start time of its fault.
   func withFaults(
     _ faults: [(host: Int, fault: HostFault)], _ body: ([Int: UInt64]) async throws -> Void
   ) async throws {
@@ -146,7 +150,7 @@ package final class ServiceAddressTestHarness {
 
   /// Returns the host that serves a client request to `address`, or nil if the request fails.
   func server(_ address: String) async -> Int? {
-    await LabHTTPConnection(to: address).get().flatMap { Int($0) }
+    await TestBackendConnection(to: address).get().flatMap { Int($0) }
   }
 
   /// Waits until every address has a holder that is not in `hosts`.
@@ -172,8 +176,8 @@ package final class ServiceAddressTestHarness {
     return found
   }
 
-  /// Waits until every node is healthy for every address and the observed holders match the address
-  /// table.
+  /// Waits until every node passes the health checks of all service addresses, and each address is
+  /// answered by the node to which the cluster has assigned it.
   func settle() async throws {
     try await wait("all nodes are healthy and no address is moving") {
       guard let table = try? await client.serviceAddresses() else { return false }

@@ -121,8 +121,9 @@ package final class ClusterProcesses: Sendable {
     if let process = process(id), process.exitStatus() == nil { return }
     let file = "\(directory)/n\(id.number).yaml"
     try TextFile.write(configuration(id), to: file)
-    // libfaketime modifies the environment of the first process that loads it, which hides the
-    // command-line arguments from Swift. Start env(1) first and let it exec kvnode.
+    // Launch kvnode through env(1) when faking its clock. libfaketime modifies the environment of
+    // the first program that loads it, after which Swift cannot find that program's command-line
+    // arguments. With env(1) as the first program, kvnode is unaffected.
     let launcher = fakesClock ? ["env"] : []
     let (program, isContainerized) = state.withLock { state in
       state.startedAsOther.remove(id)
@@ -146,8 +147,9 @@ package final class ClusterProcesses: Sendable {
 
   func runsOtherVersion(_ id: NodeID) -> Bool { state.withLock { $0.startedAsOther.contains(id) } }
 
-  /// Switches the node between the two kvnode versions, effective at its next start.
-  /// - Returns: The nodes that are now set to the other version.
+  /// In a mixed-version test, switches the node between the two kvnode binaries, effective at its
+  /// next start.
+  /// - Returns: All nodes that are now set to run the second binary.
   func toggleVersion(of id: NodeID) -> [NodeID] {
     state.withLock { state in
       if state.usingOtherVersion.remove(id) == nil { state.usingOtherVersion.insert(id) }
@@ -222,7 +224,7 @@ package final class ClusterProcesses: Sendable {
     return process.exitStatus()
   }
 
-  /// Nodes that exited without being stopped by the nemesis, with their exit statuses.
+  /// The nodes that exited without the fault injector stopping them, and their exit statuses.
   package var unexpectedExits: [(id: NodeID, ending: ChildProcess.ExitStatus)] {
     let (processes, ended) = state.withLock { ($0.processes, $0.stoppedOnPurpose) }
     return ids.compactMap { id in

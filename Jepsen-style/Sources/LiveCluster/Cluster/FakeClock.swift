@@ -17,8 +17,9 @@ package enum FakeClock {
   /// Returns the environment variables for a node that reads its clock offset from `file`.
   static func variables(_ file: String) -> [String] {
     guard let library else { return [] }
-    // jemalloc reads the clock during initialization and libfaketime allocates on first use, which
-    // deadlocks. Preload libc's malloc and the matching operator new instead.
+    // Preload libc and libstdc++ so that their malloc and operator new replace jemalloc's. jemalloc
+    // deadlocks with libfaketime: it reads the clock while initializing, and libfaketime allocates
+    // memory on the first clock read.
     return [
       "LD_PRELOAD=\(library):libc.so.6:libstdc++.so.6", "FAKETIME_TIMESTAMP_FILE=\(file)",
       "FAKETIME_CACHE_DURATION=1", "FAKETIME_DONT_FAKE_MONOTONIC=1", "FAKETIME_DONT_RESET=1",

@@ -21,8 +21,8 @@ struct CorruptionPlan {
   static let entriesPerBlock: UInt64 = 16
 
   private let contents: [NodeID: DiskContents]
-  /// The nodes on which all data is corrupted. If nil, every node is corrupted, and the nodes take
-  /// turns keeping a block intact.
+  /// The nodes whose data is corrupted entirely. If nil, every node's data is partly corrupted:
+  /// each block of data stays intact on one node, chosen round-robin.
   private let victims: [NodeID]?
 
   init(_ contents: [NodeID: DiskContents], victims: [NodeID]) {
@@ -38,14 +38,15 @@ struct CorruptionPlan {
   /// Whether `node`'s copy of the entry may be corrupted.
   func mayCorrupt(_ index: UInt64, of node: NodeID) -> Bool {
     if let victims { return victims.contains(node) }
-    // The node that keeps the intact copy must still have the entry; other nodes may have compacted
-    // it.
+    // Choose the node that keeps this entry intact only from nodes that still store the entry,
+    // because some nodes may have compacted it away.
     let holders = contents.filter { $0.value.hasEntry(index) }.keys.sorted()
     return Self.owner(index / Self.entriesPerBlock, among: holders) != node
   }
 
-  /// Whether this slice of `node`'s newest snapshot may be corrupted. A snapshot that other nodes
-  /// lack is spared, because the entries that it covers may be compacted.
+  /// Whether the byte range numbered `slice` in `node`'s newest snapshot may be corrupted. A
+  /// snapshot that other nodes lack is left intact. It could be the only copy of its data, because
+  /// the log entries that it covers may have been compacted.
   func mayCorruptSlice(_ slice: Int, of node: NodeID) -> Bool {
     if let victims { return victims.contains(node) }
     guard let position = contents[node]?.snapshot?.descriptor.position else { return false }

@@ -4,9 +4,9 @@ internal import Faults
 internal import KeyValueClient
 internal import RaftTypes
 
-/// Corrupts the disks of a populated cluster: first on a minority, then on all nodes with one
-/// intact copy of each block. The cluster must repair itself without losing acknowledged data. The
-/// repair time is measured.
+/// Corrupts the disks of a populated cluster in two phases, and measures the repair time. The first
+/// phase corrupts a minority of the nodes. The second corrupts all nodes, but leaves each block of
+/// data intact on one node. The cluster must repair itself without losing acknowledged data.
 package struct CorruptionRepairTest: Sendable {
   /// The result of one of the two corruption phases.
   package struct PhaseResult: Sendable {
@@ -80,8 +80,8 @@ package struct CorruptionRepairTest: Sendable {
         if isEverywhere { return }
         try await Task.sleep(for: .milliseconds(100))
       }
-      // Request another snapshot: a node skips the request if it is still writing an earlier
-      // snapshot.
+      // The next loop iteration requests a snapshot again, because a node ignores the request while
+      // it is still writing an earlier snapshot.
     }
     throw HarnessError("no snapshot is on every disk")
   }

@@ -7,8 +7,9 @@ internal import WriteAheadLog
 
 /// Flips single bits in the log records and snapshots of a stopped node.
 ///
-/// Records are located with the log's own reader. A record's entries determine whether it may be
-/// corrupted, so that one node keeps an intact copy of each entry.
+/// Records are located with the write-ahead log's own reader. A record is corrupted only if the
+/// caller allows that for every entry in it, so that the caller can keep each entry intact on one
+/// node.
 struct LogCorruptor {
   private let data: String
   private let files: PosixFileSystem
@@ -38,8 +39,8 @@ struct LogCorruptor {
     return bytes
   }
 
-  /// Flips one bit in each snapshot slice that satisfies `mayCorrupt`. Returns the total size of
-  /// those slices.
+  /// Divides the snapshot file into ranges of `slice` bytes, and flips one bit in each range whose
+  /// number satisfies `mayCorrupt`. Returns the total size of the corrupted ranges.
   mutating func corrupt(
     _ snapshot: SnapshotFile, slice: Int, _ mayCorrupt: (Int) -> Bool
   ) throws(HarnessError) -> Int {
@@ -69,8 +70,9 @@ struct LogCorruptor {
     return contents
   }
 
-  /// Describes the remaining corruption: records that no repair record or intact snapshot covers,
-  /// and corrupt snapshots without a newer intact one.
+  /// Describes the corruption that has not been repaired yet. A corrupt log record counts as
+  /// repaired once a repair record or an intact snapshot covers its entries. A corrupt snapshot
+  /// counts as repaired once a newer intact snapshot exists.
   func unrepaired() throws(HarnessError) -> [String] {
     var corrupted: [RecordDescription] = []
     var filled: Set<UInt64> = []
@@ -109,7 +111,7 @@ struct LogCorruptor {
     return records
   }
 
-  private func inspect(_ visit: (LogFinding) -> Void) throws(HarnessError) {
+  private func inspect(_ visit: (LogInspectionResult) -> Void) throws(HarnessError) {
     do {
       try LogInspection(files).run(visit)
     } catch {

@@ -1,17 +1,18 @@
-/// The failover demo: a client writes a counter through the VIP while the holder is killed, frozen
-/// and unplugged. The same faults are then injected into keepalived on the same bridge.
+/// The failover demo. A client writes a counter through the virtual IP while the node that holds
+/// the address is killed, suspended and disconnected in turn. For comparison, the same faults are
+/// then injected into keepalived on the same test network.
 package struct FailoverDemo {
-  private let lab: NetworkLab
+  private let lab: NamespaceTestCluster
   private let directory: String
   private let console = DemoConsole()
 
-  private static let steps: [(kind: FailoverKind, words: String)] = [
+  private static let steps: [(kind: FailoverFaultKind, words: String)] = [
     (.kill, "kill -9 of its process"), (.freeze, "SIGSTOP of all its processes"),
     (.linkDown, "its cable is pulled"),
   ]
 
   /// Creates a demo that writes the logs of its client and VIP observer to `directory`.
-  package init(_ lab: NetworkLab, report directory: String) {
+  package init(_ lab: NamespaceTestCluster, report directory: String) {
     self.lab = lab
     self.directory = directory
   }
@@ -36,13 +37,13 @@ package struct FailoverDemo {
       "A client counts at \(endpoint), every 5 ms over a new connection; an observer asks every "
         + "10 ms\n"
         + "who has the address.\n")
-    let run = try FailoverRun(lab, report: directory, seed: 1) { _ in }
+    let run = try FailoverTestRunner(lab, report: directory, seed: 1) { _ in }
     let counter = Task { [console, path = run.probeLogPath] in try await Self.count(path, console) }
     defer { counter.cancel() }
     for step in Self.steps {
       try await Task.sleep(for: .seconds(1))
       guard let round = try await run.runRound(step.kind, 1) else { break }
-      let gap = "\(FailoverRound.milliseconds(round.downtime)) ms"
+      let gap = "\(FailoverMeasurement.milliseconds(round.downtime)) ms"
       console.line(
         "  \(DemoConsole.padded(step.words, 32)) h\(round.from) -> h\(round.to)   "
           + console.styled("\(gap) without an answer", .good))
@@ -60,8 +61,8 @@ package struct FailoverDemo {
 
   /// Displays the client's counter until the task is canceled.
   private static func count(_ path: String, _ console: DemoConsole) async throws {
-    let log = try ProbeLog(path)
-    var last: WriteProbe?
+    let log = try WriteProbeLogReader(path)
+    var last: WriteProbeResult?
     var written = 0
     while !Task.isCancelled {
       log.refresh()
@@ -86,7 +87,8 @@ package struct FailoverDemo {
       let message =
         outcome.hasTwoHolders
         ? console.styled("two holders, until somebody ends it", .bad)
-        : console.styled("nobody for \(FailoverRound.milliseconds(outcome.downtime)) ms", .dim)
+        : console.styled(
+          "nobody for \(FailoverMeasurement.milliseconds(outcome.downtime)) ms", .dim)
       console.line("  \(DemoConsole.padded(step.words, 32)) \(message)")
     }
   }

@@ -20,7 +20,7 @@ struct KeepalivedInstance {
     try Directory.make(home)
     try TextFile.write(configuration, to: home + "/keepalived.conf")
     try process.start(
-      LabNamespaces.enter(LabTopology.host(host)) + [
+      TestNetworkNamespaces.enter(TestNetworkTopology.host(host)) + [
         Self.program, "--vrrp", "--dont-fork", "--log-console",
         "--use-file", home + "/keepalived.conf", "--pid", home + "/parent.pid", "--vrrp_pid",
         home + "/vrrp.pid",
@@ -48,7 +48,10 @@ struct KeepalivedInstance {
     process.stop()
     for pid in remaining { kill(pid, SIGKILL) }
     _ = try? ExternalCommand.run(
-      ["ip", "-n", LabTopology.host(host), "address", "del", Self.address + "/32", "dev", "eth0"])
+      [
+        "ip", "-n", TestNetworkTopology.host(host), "address", "del", Self.address + "/32", "dev",
+        "eth0",
+      ])
   }
 
   private var configuration: String {

@@ -8,18 +8,18 @@ struct KeepalivedScenario {
     var downtime: UInt64
   }
 
-  private let lab: NetworkLab
+  private let lab: NamespaceTestCluster
   private let directory: String
   private let routers: [KeepalivedInstance]
 
-  init(_ lab: NetworkLab, in directory: String) throws(HarnessError) {
+  init(_ lab: NamespaceTestCluster, in directory: String) throws(HarnessError) {
     self.lab = lab
     self.directory = directory
     try Directory.make(directory)
     routers = lab.plan.hosts.map { KeepalivedInstance($0, in: directory) }
   }
 
-  func run(_ kind: FailoverKind) async throws -> Outcome {
+  func run(_ kind: FailoverFaultKind) async throws -> Outcome {
     defer { for router in routers { router.remove() } }
     for router in routers { try router.start() }
     let log = directory + "/segment.ndjson"
@@ -44,7 +44,8 @@ struct KeepalivedScenario {
       downtime: seen.filter { $0.name == "nobody" }.map { $0.at - $0.begin }.max() ?? 0)
   }
 
-  private func inject(_ kind: FailoverKind, at master: KeepalivedInstance) throws(HarnessError) {
+  private func inject(_ kind: FailoverFaultKind, at master: KeepalivedInstance) throws(HarnessError)
+  {
     switch kind {
     case .kill, .killBoth: master.signal(SIGKILL)
     case .freeze: master.signal(SIGSTOP)
@@ -57,14 +58,15 @@ struct KeepalivedScenario {
   private func setLink(_ host: Int, _ state: String) throws(HarnessError) {
     _ = try ExternalCommand.run(
       [
-        "ip", "-n", LabTopology.bridgeNamespace, "link", "set", "dev", LabTopology.publicPort(host),
+        "ip", "-n", TestNetworkTopology.bridgeNamespace, "link", "set", "dev",
+        TestNetworkTopology.publicPort(host),
         state,
       ])
   }
 
   private func holds(_ host: Int) throws(HarnessError) -> Bool {
     try ExternalCommand.run([
-      "ip", "-n", LabTopology.host(host), "-o", "address", "show", "dev", "eth0",
+      "ip", "-n", TestNetworkTopology.host(host), "-o", "address", "show", "dev", "eth0",
     ])
     .contains(KeepalivedInstance.address + "/")
   }

@@ -33,7 +33,7 @@ package struct ClientDisconnectDelays: Equatable, Sendable {
       guard let delays = delays[behavior], !delays.isEmpty else { return nil }
       let distribution = SampleDistribution(delays)
       let fields = [distribution.quantile(0.5), distribution.quantile(0.99), distribution.max]
-        .map(FailoverRound.milliseconds)
+        .map(FailoverMeasurement.milliseconds)
       return "\(delays.count) \(behavior.rawValue) clients learned of it after "
         + fields.joined(separator: " / ") + " ms"
     }

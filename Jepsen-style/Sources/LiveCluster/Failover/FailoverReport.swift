@@ -1,24 +1,25 @@
 /// The results of all failover rounds.
 package struct FailoverReport: Sendable {
-  package var rounds: [FailoverRound] = []
+  package var rounds: [FailoverMeasurement] = []
   /// The times at which the observer detected two VIP holders.
   package var overlaps: [UInt64] = []
-  /// Failures other than timing: leftover network state, a lost host address, nodes that did not
-  /// converge, or an observer that captured nothing.
+  /// Descriptions of failures unrelated to downtime: network configuration that was not cleaned up,
+  /// a host that lost its own IP address, nodes that did not converge, or a VIP observer that
+  /// captured no packets.
   package var problems: [String] = []
 
   package init() {}
 
-  /// Whether no guarantee was violated, every fault took effect and no client was left hanging.
-  /// `slowKinds` checks the timing.
+  /// Whether no safety guarantee was violated, every injected fault took effect and no client was
+  /// left hanging. Downtime limits are checked separately, by `slowKinds`.
   package var isSafe: Bool {
     overlaps.isEmpty && problems.isEmpty
       && rounds.allSatisfy { $0.evidence != nil && $0.disconnects?.stillConnected ?? 0 == 0 }
   }
 
   /// Returns the fault kinds whose downtime exceeded the limits.
-  package func slowKinds(_ profile: String) -> [FailoverKind] {
-    FailoverKind.allCases.filter { kind in
+  package func slowKinds(_ profile: String) -> [FailoverFaultKind] {
+    FailoverFaultKind.allCases.filter { kind in
       let gaps = SampleDistribution(rounds.filter { $0.kind == kind }.map(\.downtime))
       guard let bound = kind.bound(profile) else { return false }
       return gaps.quantile(0.5) > bound.median * 1_000_000
@@ -29,7 +30,7 @@ package struct FailoverReport: Sendable {
   /// Formats a table with a row for each fault kind that ran.
   package func table(_ profile: String) -> [String] {
     var lines = ["kind        rounds  void  median ms  p99 ms  max ms  promised    two holders"]
-    for kind in FailoverKind.allCases {
+    for kind in FailoverFaultKind.allCases {
       let kindRounds = rounds.filter { $0.kind == kind }
       guard !kindRounds.isEmpty else { continue }
       let valid = kindRounds.filter { $0.evidence != nil }
@@ -41,12 +42,12 @@ package struct FailoverReport: Sendable {
       lines.append(
         Self.left(kind.rawValue, 10) + Self.right("\(valid.count)", 8)
           + Self.right("\(kindRounds.count - valid.count)", 6)
-          + Self.right(FailoverRound.milliseconds(gaps.quantile(0.5)), 11)
-          + Self.right(FailoverRound.milliseconds(gaps.quantile(0.99)), 8)
-          + Self.right(FailoverRound.milliseconds(gaps.max), 8) + "  "
+          + Self.right(FailoverMeasurement.milliseconds(gaps.quantile(0.5)), 11)
+          + Self.right(FailoverMeasurement.milliseconds(gaps.quantile(0.99)), 8)
+          + Self.right(FailoverMeasurement.milliseconds(gaps.max), 8) + "  "
           + Self.left(bound, 10) + Self.right("\(overlapCount)", 13))
     }
-    for kind in FailoverKind.allCases {
+    for kind in FailoverFaultKind.allCases {
       var disconnects = ClientDisconnectDelays()
       for round in rounds where round.kind == kind {
         disconnects += round.disconnects ?? ClientDisconnectDelays()

@@ -3,17 +3,19 @@
 enum HostCleanupCheck {
   /// Returns a message for each leftover address, nftables table or routing rule, and for each lost
   /// address.
-  static func find(_ lab: NetworkLab) throws(HarnessError) -> [String] {
+  static func find(_ lab: NamespaceTestCluster) throws(HarnessError) -> [String] {
     var found: [String] = []
     for host in lab.plan.hosts {
-      let name = LabTopology.host(host)
+      let name = TestNetworkTopology.host(host)
       let expected = [
-        LabTopology.publicAddress(host) + "/24", LabTopology.privateAddress(host) + "/24",
+        TestNetworkTopology.publicAddress(host) + "/24",
+        TestNetworkTopology.privateAddress(host) + "/24",
       ]
       let addresses = try Self.addresses(on: name)
       found += addresses.filter { !expected.contains($0) }.map { "\(name): address \($0)" }
       found += expected.filter { !addresses.contains($0) }.map { "\(name): lost \($0)" }
-      let tables = try ExternalCommand.run(LabNamespaces.enter(name) + ["nft", "list", "tables"])
+      let tables = try ExternalCommand.run(
+        TestNetworkNamespaces.enter(name) + ["nft", "list", "tables"])
       found += tables.split(separator: "\n").map { "\(name): \($0)" }
       let rules = try ExternalCommand.run(["ip", "-n", name, "rule"]).split(separator: "\n")
       // By default, Linux has three routing policy rules: local, main and default.
@@ -24,7 +26,8 @@ enum HostCleanupCheck {
 
   /// Whether the host still has its permanent (non-virtual) IP address.
   static func hasOwnAddress(_ host: Int) throws(HarnessError) -> Bool {
-    try addresses(on: LabTopology.host(host)).contains(LabTopology.publicAddress(host) + "/24")
+    try addresses(on: TestNetworkTopology.host(host)).contains(
+      TestNetworkTopology.publicAddress(host) + "/24")
   }
 
   // Parses lines such as `2: eth0    inet 10.77.0.11/24 scope global eth0`.

@@ -1,13 +1,14 @@
 internal import Glibc
 
-/// Injects, verifies and heals one fault on one lab host.
+/// Injects a fault on one host of the test cluster, verifies that the fault is active, and heals
+/// it.
 struct HostFaultInjector {
-  let kind: FailoverKind
+  let kind: FailoverFaultKind
   let host: Int
   let round: Int
-  private let lab: NetworkLab
+  private let lab: NamespaceTestCluster
 
-  init(_ kind: FailoverKind, at host: Int, round: Int, in lab: NetworkLab) {
+  init(_ kind: FailoverFaultKind, at host: Int, round: Int, in lab: NamespaceTestCluster) {
     self.kind = kind
     self.host = host
     self.round = round
@@ -36,11 +37,11 @@ struct HostFaultInjector {
       return processes.allSatisfy { $0.kernelState == "T" } ? "all stopped in the kernel" : nil
     case .linkDown:
       let text = try ExternalCommand.run(
-        ["ip", "-n", LabTopology.host(host), "-o", "link", "show", "dev", "eth0"])
+        ["ip", "-n", TestNetworkTopology.host(host), "-o", "link", "show", "dev", "eth0"])
       return text.contains("NO-CARRIER") ? "no carrier" : nil
     case .partition, .oneWay:
       let text = try ExternalCommand.run(
-        LabNamespaces.enter(LabTopology.bridgeNamespace) + [
+        TestNetworkNamespaces.enter(TestNetworkTopology.bridgeNamespace) + [
           "nft", "list", "counters", "table", "netdev", table,
         ])
       let packets = NftablesRules.packets(text).values.reduce(0, +)
@@ -56,14 +57,15 @@ struct HostFaultInjector {
     case .linkDown: try setLink("up")
     case .partition, .oneWay:
       _ = try ExternalCommand.run(
-        LabNamespaces.enter(LabTopology.bridgeNamespace) + [
+        TestNetworkNamespaces.enter(TestNetworkTopology.bridgeNamespace) + [
           "nft", "delete", "table", "netdev", table,
         ])
     case .transfer: break
     }
   }
 
-  /// The nftables table name. Each host has its own, because several may be partitioned at once.
+  /// The name of the nftables table that partitions this host. Each host has its own table, because
+  /// several hosts may be partitioned at once.
   private var table: String { "cut\(host)" }
 
   private var processes: [DaemonProcess] {
@@ -75,14 +77,15 @@ struct HostFaultInjector {
   private func setLink(_ state: String) throws(HarnessError) {
     _ = try ExternalCommand.run(
       [
-        "ip", "-n", LabTopology.bridgeNamespace, "link", "set", "dev", LabTopology.publicPort(host),
+        "ip", "-n", TestNetworkTopology.bridgeNamespace, "link", "set", "dev",
+        TestNetworkTopology.publicPort(host),
         state,
       ])
   }
 
   /// Drops the host's peer traffic at its bridge port, leaving the host's own firewall unchanged.
   private func dropPackets(from: Bool, to: Bool) throws(HarnessError) {
-    let port = LabTopology.privatePort(host)
+    let port = TestNetworkTopology.privatePort(host)
     func chain(_ name: String, _ hook: String) -> String {
       """
         chain \(name) {
@@ -102,6 +105,8 @@ struct HostFaultInjector {
 
       """
     _ = try ExternalCommand.run(
-      LabNamespaces.enter(LabTopology.bridgeNamespace) + ["nft", "-f", "/dev/stdin"], input: script)
+      TestNetworkNamespaces.enter(TestNetworkTopology.bridgeNamespace) + [
+        "nft", "-f", "/dev/stdin",
+      ], input: script)
   }
 }

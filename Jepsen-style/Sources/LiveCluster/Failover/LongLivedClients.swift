@@ -42,7 +42,8 @@ package struct LongLivedClients {
 
   package var allDisconnected: Bool { clients.isEmpty }
 
-  /// Polls for at most one write interval and returns the new disconnects.
+  /// Polls the sockets for at most `interval`, and returns the disconnects detected since the
+  /// previous call.
   package mutating func step() -> [ClientDisconnect] {
     var now = BootClock.now
     if now >= nextWriteTime {

@@ -7,8 +7,8 @@ final class LongLivedClientsProcess {
   private let output: String
   private let count: Int
 
-  /// Returns once all clients are connected and the VIP holder has sent its connection list to its
-  /// peers.
+  /// Starts the process and waits until all clients are connected and the VIP holder has had time
+  /// to send its list of client connections to its peers.
   init(
     idle: Int, to endpoint: String, output: String, reaper: ProcessGroupReaper
   ) async throws(HarnessError) {

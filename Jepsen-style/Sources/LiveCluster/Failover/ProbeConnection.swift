@@ -38,7 +38,7 @@ struct ProbeConnection {
 
   /// Handles readiness reported by poll(2). Returns the outcome, or nil if the probe is still in
   /// progress.
-  mutating func proceed() -> WriteProbe.Outcome? {
+  mutating func proceed() -> WriteProbeResult.Outcome? {
     guard isSent else {
       let text = "\(number)"
       let head = "PUT /v1/kv/probe HTTP/1.1\r\nHost: quoin\r\nConnection: close\r\n"

@@ -18,12 +18,13 @@ final class VIPObserverProcess {
 
   /// Starts the observer process.
   init(
-    _ lab: NetworkLab, address: String = LabTopology.virtualAddress, log path: String, group: pid_t
+    _ lab: NamespaceTestCluster, address: String = TestNetworkTopology.virtualAddress,
+    log path: String, group: pid_t
   ) throws(HarnessError) {
     self.path = path
     process = try ChildProcess(
       [
-        "nsenter", "--net=/run/netns/\(LabTopology.observer)", lab.kvctl, "vip", "observe",
+        "nsenter", "--net=/run/netns/\(TestNetworkTopology.observer)", lab.kvctl, "vip", "observe",
         "--interface", "eth0", "--address", address, "-o", "json",
       ], log: path, group: group)
   }

@@ -1,7 +1,8 @@
 internal import Glibc
 
 /// Writes to one address at a fixed rate, using a new connection each time. It does not wait for
-/// earlier responses, which avoids coordinated omission.
+/// earlier responses, so a stalled server cannot reduce the number of samples (coordinated
+/// omission).
 package struct WriteProber {
   /// The time between the starts of two writes, in nanoseconds.
   package static let interval: UInt64 = 5_000_000
@@ -24,7 +25,7 @@ package struct WriteProber {
   }
 
   /// Polls for at most one interval and returns the probes that completed.
-  package mutating func step() -> [WriteProbe] {
+  package mutating func step() -> [WriteProbeResult] {
     var finished = begin(BootClock.now)
     var pollDescriptors = connections.map(\.pollDescriptor)
     let now = BootClock.now
@@ -35,23 +36,23 @@ package struct WriteProber {
   }
 
   /// Starts all writes that are due, and returns those that failed immediately.
-  private mutating func begin(_ now: UInt64) -> [WriteProbe] {
-    var finished: [WriteProbe] = []
+  private mutating func begin(_ now: UInt64) -> [WriteProbeResult] {
+    var finished: [WriteProbeResult] = []
     while nextWriteTime <= now {
       number += 1
       if let connection = ProbeConnection(number: number, begin: nextWriteTime, to: address) {
         connections.append(connection)
       } else {
         finished.append(
-          WriteProbe(number: number, begin: nextWriteTime, end: now, outcome: .broken))
+          WriteProbeResult(number: number, begin: nextWriteTime, end: now, outcome: .broken))
       }
       nextWriteTime += Self.interval
     }
     return finished
   }
 
-  private mutating func proceed(_ pollDescriptors: [pollfd], _ now: UInt64) -> [WriteProbe] {
-    var finished: [WriteProbe] = []
+  private mutating func proceed(_ pollDescriptors: [pollfd], _ now: UInt64) -> [WriteProbeResult] {
+    var finished: [WriteProbeResult] = []
     var remaining: [ProbeConnection] = []
     for (var connection, pollDescriptor) in zip(connections, pollDescriptors) {
       var outcome = pollDescriptor.revents == 0 ? nil : connection.proceed()
@@ -59,7 +60,8 @@ package struct WriteProber {
       if let outcome {
         close(connection.socket)
         finished.append(
-          WriteProbe(number: connection.number, begin: connection.begin, end: now, outcome: outcome)
+          WriteProbeResult(
+            number: connection.number, begin: connection.begin, end: now, outcome: outcome)
         )
       } else {
         remaining.append(connection)

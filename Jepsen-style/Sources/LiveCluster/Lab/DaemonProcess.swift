@@ -1,6 +1,7 @@
 package import Glibc
 
-/// A lab process that outlives the command that started it and is tracked by a PID file.
+/// A background process of the test cluster. It outlives the command that started it, so it is
+/// tracked by a PID file.
 package struct DaemonProcess: Sendable {
   /// The executable's name, such as `kvnode` or `vipguard`.
   package let name: String
@@ -35,8 +36,8 @@ package struct DaemonProcess: Sendable {
 
   package var isRunning: Bool { kernelState != nil }
 
-  /// Runs the command, which must exec the daemon, in a new session and waits until the daemon is
-  /// running.
+  /// Runs `arguments` in a new session and waits until the daemon is running. The command must exec
+  /// the daemon, so that the recorded PID stays valid.
   func start(_ arguments: [String]) throws(HarnessError) {
     guard !isRunning else { return }
     unlink(pidFile)

@@ -4,8 +4,8 @@ internal import RaftTypes
 struct NftablesRules {
   static let table = "qlive"
 
-  /// Returns a script that replaces the rules for incoming packets from `sources` and keeps the
-  /// counters.
+  /// Returns an nft script that replaces the rules for incoming packets from `sources` without
+  /// resetting the packet counters.
   static func script(_ sources: [(node: NodeID, address: String, impairment: LinkImpairment)])
     -> String
   {

@@ -4,7 +4,8 @@ internal import JSONText
 package enum FaultInjectionResult: Equatable, Sendable {
   /// The fault took effect, with the given evidence.
   case injected(String)
-  /// The fault had no effect for the given reason and does not count as coverage.
+  /// The fault had no effect, for the given reason. The attempt does not count as a test of this
+  /// fault kind.
   case notInjected(String)
 }
 

@@ -2,7 +2,7 @@ internal import Determinism
 internal import Faults
 internal import Glibc
 
-/// Corrupts the used part of log and snapshot files.
+/// Corrupts the data in log and snapshot files, avoiding the preallocated zeros at the end.
 enum FileCorruptor {
   /// Returns the paths of the log segments and completed snapshots in a data directory.
   static func files(_ data: String) -> [String] {
@@ -37,8 +37,8 @@ enum FileCorruptor {
     return offsets
   }
 
-  /// Truncates the file within its used part. Returns the new length, or nil if the file holds no
-  /// data.
+  /// Truncates the file at a random offset within its written data. Returns the new length, or nil
+  /// if the file holds no data.
   static func truncate(_ file: String, _ random: inout SeededRandom) throws(HarnessError) -> Int? {
     let used = try usedBytes(file)
     guard used > 0 else { return nil }

@@ -62,15 +62,16 @@ extension Nemesis {
   private func add(_ node: NodeID) async {
     let nodeClient = nodes.client(at: [nodes.endpoint(node)], deadline: .seconds(1))
     defer { nodeClient.close() }
-    // Add the node even if its disk is not empty. It may have data from an earlier join, which the
-    // leader aborted because another fault made the node unreachable.
+    // Add the node even if its disk is not empty. The node may have received data during an earlier
+    // attempt to join. The leader aborts such an attempt if another fault makes the node
+    // unreachable.
     guard let response = try? await nodeClient.node() else { return }
     let (peer, address) = nodes.addresses(node)
     _ = try? await client.addMember(response, peerAddress: peer, clientAddress: address)
   }
 
-  /// Retries `change` until the committed membership gives `node` the expected status, because
-  /// concurrent faults make some calls fail. Returns false on timeout.
+  /// Retries `change` until `node` has the expected status in the committed membership. Retries are
+  /// needed because concurrent faults make some calls fail. Returns false on timeout.
   private func retryChange(
     _ node: NodeID, within seconds: UInt64, _ change: () async -> Void,
     until isReached: (MemberStatus) -> Bool

@@ -4,7 +4,7 @@ internal import Faults
 internal import RaftTypes
 
 extension Nemesis {
-  /// Leaves no free space on one node's disk.
+  /// Simulates a full disk on one random node.
   func fillDisk(_ random: inout SeededRandom) throws(HarnessError) -> ActiveFault? {
     let node = nodes.ids.pick(&random)
     guard claims.claim([node]) else { return nil }
@@ -41,8 +41,8 @@ extension Nemesis {
     }
   }
 
-  /// Truncates a file of a stopped node. If the node then refuses to start, its disk is wiped, as
-  /// its error message advises.
+  /// Truncates a data file of a stopped node. If the node then refuses to start, the harness
+  /// follows the advice in the node's error message and wipes the disk.
   func truncate(_ random: inout SeededRandom) async throws(HarnessError) -> ActiveFault? {
     guard let node = claimDamageVictim(&random) else { return nil }
     _ = nodes.kill(node)

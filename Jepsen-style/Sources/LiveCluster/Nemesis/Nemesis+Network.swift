@@ -28,8 +28,8 @@ extension Nemesis {
     return try degradeNetwork(.cut, impairment, "\(shape): \(paths.formatted)", paths, milliseconds)
   }
 
-  /// Adds delay, loss, a bandwidth limit, duplication or reordering to all paths, to one node's
-  /// paths, or to its outgoing paths.
+  /// Injects delay, loss, a bandwidth limit, duplication or reordering. The fault affects all peer
+  /// traffic, all traffic to and from one node, or only one node's outgoing traffic.
   func degradeNetwork(_ kind: NemesisKind, _ random: inout SeededRandom) throws(HarnessError)
     -> ActiveFault?
   {

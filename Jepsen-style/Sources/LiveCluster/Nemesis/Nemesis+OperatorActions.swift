@@ -6,9 +6,9 @@ internal import RaftTypes
 
 // Faults that simulate operator actions, such as restoring a backup or cloning a machine.
 extension Nemesis {
-  /// Restores an old copy of a follower's data directory without changing the leader. Safety is
-  /// only guaranteed if the other nodes have every entry that the follower acknowledged since, so
-  /// that is checked first.
+  /// Restores an old copy of a follower's data directory without changing the leader. The follower
+  /// loses the entries that it acknowledged after the copy was made. That is safe only if the other
+  /// nodes have all of those entries, so this method first checks that they do.
   func restoreOldCopy(_ random: inout SeededRandom) async throws(HarnessError) -> ActiveFault? {
     guard let leader = await leader(), let node = claimFollower(of: leader, &random) else {
       return nil
@@ -67,8 +67,8 @@ extension Nemesis {
   func setWrongDate(_ random: inout SeededRandom) async throws(HarnessError) -> ActiveFault? {
     let node = await leader() ?? nodes.ids.pick(&random)
     guard claims.claim([node]) else { return nil }
-    // Shift the hour as well as the day: the fault is verified through the node's HTTP Date header,
-    // of which only the time of day is parsed.
+    // Shift the hour as well as the day. The harness verifies this fault by reading the node's HTTP
+    // Date header, and it parses only the time of day.
     let hours = 2 + Int(random.below(9))
     let file = nodes.clockFile(node)
     try FakeClock.set(400 * 86_400 + hours * 3600, file)
@@ -85,7 +85,8 @@ extension Nemesis {
     }
   }
 
-  /// Restarts a node as PID 1 of a container and then outside it again, on the same disk.
+  /// Restarts a node as PID 1 of a container, and later restarts it outside the container. The node
+  /// keeps its data directory throughout.
   func moveToContainer(_ random: inout SeededRandom) async throws(HarnessError) -> ActiveFault? {
     let node = nodes.ids.pick(&random)
     guard claims.claim([node]) else { return nil }

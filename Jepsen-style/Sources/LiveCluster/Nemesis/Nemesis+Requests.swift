@@ -8,8 +8,8 @@ extension Nemesis {
   /// Deletes or compares a very large key range in one request, and checks that this blocks no
   /// node's event loop for long.
   func sendLargeRequest(_ random: inout SeededRandom) async throws(HarnessError) -> ActiveFault? {
-    // Reserve all nodes, because a concurrent SIGSTOP fault would be mistaken for a slow event-loop
-    // iteration.
+    // Keep other faults away from all nodes, because a concurrent SIGSTOP would be mistaken for a
+    // slow event-loop iteration.
     guard claims.claim(nodes.ids) else { return nil }
     let isDeletion = random.chance(1, in: 2)
     let summary = isDeletion ? "delete many keys" : "compare many keys"
@@ -76,14 +76,14 @@ extension Nemesis {
     var counts: [NodeID: Int] = [:]
     for id in nodes.ids {
       let page = await nodes.get("/metrics", of: id)?.body ?? ""
-      counts[id] = EventLoopHistogram.above(Limits.maxIterationSeconds, in: page)
+      counts[id] = EventLoopLatencyHistogram.above(Limits.maxIterationSeconds, in: page)
     }
     return counts
   }
 }
 
 /// Reads the histogram of event-loop iteration times from a node's metrics.
-enum EventLoopHistogram {
+enum EventLoopLatencyHistogram {
   /// Returns the number of iterations longer than `bound` seconds, which must be a bucket bound.
   static func above(_ bound: Double, in page: String) -> Int? {
     guard let all = value(of: "quoin_loop_turn_seconds_count", in: page),

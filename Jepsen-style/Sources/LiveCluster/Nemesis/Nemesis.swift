@@ -10,12 +10,12 @@ package final class Nemesis: Sendable {
   let nodes: ClusterProcesses
   /// A client for all nodes, used for leadership and membership requests.
   let client: KeyValueClient
-  let claims: NodeReservations
+  let claims: FaultTargetReservations
   let stopwatch: Stopwatch
   private let kinds: [NemesisKind]
   private let impairments = Mutex(LinkImpairmentTable())
   private let records = Mutex<[FaultRecord]>([])
-  /// The fault kinds that have yet to run in the current cycle.
+  /// The fault kinds that must still be injected before any kind is repeated.
   private let pendingKinds = Mutex<[NemesisKind]>([])
   private let recordedProblems = Mutex<[String]>([])
   /// How many times a node has been switched between the two kvnode versions.
@@ -29,7 +29,7 @@ package final class Nemesis: Sendable {
     self.nodes = nodes
     self.client = client
     self.stopwatch = stopwatch
-    claims = NodeReservations(maxDamaged: (nodes.ids.count - 1) / 2)
+    claims = FaultTargetReservations(maxDamaged: (nodes.ids.count - 1) / 2)
   }
 
   /// Violations that were detected while a fault was active.
@@ -75,7 +75,8 @@ package final class Nemesis: Sendable {
     }
   }
 
-  // Every fault kind runs once before any kind repeats.
+  // Returns the next fault kind to inject, in random order. Every kind is chosen once before any
+  // kind repeats.
   private func next(_ random: inout SeededRandom) -> NemesisKind {
     let shuffled = kinds.shuffled(&random)
     return pendingKinds.withLock { pendingKinds in
@@ -132,7 +133,7 @@ package final class Nemesis: Sendable {
     }
   }
 
-  /// Returns the sum of the impairment counters of `paths`.
+  /// Returns how much traffic the injected network faults have affected, summed over `paths`.
   func effects(on paths: [NetworkPath]) throws(HarnessError) -> LinkImpairmentCounters {
     var sum = LinkImpairmentCounters()
     for path in paths { sum = sum + (try nodes.network.effects(on: path)) }

@@ -1,7 +1,7 @@
 internal import Glibc
 
-/// A tmpfs for one node that the nemesis shrinks to simulate a full disk. The mount disappears with
-/// the `NamespaceSandbox`.
+/// A tmpfs that holds one node's data. The fault injector shrinks it to simulate a full disk. The
+/// mount disappears when the harness's private mount namespace (`NamespaceSandbox`) ends.
 package enum TmpfsDisk {
   private static let megabytes = 1024
 

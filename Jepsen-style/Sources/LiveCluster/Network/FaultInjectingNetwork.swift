@@ -3,9 +3,10 @@ package import RaftTypes
 
 /// A network between the nodes whose links can be impaired.
 package protocol FaultInjectingNetwork: Sendable {
-  /// The impairments that this network can inject. Other kinds are reported as not covered.
+  /// The kinds of network fault that this implementation can inject. The harness reports other
+  /// kinds as untested.
   static var supportedImpairments: [LinkImpairmentKind] { get }
-  /// Replaces the impairment of `path`.
+  /// Sets the network faults on `path` (one direction of a link), replacing any earlier ones.
   func set(_ impairment: LinkImpairment, on path: NetworkPath) throws(HarnessError)
   /// Returns the cumulative counts of impaired traffic on `path`.
   func effects(on path: NetworkPath) throws(HarnessError) -> LinkImpairmentCounters
@@ -23,7 +24,8 @@ package enum LinkImpairmentKind: String, CaseIterable, Sendable {
   case cut, delay, loss, duplication, reordering, bandwidth
 }
 
-/// Counts the impaired traffic on one path, in frames for the proxy and in packets for namespaces.
+/// Counts the traffic affected by injected faults on one direction of a link. `ProxyNetwork` counts
+/// peer protocol frames, and `NamespaceNetwork` counts packets.
 package struct LinkImpairmentCounters: Hashable, Sendable {
   package var cut: UInt64 = 0
   package var delayed: UInt64 = 0

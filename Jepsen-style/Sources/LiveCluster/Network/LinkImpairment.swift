@@ -17,7 +17,8 @@ package struct LinkImpairment: Hashable, Sendable {
 
   package static let none = LinkImpairment()
 
-  /// Combines two impairments. Delays add up; otherwise the more severe value applies.
+  /// Combines two impairments. Delays are added together. For every other setting, the more severe
+  /// value is used.
   package func combining(_ other: LinkImpairment) -> LinkImpairment {
     var sum = self
     sum.isCut = isCut || other.isCut

@@ -11,11 +11,13 @@ package final class ChildProcess: Sendable {
   package let pid: pid_t
   private let reapedStatus = Mutex<ExitStatus?>(nil)
 
-  /// Spawns `arguments[0]`, searched in PATH, and appends its stdout and stderr to `log`.
+  /// Spawns the program `arguments[0]`, which is looked up in PATH, and appends its stdout and
+  /// stderr to `log`.
   ///
   /// - Parameters:
   ///   - group: The process group to join, or 0 for a new one.
-  ///   - variables: Added to this process's environment, from which `QUOIN_*` is removed.
+  ///   - variables: Additional environment variables. The child also inherits this process's
+  ///     environment, except for `QUOIN_*` variables.
   package init(
     _ arguments: [String], log: String, input: Int32? = nil, group: pid_t = 0,
     variables: [String] = []
@@ -54,12 +56,13 @@ package final class ChildProcess: Sendable {
 
   deinit { terminate() }
 
-  /// Signals the process, or its container's init process, unless it has exited.
+  /// Sends a signal to the process, unless it has exited. If the process runs a container, the
+  /// signal goes to the container's init process instead.
   package func signal(_ number: Int32) {
     reapedStatus.withLock { if $0 == nil { kill(containerInitPID ?? pid, number) } }
   }
 
-  /// Returns nil while the process is running.
+  /// Returns the exit status without blocking, or nil while the process is running.
   package func exitStatus() -> ExitStatus? {
     reapedStatus.withLock { status in
       if status == nil { status = reap(WNOHANG) }

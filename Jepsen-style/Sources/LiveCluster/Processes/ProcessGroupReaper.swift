@@ -1,9 +1,10 @@
 package import Glibc
 
-/// Kills all processes of a run when the harness exits, even by SIGKILL.
+/// Kills all processes of a test run when the harness exits, even if the harness is killed with
+/// SIGKILL.
 ///
-/// A shell blocks reading a pipe from the harness. When the pipe closes, the shell kills its
-/// process group, which contains all nodes.
+/// A helper shell waits on a pipe whose write end the harness holds. When the pipe closes, the
+/// shell kills its own process group, which contains all nodes.
 package final class ProcessGroupReaper: Sendable {
   private let shell: ChildProcess
   private let pipeEnd: Int32

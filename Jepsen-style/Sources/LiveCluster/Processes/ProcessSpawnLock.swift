@@ -1,7 +1,8 @@
 internal import Synchronization
 
-/// Serializes descriptor creation with process spawning. A process spawned before a new descriptor
-/// is marked close-on-exec would inherit it and keep a connection open after the proxy closed it.
+/// Prevents spawning a process between creating a file descriptor and marking it close-on-exec.
+/// Such a process would inherit the descriptor, and so could keep a connection open that the proxy
+/// has closed.
 enum ProcessSpawnLock {
   private static let lock = Mutex<Void>(())
 

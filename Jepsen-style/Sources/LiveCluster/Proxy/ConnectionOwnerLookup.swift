@@ -1,8 +1,9 @@
 internal import Glibc
 internal import RaftTypes
 
-/// Identifies the node that connected to the proxy when TLS hides its hello message, by finding the
-/// descendant process that owns the remote socket.
+/// Identifies which node opened a TLS connection to the proxy. The proxy cannot read the node ID
+/// from the encrypted hello message, so it searches the harness's descendant processes for the
+/// owner of the remote socket.
 enum ConnectionOwnerLookup {
   /// Returns the node that opened the connection `accepted`, or nil if its process has exited.
   static func node(_ accepted: Int32) -> NodeID? {
@@ -15,7 +16,8 @@ enum ConnectionOwnerLookup {
         target(of: "/proc/\(pid)/fd/\($0)") == inode
       }
     }
-    // kvnode's last argument is its configuration file, such as `…/n2.yaml` or `…/n2-clone.yaml`.
+    // Derive the node ID from the name of the configuration file, such as `…/n2.yaml` or
+    // `…/n2-clone.yaml`, which is kvnode's last argument.
     let file = owner.flatMap { TextFile.read("/proc/\($0)/cmdline").split(separator: "/").last }
     return file.flatMap { UInt64($0.dropFirst().prefix(while: \.isNumber)) }.map { NodeID($0) }
   }
@@ -31,8 +33,8 @@ enum ConnectionOwnerLookup {
     return code == 0 ? address : nil
   }
 
-  /// Looks up one socket with sock_diag(7). On a busy machine, reading all of /proc/net/tcp is so
-  /// slow that queued handshakes time out and reconnect.
+  /// Returns the inode of one TCP socket, using sock_diag(7). Reading all of /proc/net/tcp instead
+  /// is so slow on a busy machine that nodes waiting for a handshake time out and reconnect.
   private static func inode(local: sockaddr_in, remote: sockaddr_in) -> String? {
     let (sockDiag, byFamily, isRequest): (Int32, UInt32, UInt32) = (4, 20, 1)
     let netlink = socket(AF_NETLINK, Int32(SOCK_RAW.rawValue | SOCK_CLOEXEC.rawValue), sockDiag)

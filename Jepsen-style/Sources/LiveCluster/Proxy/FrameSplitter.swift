@@ -44,8 +44,8 @@ struct FrameSplitter {
     header.prefix(4).reversed().reduce(0) { $0 << 8 | Int($1) }
   }
 
-  /// Returns the sender's node ID from a hello frame. It follows a u64 magic, three u8 fields and
-  /// the optional cluster ID.
+  /// Returns the sender's node ID from a hello frame. In the frame body, the node ID comes after a
+  /// 64-bit magic number, three one-byte fields and the optional cluster ID.
   static func dialer(_ hello: Chunk) -> UInt64? {
     let body = hello.bytes.dropFirst(headerSize)
     guard hello.kind == 1, body.count >= 12 else { return nil }

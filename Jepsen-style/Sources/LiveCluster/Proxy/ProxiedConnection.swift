@@ -18,7 +18,8 @@ struct ProxiedConnection {
 
   private let to: NodeID
   private var from: NodeID?
-  /// The socket to the dialing node. `outbound` is the socket to the dialed node.
+  /// `inbound` leads to the node that opened the connection, and `outbound` leads to the
+  /// destination node.
   private var inbound: SocketState
   private var outbound: SocketState
   /// Bytes buffered until the hello frame identifies the dialing node.
@@ -28,8 +29,8 @@ struct ProxiedConnection {
   /// Whether both sockets should be closed.
   private(set) var shouldClose = false
 
-  /// Pairs the two sockets. `from` is the dialing node of an encrypted connection; if nil, the node
-  /// ID is read from the hello frame.
+  /// Pairs the two sockets. For an encrypted connection, `from` is the node that opened it. If
+  /// `from` is nil, the node ID is read from the hello frame.
   init(inbound: Int32, outbound: Int32, from: NodeID?, to: NodeID, _ random: inout SeededRandom) {
     self.inbound = SocketState(socket: inbound)
     self.outbound = SocketState(socket: outbound, isConnecting: true)

@@ -4,9 +4,9 @@ internal import Determinism
 /// reads no clock.
 struct ProxyDelayQueue {
   /// The data and events that are due for delivery.
-  struct DueData: Equatable {
+  struct DeliverableOutput: Equatable {
     var bytes: [UInt8] = []
-    /// The sender has closed the connection and all earlier data has been released.
+    /// Whether the sender has closed the connection and all of its data has left the delay queue.
     var isEOF = false
     /// A frame was dropped permanently, so the connection must be reset on both sides.
     var resetsConnection = false
@@ -18,7 +18,7 @@ struct ProxyDelayQueue {
     case lost
   }
 
-  private struct QueuedItem {
+  private struct DelayedStreamEvent {
     let release: UInt64
     let content: StreamEvent
   }
@@ -27,12 +27,13 @@ struct ProxyDelayQueue {
   private(set) var waitingBytes = 0
   private var splitter = FrameSplitter()
   /// The data waiting to be forwarded, sorted by due time, then by arrival.
-  private var queue: [QueuedItem] = []
+  private var queue: [DelayedStreamEvent] = []
   private var lastRelease: UInt64 = 0
   /// Whether the times in `queue` were computed for a limited bandwidth.
   private var isThrottled = false
   private var random: SeededRandom
-  /// Under TLS, frame boundaries are invisible, so each read counts as one frame.
+  /// Whether the connection uses TLS. The proxy then cannot see frame boundaries, so it treats each
+  /// socket read as one frame.
   private let isEncrypted: Bool
 
   init(_ random: SeededRandom, isEncrypted: Bool = false) {
@@ -97,7 +98,7 @@ struct ProxyDelayQueue {
   private mutating func enqueue(_ content: StreamEvent, _ release: UInt64) {
     if case .bytes(let bytes) = content { waitingBytes += bytes.count }
     let index = queue.lastIndex { $0.release <= release }.map { $0 + 1 } ?? 0
-    queue.insert(QueuedItem(release: release, content: content), at: index)
+    queue.insert(DelayedStreamEvent(release: release, content: content), at: index)
   }
 
   /// Returns when the next item is due to be forwarded, or nil if the queue is empty or the link is
@@ -108,13 +109,13 @@ struct ProxyDelayQueue {
   }
 
   /// Removes and returns everything that is due at `now`.
-  mutating func release(_ impairment: LinkImpairment, at now: UInt64) -> DueData {
-    var release = DueData()
+  mutating func release(_ impairment: LinkImpairment, at now: UInt64) -> DeliverableOutput {
+    var release = DeliverableOutput()
     guard !impairment.isCut else { return release }
     // Flush the backlog once the bandwidth limit is lifted. Draining it at the throttled rate would
     // block the link for many seconds after the fault.
     if isThrottled, impairment.bytesPerSecond == nil {
-      queue = queue.map { QueuedItem(release: min($0.release, now), content: $0.content) }
+      queue = queue.map { DelayedStreamEvent(release: min($0.release, now), content: $0.content) }
       (lastRelease, isThrottled) = (min(lastRelease, now), false)
     }
     let due = queue.prefix { $0.release <= now }

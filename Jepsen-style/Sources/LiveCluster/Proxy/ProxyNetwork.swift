@@ -5,8 +5,9 @@ internal import NIOPosix
 package import RaftTypes
 internal import Synchronization
 
-/// An unprivileged test network that routes all peer connections through a loopback proxy. The
-/// proxy identifies the dialing node by its hello frame or, under TLS, by its process.
+/// A test network that routes all peer connections through a loopback proxy and needs no
+/// privileges. The proxy identifies the connecting node from its hello frame. With TLS, it looks up
+/// the process that owns the socket instead.
 package final class ProxyNetwork: FaultInjectingNetwork {
   private let host: String
   private let ports: (client: UInt16, dialed: UInt16, listens: UInt16)

@@ -15,7 +15,8 @@ package struct FaultTestResult: Sendable {
   package var property: HistoryVerdict
   package var recovery: RecoveryStatistics
   package var faults: [FaultRecord]
-  /// Violations found outside the history, such as crashed nodes or diverged state.
+  /// Violations found by checks other than the operation history checker, such as crashed nodes or
+  /// diverged state.
   package var violations: [String]
   package var harnessErrors: [String]
   /// Operation counts by outcome.

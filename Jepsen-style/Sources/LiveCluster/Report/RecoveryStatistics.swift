@@ -10,8 +10,8 @@ package struct RecoveryStatistics: Equatable, Sendable {
   /// if there was none.
   package private(set) var lastUnanswered: UInt64?
 
-  /// Evaluates the operations that started after `end`, the time at which the last fault was
-  /// healed, in nanoseconds since the start of the run.
+  /// Evaluates the operations that started after the last fault was healed. `end` is that time, in
+  /// nanoseconds since the start of the test run.
   package init(_ history: History, after end: UInt64) {
     for operation in history.operations {
       guard let startTime = operation.invokedAt, startTime >= end else { continue }

@@ -1,7 +1,7 @@
 internal import Glibc
 
-/// Draws a run as SVG: one row per fault kind, above throughput and latency plots that are shaded
-/// during faults.
+/// Draws the timeline of a test run as SVG. The top has one row per fault kind. Below are
+/// throughput and latency plots, shaded wherever a fault was active.
 struct TimelineChart {
   private static let left = 90.0
   private static let plotWidth = 1060.0

@@ -22,7 +22,7 @@ package struct FaultTestOptions: Sendable {
   package var network: NetworkKind
   /// The directory for the report.
   package var directory: String
-  /// The path of a second kvnode version, which the `version` fault switches nodes to.
+  /// The path of a second kvnode version. The `version` fault restarts nodes with this executable.
   package var otherKvnode: String?
   package var isInsecure = false
 

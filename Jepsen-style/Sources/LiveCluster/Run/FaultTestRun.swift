@@ -29,7 +29,8 @@ package struct FaultTestRun: Sendable {
       case .netns: try NamespaceNetwork(ids)
       }
     defer { network.close() }
-    // The loopback VIP is only used with the proxy, because it is unreachable across namespaces.
+    // This VIP is a loopback address, which other network namespaces cannot reach. It is therefore
+    // used only when the nodes are connected through the proxy.
     let virtual = Endpoint(host: subnet.host(100), port: 21000)
     let home = options.directory + "/nodes"
     // Remove leftovers of an earlier run in the same directory.
@@ -56,7 +57,8 @@ package struct FaultTestRun: Sendable {
     return try await runWorkload(nodes, client, &random)
   }
 
-  /// Raises the feature level, retrying until all nodes have reported support for it.
+  /// Raises the cluster's feature level (the cluster-wide version that enables newer features).
+  /// Retries until all nodes have reported that they support the new level.
   private func upgrade(_ client: KeyValueClient) async throws {
     for _ in 0..<50 {
       if (try? await client.upgrade()) != nil { return }

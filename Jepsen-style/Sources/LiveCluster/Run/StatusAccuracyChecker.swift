@@ -5,8 +5,9 @@ internal import KeyValueClient
 internal import RaftTypes
 internal import Synchronization
 
-/// Checks that status reports are accurate: a ready node has applied the committed entries, and the
-/// cluster survives as many failures as it reports.
+/// Checks that status reports are accurate. A node that reports itself ready must have applied the
+/// committed entries. The cluster must survive as many node failures as its status says it can
+/// tolerate.
 final class StatusAccuracyChecker: Sendable {
   private let nodes: ClusterProcesses
   private let client: KeyValueClient
@@ -52,9 +53,9 @@ final class StatusAccuracyChecker: Sendable {
     }
   }
 
-  /// Polls the cluster status until it reports that at least one voter may fail, and returns the
-  /// last status on timeout. One sample is not enough: on a busy machine, a voter that reports late
-  /// is briefly not counted.
+  /// Polls the cluster status until it says that the failure of at least one voter can be
+  /// tolerated. Returns the last status on timeout. One sample is not enough: on a busy machine, a
+  /// voter whose report is late is briefly left out of the count.
   private func statusWithFaultTolerance() async -> ClusterStatus? {
     let stopwatch = Stopwatch()
     while true {
@@ -64,8 +65,8 @@ final class StatusAccuracyChecker: Sendable {
     }
   }
 
-  /// Kills as many voters as the cluster status claims can be tolerated, and checks that a write
-  /// still succeeds.
+  /// Reads from the cluster status how many voter failures can be tolerated, kills that many
+  /// voters, and checks that a write still succeeds.
   /// - Returns: The violations found.
   func verifyFaultTolerance() async throws(HarnessError) -> [String] {
     guard let status = await statusWithFaultTolerance() else { return ["nobody tells the status"] }

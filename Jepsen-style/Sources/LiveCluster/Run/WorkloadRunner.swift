@@ -17,9 +17,9 @@ struct WorkloadRunner: Sendable {
     }
   }
 
-  /// Creates the clients and waits until each has completed a request. The first request needs a
-  /// slow password check; on a busy machine, the first faults would otherwise be injected before
-  /// there is any load.
+  /// Creates the clients and waits until each has completed a request. A client's first request
+  /// needs a slow password check. Without this wait, a busy machine would inject the first faults
+  /// before there is any load.
   static func connect(to nodes: ClusterProcesses) async throws(HarnessError) -> [KeyValueClient] {
     let endpoints = nodes.ids.map(nodes.endpoint) + (nodes.virtualAddress.map { [$0] } ?? [])
     let stores = (endpoints + endpoints).map {
@@ -63,7 +63,7 @@ struct WorkloadRunner: Sendable {
   /// Reads the final state of all keys, sharing the reads among the clients. A client stops after
   /// two failures, and the other clients take over its reads.
   func readAll() async {
-    let pending = PendingReads(workload.finalReads())
+    let pending = VerificationReadQueue(workload.finalReads())
     await withTaskGroup(of: Void.self) { group in
       for client in clients {
         group.addTask {
@@ -80,7 +80,7 @@ struct WorkloadRunner: Sendable {
 }
 
 /// A queue of the end-of-run verification reads that no client has completed yet.
-private final class PendingReads: Sendable {
+private final class VerificationReadQueue: Sendable {
   typealias Read = @Sendable (WorkloadClient) async -> Bool
 
   private let reads: Mutex<[Read]>

@@ -57,7 +57,8 @@ struct AppendWorkload: Workload {
       let transaction = Transaction(compare: [], success: steps, failure: [])
       response = try await client.store.transact(transaction, ifUnknown: .sendAgain).result
     } catch {
-      // The transaction is read-only, so it had no effect whatever its outcome.
+      // Report the error as not applied, because a read-only transaction changes nothing even if it
+      // was executed.
       throw ClientError(error.code, error.message, outcome: .notApplied, retryable: true)
     }
     return response.steps.map { step in

@@ -7,7 +7,8 @@ package enum ClientErrorClassifier {
   package static func classify(_ error: ClientError) -> HistoryOperation.Outcome {
     switch error.outcome {
     case .notApplied: .failed
-    // The history cannot express "applied, but without a result", so record it as unknown.
+    // The operation history has no outcome for a request that was applied but returned no result,
+    // so `.applied` is recorded as unknown.
     case .applied, .unknown: .unknown
     }
   }

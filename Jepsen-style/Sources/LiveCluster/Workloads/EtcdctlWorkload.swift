@@ -7,8 +7,9 @@ internal import KeyValueClient
 internal import Properties
 internal import RaftTypes
 
-/// A background workload in which `etcdctl` and a client of Quoin's native API read, write and
-/// compare-and-set the same keys. Their combined history must be linearizable.
+/// A background workload with two clients: `etcdctl` and a client of Quoin's native API. Both run
+/// reads, writes and compare-and-set operations on the same keys. Their combined history must be
+/// linearizable.
 struct EtcdctlWorkload: Sendable {
   let recording: SharedHistoryRecorder
   private let nodes: ClusterProcesses

@@ -5,11 +5,11 @@ internal import KeyValueClient
 internal import Properties
 internal import Synchronization
 
-/// Attaches keys to leases, renews them a few times and lets them expire. A key must survive the
-/// full TTL after the last renewal was sent, and expire soon after.
+/// Attaches keys to leases, renews the leases a few times and lets them expire. A key must exist
+/// for the full TTL after the last renewal was sent, and must be deleted soon after the TTL ends.
 final class LeaseWorkload: Workload {
-  /// The history checker sees only the puts, as additions to a set. This class checks lease expiry
-  /// times itself.
+  /// The history checker verifies only the puts, which it treats as additions to a set. This class
+  /// checks lease expiry times itself.
   let property = ConsistencyProperty.set
   private let keySet = RotatingKeySet("e", width: 1, lifetime: 1_000_000)
   private let violations = Mutex<[String]>([])
@@ -68,8 +68,8 @@ final class LeaseWorkload: Workload {
     }
   }
 
-  /// Polls until the key is deleted. Time spent in slow or failed requests is not counted, because
-  /// there may have been no leader.
+  /// Polls until the leased key is deleted. Time spent in slow or failed requests does not count
+  /// toward the expiry deadline, because the cluster may have had no leader to expire the lease.
   private func awaitExpiry(_ timing: LeaseTiming, _ store: KeyValueClient) async {
     var downtime = Duration.zero
     while true {

@@ -5,8 +5,9 @@ internal import Histories
 internal import KeyValueClient
 internal import Properties
 
-/// Increments counters with a read and a write protected only by a lock. Two simultaneous holders,
-/// or a write after the lock expired, would lose an increment.
+/// Increments counters by reading and then writing them, with a distributed lock as the only
+/// protection. An increment would be lost if two clients held the lock at once, or if a write
+/// succeeded after the lock expired.
 struct LockWorkload: Workload {
   let property = ConsistencyProperty.counter
   private static let keys = (0..<3).map { "n/\($0)" }

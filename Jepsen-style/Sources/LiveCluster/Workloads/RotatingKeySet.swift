@@ -1,7 +1,7 @@
 internal import Synchronization
 
-/// Provides a workload's keys. Few are active at a time, so that clients contend, and they are
-/// replaced regularly to keep each key's history small enough to check.
+/// Provides a workload's keys. Only a few keys are in use at a time, so that clients contend for
+/// them. The keys are replaced regularly to keep each key's history small enough to check.
 final class RotatingKeySet: Sendable {
   private let prefix: String
   private let width: Int
@@ -15,7 +15,8 @@ final class RotatingKeySet: Sendable {
     self.lifetime = lifetime
   }
 
-  /// Counts one operation and returns the currently active keys.
+  /// Returns the keys currently in use. Each call counts as one operation, and the keys are
+  /// replaced every `lifetime` operations.
   func keys() -> [String] {
     group(operations.add(1, ordering: .relaxed).oldValue / lifetime)
   }
@@ -23,7 +24,7 @@ final class RotatingKeySet: Sendable {
   /// Returns a unique value to write.
   func nextValue() -> Int64 { values.add(1, ordering: .relaxed).newValue }
 
-  /// All key groups used so far.
+  /// All keys used so far, with one array for each set of keys that were in use together.
   var groups: [[String]] {
     (0...operations.load(ordering: .relaxed) / lifetime).map(group)
   }

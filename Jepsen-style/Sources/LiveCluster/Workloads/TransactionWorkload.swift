@@ -45,7 +45,8 @@ final class TransactionWorkload: Workload {
       var result: [HistoryValue] = []
       for operation in operations {
         var value = HistoryValue.null
-        // A comparison has no entry in the step results.
+        // Skip comparisons, because the transaction response contains results only for reads and
+        // writes.
         if case .equal = operation {
         } else if case .range(let found)? = steps.popFirst() {
           value = HistoryValue(number: found.items.first?.text)

@@ -6,8 +6,9 @@ internal import Properties
 internal import RaftTypes
 internal import Synchronization
 
-/// Models a set whose elements are keys and whose reads return the keys that a watch has delivered.
-/// Lost or duplicated events show up as missing or duplicated elements.
+/// Tests watches with the set checker. Writing a key adds an element to the set, and reading the
+/// set returns the keys that a watch has delivered. Lost or duplicated events therefore appear as
+/// missing or duplicated elements.
 final class WatchWorkload: Workload {
   let property = ConsistencyProperty.set
   private let keySet = RotatingKeySet("w", width: 1, lifetime: 400)

@@ -20,7 +20,8 @@ extension Workload {
 package enum WorkloadKind: String, CaseIterable, Sendable {
   case register, cas, txn, append, counter, watch, lock, lease
 
-  /// Whether the workload needs features above the first feature level.
+  /// Whether the workload needs features that become available only after the cluster's feature
+  /// level (its cluster-wide version) is raised above the first one.
   var needsNewestLevel: Bool {
     switch self {
     case .register, .cas, .txn, .append, .counter, .watch: false

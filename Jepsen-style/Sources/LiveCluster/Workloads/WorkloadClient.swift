@@ -6,7 +6,8 @@ internal import KeyValueClient
 struct WorkloadClient: Sendable {
   /// The result of an operation that did not throw.
   enum OperationResult {
-    /// The operation succeeded. If the value is nil, the argument is recorded as the result.
+    /// The operation succeeded with this result. If it is nil, the history records the operation's
+    /// input argument as the result.
     case ok(HistoryValue?)
     /// Every attempt conflicted with another client, so the operation had no effect.
     case contended

@@ -15,7 +15,8 @@ public enum LinearizabilityResult: Sendable {
 public struct LinearizabilityWitness: Sendable {
   /// The object's key. Nil if the history has only one object, or operations span several.
   public let key: HistoryValue?
-  /// The length of the linearizable prefix: all events before the completion of `blocked`.
+  /// The number of events in the linearizable prefix of the history. The prefix ends just before
+  /// the operation `blocked` completes.
   public let explainedEvents: Int
   /// The number of operations in the valid order found for the history's linearizable prefix.
   public let explainedOperations: Int
@@ -24,8 +25,8 @@ public struct LinearizabilityWitness: Sendable {
   public let order: [HistoryOperation]
   /// The first operation that cannot be linearized, given the responses of all operations.
   public let blocked: HistoryOperation
-  /// The operations concurrent with `blocked`, none of which can make it valid. Limited to the
-  /// latest `Limits.witnessOperations`.
+  /// The operations that were concurrent with the operation `blocked`. No ordering of them explains
+  /// its response. Only the latest `Limits.witnessOperations` are listed.
   public let open: [HistoryOperation]
   /// The object's possible states at the point where linearization fails, at most
   /// `Limits.witnessStates`.

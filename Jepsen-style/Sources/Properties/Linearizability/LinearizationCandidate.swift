@@ -1,17 +1,19 @@
-/// One possible order of the operations so far (a "configuration" in Lowe's algorithm), reduced to
-/// the state that can affect later operations.
+/// One possible order of the operations so far (a "configuration" in Lowe's algorithm). Only the
+/// information that can affect later operations is stored.
 ///
-/// All completed operations have taken effect. `done` and `constraints` refer to pending operations
-/// by slot number.
+/// Every completed operation is already part of the order. `done` and `constraints` are bit sets in
+/// which each pending operation has a bit position, called its slot.
 struct LinearizationCandidate<State: Hashable & Sendable>: Sendable {
   var state: State
   /// The pending writes that this candidate has already linearized, excluding those with an unknown
   /// outcome.
   var done = PendingOperationBitSet()
-  /// The operations that restrict how this candidate can continue: calls with an unknown outcome
-  /// that it has already linearized, and pending reads that it has not. Of two candidates with
-  /// equal `state` and `done`, the one whose constraints are a subset dominates the other, making
-  /// it redundant.
+  /// The operations that restrict how this candidate order can be extended. These are the calls
+  /// with an unknown outcome that are already linearized, and the pending reads that are not yet
+  /// linearized.
+  ///
+  /// If candidates A and B have equal `state` and `done`, and A's constraints are a subset of B's,
+  /// then A dominates B and B can be discarded.
   var constraints = PendingOperationBitSet()
   /// The `LinearizationOrderTree` node of the last linearized operation.
   var trail: Int32
@@ -24,8 +26,8 @@ struct LinearizationCandidateKey<State: Hashable & Sendable>: Hashable, Sendable
   let done: PendingOperationBitSet
 }
 
-/// A set of candidates that drops any for which an equivalent, less constrained candidate exists.
-/// Iteration is in insertion order, for determinism.
+/// A set of candidate operation orders. A candidate is dropped if the set has an equivalent one
+/// that is less constrained. Iteration is in insertion order, for determinism.
 struct LinearizationCandidateSet<State: Hashable & Sendable>: Sendable {
   /// All candidates in insertion order, including those later superseded by a less constrained one.
   private(set) var inserted: [LinearizationCandidate<State>] = []
@@ -47,8 +49,9 @@ struct LinearizationCandidateSet<State: Hashable & Sendable>: Sendable {
       ? inserted : inserted.indices.filter { !superseded[$0] }.map { inserted[$0] }
   }
 
-  /// Inserts `candidate` unless the set has an equivalent one with a subset of its constraints.
-  /// `trail` is called only on insertion.
+  /// Inserts `candidate`, unless the set has an equivalent candidate whose constraints are a subset
+  /// of the new one's. `trail` supplies the candidate's `LinearizationOrderTree` node and is called
+  /// only on insertion.
   mutating func insert(_ candidate: LinearizationCandidate<State>, trail: () -> Int32) {
     var same = positions[candidate.key] ?? []
     comparisons += same.count

@@ -1,5 +1,5 @@
-/// The linearization orders of all configurations, stored as a tree with parent pointers. Only used
-/// to report counterexamples.
+/// The operation orders of all search candidates, stored as a tree with parent pointers. It is used
+/// only to report counterexamples.
 struct LinearizationOrderTree: Sendable {
   /// The root of the tree, which represents the empty order.
   static let start: Int32 = -1

@@ -1,18 +1,20 @@
 /// Searches for a linearization of the calls on one object.
 ///
 /// Uses just-in-time linearization (Lowe, "Testing for linearizability", 2017, after Wing and Gong,
-/// 1993). Events are processed in order, keeping all possible configurations (candidate orders).
-/// When a call completes, each configuration that lacks it is extended by sequences of pending
-/// calls that end with it. If none remains, the preceding events are the longest linearizable
-/// prefix.
+/// 1993). The search processes events in order and keeps every possible order of the calls so far.
+/// Such a candidate order is called a configuration. When a call completes, every candidate must
+/// include that call, so the search appends it where it is missing, possibly after other pending
+/// calls. If no valid candidate remains, the preceding events are the longest linearizable prefix.
 ///
-/// Three reductions keep the set small without changing the result:
-/// - A read is linearized as soon as the state matches, since it has no side effects.
-/// - Equal calls with unknown outcomes are used in invocation order.
-/// - Dominated configurations are dropped (`LinearizationCandidate.constraints`).
+/// Three rules keep the set of candidates small without changing the result:
+/// - A read is linearized as soon as the state matches its result, since it has no side effects.
+/// - Identical calls with unknown outcomes are linearized in invocation order.
+/// - A candidate is dropped if an equivalent one is less constrained
+///   (`LinearizationCandidate.constraints`).
 ///
-/// At most `width` configurations are kept. Success is still conclusive, but a failure after
-/// pruning must be retried with a greater width. Linearizable histories rarely need that.
+/// At most `width` candidates are kept. Finding a valid order is always conclusive. If the search
+/// fails after discarding candidates to meet this limit, it must be repeated with a greater
+/// `width`. Linearizable histories rarely need that.
 struct LinearizationSearch<Model: SequentialModel> {
   /// The result of searching for a linearization of one object's calls.
   enum Outcome {
@@ -51,23 +53,23 @@ struct LinearizationSearch<Model: SequentialModel> {
   private var frontier: [Config]
   private var openReads: [PendingCall] = []
   private var openWrites: [PendingCall] = []
-  // Calls with unknown outcomes, grouped by equality and in invocation order.
+  // The calls with unknown outcomes. Each inner array holds identical calls in invocation order.
   private var unknowns: [[PendingCall]] = []
   private var unknownGroupIndexes: [Model.Call: Int] = [:]
   private var freeSlots: [Int] = []
   private var slotCount = 0
 
-  /// The remaining work budget. Applying a call to the model or comparing two configurations costs
-  /// one step.
+  /// The remaining work budget. Applying a call to the model or comparing two candidate orders
+  /// costs one step.
   private(set) var steps: Int
 
-  /// The maximum size of each working set of configurations in `extend`, as a multiple of the
-  /// search width.
+  /// Each temporary set in `extend` holds at most `width * capacityPerWidth` candidate orders.
   static var capacityPerWidth: Int { 4 }
 
   /// - Parameters:
   ///   - calls: The calls in invocation order.
-  ///   - width: How many of the least constrained configurations to keep between completions.
+  ///   - width: The maximum number of candidate orders kept after each completed call. The least
+  ///     constrained ones are kept.
   ///   - steps: The work budget.
   init(_ model: Model, _ calls: [TimedCall<Model.Call>], width: Int, steps: Int) {
     self.model = model
@@ -167,8 +169,8 @@ struct LinearizationSearch<Model: SequentialModel> {
     return true
   }
 
-  // Clears a completed call's bit in every configuration so that its slot can be reused, and drops
-  // configurations that become redundant.
+  // Clears a completed call's bit in every candidate order, so that another pending call can use
+  // that bit position (`slot`). Drops candidates that become redundant as a result.
   private mutating func clearSlot(_ slot: Int) {
     guard frontier.count > 1 else {
       for index in frontier.indices { frontier[index].done.remove(slot) }
@@ -182,8 +184,8 @@ struct LinearizationSearch<Model: SequentialModel> {
     frontier = kept.live
   }
 
-  // Prunes `configs` to at most `width`, keeping those with the fewest constraints, which are the
-  // most likely to lead to a valid order.
+  // Returns at most `width` of the candidate orders in `configs`. Prefers those with the fewest
+  // constraints, because they are the most likely to lead to a valid linearization.
   private mutating func narrowed(_ configs: [Config]) -> [Config] {
     guard configs.count > width else { return configs }
     isExhaustive = false
@@ -197,8 +199,8 @@ struct LinearizationSearch<Model: SequentialModel> {
     isRead ? !config.constraints.contains(slot) : config.done.contains(slot)
   }
 
-  // Extends each configuration in `seeds` with every valid sequence of pending calls that ends with
-  // `target` taking effect, and adds the results to `reached`.
+  // Appends pending calls to each candidate order in `seeds`, in every valid sequence, until the
+  // call `target` has taken effect. Adds the resulting candidates to `reached`.
   private mutating func extend(
     _ seeds: [Config], until target: PendingCall, isRead: Bool, into reached: inout Configs
   ) {
@@ -228,8 +230,8 @@ struct LinearizationSearch<Model: SequentialModel> {
     }
   }
 
-  // Returns the configurations that result from applying one pending call to `config`. `target` is
-  // tried first, because applying it directly can make longer sequences redundant.
+  // Returns the candidate orders that result from appending one pending call to `config`. `target`
+  // is tried first, because appending it directly can make longer sequences redundant.
   private mutating func successors(
     of config: Config, first target: PendingCall?
   ) -> [(Config, PendingCall)] {
@@ -284,8 +286,8 @@ struct LinearizationSearch<Model: SequentialModel> {
     }
   }
 
-  // Records in `trail` that `operation`, if any, and the reads that it satisfied were linearized.
-  // Returns the last trail node.
+  // Appends `operation`, if any, to the tree of linearization orders (`trail`), together with the
+  // pending reads that it made valid. Returns the last tree node.
   private mutating func record(_ operation: Int?, from config: Config, to next: Config) -> Int32 {
     var node = config.trail
     if let operation { node = trail.append(operation, after: node) }

@@ -1,7 +1,8 @@
-/// A set of pending operations, with one bit for each operation's slot number.
+/// A bit set of pending operations. The search assigns each pending operation a bit position,
+/// called its slot.
 ///
-/// The first 64 bits are stored inline. `rest` never ends in a zero word, so that equal sets
-/// compare equal.
+/// The first 64 bits are stored inline and the others in `rest`. `rest` never ends in a zero word,
+/// so that equal sets compare equal.
 struct PendingOperationBitSet: Hashable, Sendable {
   private var first: UInt64 = 0
   private var rest: [UInt64] = []

@@ -1,8 +1,9 @@
-/// Simplifies a register history without changing the result: removes unobservable writes with
-/// unknown outcomes, and merges values that were never observed.
+/// Simplifies a register history without changing whether it is linearizable. A write with an
+/// unknown outcome is removed if no operation could have observed it. Values that were never
+/// observed are replaced by one placeholder.
 ///
-/// Long runs under faults have hundreds of such writes. Each may take effect at any time, which
-/// would produce 2ⁿ configurations.
+/// Long runs under faults have hundreds of such writes. Each may take effect at any time, so n of
+/// them would produce 2ⁿ candidate orders.
 struct RegisterHistorySimplifier {
   typealias Call = RegisterModel.Call
 
@@ -36,8 +37,10 @@ struct RegisterHistorySimplifier {
   }
 
   // Whether a call with an unknown outcome can be dropped without changing the check's result.
-  // Dropping a write leaves the previous value in place, which is harmless if the written value was
-  // never observed and no compare-and-set reported a mismatch on the previous value.
+  //
+  // Dropping a write leaves the previous value in the register. That is harmless if two conditions
+  // hold: no call observed the written value, and no compare-and-set expected the previous value
+  // and failed to find it.
   private func isRemovable(_ call: Call, _ observed: Set<Int32>, _ written: Set<Int32>) -> Bool {
     switch call {
     case .read, .mismatch: true

@@ -1,10 +1,10 @@
 public import Histories
 
-/// Checks linearizability of one register per key, initially null, with `read`, `write v` and `cas
-/// [old new]`.
+/// Checks the linearizability of a history in which each key is a register, initially null. The
+/// operations are `read`, `write v` and `cas [old new]`.
 ///
-/// An `ok` `cas` with the result `false` observed a different value. A failed `cas` did not run and
-/// observed nothing.
+/// If a `cas` has the outcome `ok` and the result `false`, it ran and found a value other than
+/// `old`. If its outcome is a failure, it did not run and observed nothing.
 public enum RegisterLinearizability {
   public static let functions = ["read", "write", "cas"]
 

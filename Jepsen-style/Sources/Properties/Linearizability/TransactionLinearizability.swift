@@ -1,11 +1,12 @@
 public import Histories
 
-/// Checks strict serializability of multi-register transactions, as linearizability of one object
-/// containing all keys. A `txn` lists the micro-operations `[r key value]`, `[w key value]`, `[eq
+/// Checks strict serializability of multi-key transactions by treating all keys as one object and
+/// checking that it is linearizable. A `txn` lists the steps `[r key value]`, `[w key value]`, `[eq
 /// key value]` (a condition) and `[cas key [old new]]`.
 ///
-/// An `ok` transaction with the result `false` failed a condition and had no effect. Groups of keys
-/// that no transaction connects are checked separately.
+/// If a transaction has the outcome `ok` and the result `false`, one of its conditions did not hold
+/// and it had no effect. Keys are split into groups such that no transaction spans two groups, and
+/// each group is checked separately.
 public enum TransactionLinearizability {
   public static let functions = ["txn"]
   /// The operations allowed inside a transaction: read, write, equality condition and
@@ -35,7 +36,8 @@ public enum TransactionLinearizability {
     _ calls: [TimedCall<TransactionModel.Call>], _ groups: inout UnionFind,
     keys: [HistoryValue], values: [HistoryValue]
   ) -> [Linearizability.Object<TransactionModel>] {
-    // Compute each group's keys, and each key's index within its group.
+    // Keys that are linked by transactions form a group. List the keys of each group, and record
+    // each key's index within its group.
     var members: [[Int]] = []
     var groupIndex: [Int: Int] = [:]
     var position = Array(repeating: 0, count: keys.count)

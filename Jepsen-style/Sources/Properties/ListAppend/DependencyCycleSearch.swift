@@ -1,20 +1,22 @@
 import Histories
 
-/// Finds dependency cycles and classifies each by the weakest consistency model it violates. It
-/// tries data dependencies alone, then adds process order, then real-time order. Each pass looks
-/// for G0, G1c, G-single and G2-item in turn.
+/// Finds cycles in the dependencies between transactions, and classifies each cycle by the weakest
+/// consistency model it violates. The first pass uses only data dependencies, the second adds each
+/// client's own order, and the third adds real-time order. Each pass looks for the anomalies G0,
+/// G1c, G-single and G2-item in turn (see `ListAppendAnomaly.Kind`).
 struct DependencyCycleSearch {
   private let graph: DependencyGraph
   private let operations: [HistoryOperation]
   private let keys: [HistoryValue]
-  // Whether each transaction belongs to a component with a reported cycle. Simpler anomalies are
-  // searched first, so later cycles in that component are skipped.
+  // For each transaction, whether a cycle has already been reported in its strongly connected
+  // component. The simplest anomalies are searched for first, so further cycles in that component
+  // are skipped.
   private var isReported: [Bool]
   private var anomalies: [ListAppendAnomaly] = []
 
   /// The maximum number of starting edges to try per strongly connected component, since each costs
-  /// a graph traversal. A G-single cycle missed because of this limit is reported as the more
-  /// general G2-item.
+  /// a graph traversal. If this limit hides a cycle with exactly one read-write edge (G-single),
+  /// the anomaly is reported as the more general G2-item, which allows several such edges.
   private static let triedEdges = 256
 
   init(_ graph: DependencyGraph, _ operations: [HistoryOperation], keys: [HistoryValue]) {
@@ -38,8 +40,8 @@ struct DependencyCycleSearch {
     return anomalies
   }
 
-  // Finds one cycle per strongly connected component: a `special` edge plus a return path of
-  // `closing` edges.
+  // Finds one cycle per strongly connected component. The cycle must start with an edge whose kind
+  // is in `special`, and return to its start along edges whose kinds are in `closing`.
   private mutating func find(
     _ kind: ListAppendAnomaly.Kind, _ order: ListAppendAnomaly.Order,
     in reasons: DependencyGraph.EdgeKinds, with special: DependencyGraph.EdgeKinds,

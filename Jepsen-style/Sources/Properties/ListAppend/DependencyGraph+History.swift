@@ -23,9 +23,10 @@ extension DependencyGraph {
     addUnseenAppends(orders)
   }
 
-  // Adds edges for acknowledged appends that no read observed. Such an append must follow all
-  // observed elements and every read of the whole list. One virtual end node per list avoids an
-  // edge for each pair of reader and appender.
+  // Adds edges for acknowledged appends that no read observed. Such an append must come after the
+  // appends of all observed elements, and after every read that returned all of those elements. The
+  // edges pass through one virtual node per list, which avoids an edge for every pair of reader and
+  // appender.
   private mutating func addUnseenAppends(_ orders: InferredAppendOrders) {
     var unseen: [[Int]] = Array(repeating: [], count: orders.orders.count)
     var readers = unseen
@@ -46,9 +47,10 @@ extension DependencyGraph {
         add(source, before: end, .writeWrite, key: key)
       }
       let appenders = Set(unseen[key])
-      // A transaction that both read the whole list and appended to it bypasses the end node, which
-      // would create a false cycle to itself. Two such transactions always form a lost update, so
-      // linking the first one with the others is enough to detect it.
+      // A transaction that both read the whole list and appended to it gets direct edges, because
+      // going through the list's virtual end node would make the transaction depend on itself. Any
+      // two such transactions form a lost update, so it is enough to link the first one (`updater`)
+      // with the others.
       var updater: Int?
       for reader in readers[key] {
         guard appenders.contains(reader) else {
@@ -65,8 +67,9 @@ extension DependencyGraph {
     }
   }
 
-  /// Adds process-order and real-time edges. The order is transitive, so only the most recent
-  /// completions are linked.
+  /// Adds edges for each client's own order and for real-time order. Each transaction gets edges
+  /// only from the most recently completed transactions, because earlier ones follow by
+  /// transitivity.
   mutating func addTimeOrder(_ operations: [HistoryOperation]) {
     var timeline: [(event: Int, operation: Int, isEnd: Bool)] = []
     for (index, operation) in operations.enumerated() where operation.outcome != .failed {

@@ -3,16 +3,16 @@ import Histories
 /// Infers each list's append order from the reads, and finds reads that fit no order.
 ///
 /// Lists only grow at the end, so the longest read gives the order, and every other read must be a
-/// prefix of it (Elle, section 3).
+/// prefix of it (section 3 of the paper on Jepsen's Elle checker).
 struct InferredAppendOrders {
-  struct Element: Hashable {
+  struct AppendedListElement: Hashable {
     let key: Int
     let element: Int32
   }
 
-  /// The part of a list read that other transactions appended: the first `length` elements of the
-  /// list.
-  struct ExternalRead {
+  /// A transaction's read of a list, excluding its own appends. The first `length` elements that it
+  /// read were appended by other transactions.
+  struct ObservedListPrefix {
     let transaction: Int
     let key: Int
     let length: Int
@@ -27,13 +27,13 @@ struct InferredAppendOrders {
 
   let transactions: [ListAppendTransaction]
   private(set) var orders: [[Int32]]
-  private(set) var externalReads: [ExternalRead] = []
+  private(set) var externalReads: [ObservedListPrefix] = []
   private(set) var anomalies: [ReadAnomaly] = []
   /// The index of the transaction that appended each element.
-  private(set) var appender: [Element: Int] = [:]
+  private(set) var appender: [AppendedListElement: Int] = [:]
 
   /// The elements that appear in some read.
-  private var seen: Set<Element> = []
+  private var seen: Set<AppendedListElement> = []
   private var longestReader: [Int]
   private let names: (keys: [HistoryValue], elements: [HistoryValue])
 
@@ -47,7 +47,8 @@ struct InferredAppendOrders {
     longestReader = Array(repeating: -1, count: keys.count)
     for (index, transaction) in transactions.enumerated() {
       for case .append(let key, let element) in transaction.parts {
-        let previous = appender.updateValue(index, forKey: Element(key: key, element: element))
+        let previous = appender.updateValue(
+          index, forKey: AppendedListElement(key: key, element: element))
         precondition(previous == nil, "element \(element) of list \(key) is appended twice")
       }
     }
@@ -59,7 +60,7 @@ struct InferredAppendOrders {
       }
     }
     for key in orders.indices {
-      seen.formUnion(orders[key].map { Element(key: key, element: $0) })
+      seen.formUnion(orders[key].map { AppendedListElement(key: key, element: $0) })
       checkOrder(of: key)
     }
     for index in transactions.indices where transactions[index].outcome == .ok {
@@ -69,11 +70,11 @@ struct InferredAppendOrders {
 
   /// Whether any read of the list contains the element.
   func isSeen(_ element: Int32, in key: Int) -> Bool {
-    seen.contains(Element(key: key, element: element))
+    seen.contains(AppendedListElement(key: key, element: element))
   }
 
   func source(of element: Int32, in key: Int) -> Int? {
-    appender[Element(key: key, element: element)]
+    appender[AppendedListElement(key: key, element: element)]
   }
 
   private mutating func report(
@@ -92,7 +93,7 @@ struct InferredAppendOrders {
       if !encountered.insert(element).inserted {
         report(.duplicateElement, [reader], "\(name) has \(value) twice")
       }
-      guard let source = appender[Element(key: key, element: element)] else {
+      guard let source = appender[AppendedListElement(key: key, element: element)] else {
         report(.phantomElement, [reader], "nobody appended \(value) to \(name)")
         continue
       }
@@ -141,9 +142,9 @@ struct InferredAppendOrders {
         "neither read of \(names.keys[key]) is the beginning of the other")
       return
     }
-    externalReads.append(ExternalRead(transaction: index, key: key, length: external.count))
+    externalReads.append(ObservedListPrefix(transaction: index, key: key, length: external.count))
     guard let last = external.last,
-      let source = appender[Element(key: key, element: last)], source != index,
+      let source = appender[AppendedListElement(key: key, element: last)], source != index,
       transactions[source].appends(to: key).last != last
     else { return }
     report(

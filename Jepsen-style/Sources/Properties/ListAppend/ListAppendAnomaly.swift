@@ -11,7 +11,7 @@ public struct ListAppendAnomaly: Sendable {
     case phantomElement = "phantom"
     /// A read returned an element twice.
     case duplicateElement = "duplicate"
-    /// Neither of two reads of a list is a prefix of the other.
+    /// Two reads of the same list disagree on its order: neither result is a prefix of the other.
     case incompatibleOrder = "incompatible-order"
     /// A read returned an element from a failed transaction.
     case abortedRead = "G1a"

@@ -3,11 +3,13 @@ public import Histories
 /// Checks strict serializability of transactions that append unique elements to lists and read
 /// whole lists.
 ///
-/// Reads reveal each list's version order, which implies dependencies between transactions (Adya's,
-/// inferred as in Elle). Real-time edges are added, and any cycle is an anomaly. This takes linear
-/// time, although the general problem is NP-complete.
+/// Reads reveal the order of each list's appends. From that order, the checker infers dependencies
+/// between transactions (as defined by Adya), in the same way as Jepsen's Elle checker. It then
+/// adds real-time edges and reports any cycle as an anomaly. This takes linear time, although the
+/// general problem is NP-complete.
 ///
-/// Lists that are never read, and unobserved appends with unknown outcomes, are not checked.
+/// Lists that are never read are not checked. Neither are appends that have an unknown outcome and
+/// appear in no read.
 public enum ListAppendChecker {
   public enum Result: Sendable {
     case strictlySerializable
@@ -41,10 +43,12 @@ public enum ListAppendChecker {
   private static func requireUniqueElements(
     _ transactions: [ListAppendTransaction], _ history: History
   ) throws(PropertyError) {
-    var seen: Set<InferredAppendOrders.Element> = []
+    var seen: Set<InferredAppendOrders.AppendedListElement> = []
     for transaction in transactions {
       for case .append(let key, let element) in transaction.parts
-      where !seen.insert(InferredAppendOrders.Element(key: key, element: element)).inserted {
+      where !seen.insert(InferredAppendOrders.AppendedListElement(key: key, element: element))
+        .inserted
+      {
         throw .unsuitable(
           history.operations[transaction.operation],
           reason: "elements must be unique within a list: reads could not be told apart")

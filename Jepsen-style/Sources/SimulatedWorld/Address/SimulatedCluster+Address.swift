@@ -8,7 +8,7 @@ internal import VirtualIP
 // Simulates how each node's vipguard helper and kernel add and remove the virtual IP (VIP), and
 // checks that two nodes never hold it at once.
 extension SimulatedCluster {
-  func perform(_ action: AddressAction, by node: SimulatedNode) throws(SimulationViolation) {
+  func perform(_ action: VIPHostAction, by node: SimulatedNode) throws(SimulationViolation) {
     note("\(node.id)", "address \(action)")
     switch action {
     case .claim(let term, let until): claim(term, until, by: node)
@@ -54,9 +54,9 @@ extension SimulatedCluster {
     enqueue(.address(.claimed(term)), to: node)
   }
 
-  // Returns the simulation time at which the node's kernel stops accepting VIP traffic. With a
-  // firewall fence, that is the lease expiry by the node's clock. With a kernel address lifetime,
-  // it is 2 to 3.2 s from now.
+  // Returns the simulation time at which the node's kernel stops accepting VIP traffic. If the host
+  // enforces the VIP lease with a firewall rule, this happens when the node's clock reaches
+  // `until`. If it relies on the kernel's address lifetime, this happens 2 to 3.2 s from now.
   func kernelExpiry(of until: Instant, on node: SimulatedNode) -> Instant {
     if fencesStayOpen { return .distantFuture }
     return node.addressLeasePolicy?.tier == .lifetime
@@ -64,9 +64,9 @@ extension SimulatedCluster {
       : node.clock.simulationTime(until)
   }
 
-  /// Releases a crashed node's VIP. On loopback, the socket closes with the process. Otherwise the
-  /// vipguard helper removes the VIP and notifies the peers; if the helper died too, the kernel
-  /// expires the VIP later.
+  /// Releases a crashed node's VIP. A loopback VIP is only a listening socket, which closes with
+  /// the process. A VIP on an interface is removed by the vipguard helper, which then notifies the
+  /// peers. If the helper died too, the kernel expires the VIP later.
   func releaseOrphanedAddress(at node: SimulatedNode, by crashKind: CrashKind) {
     node.claimed = nil
     guard !fencesStayOpen, let held = segment.term(of: node.nodeIndex, at: now) else { return }
@@ -103,8 +103,8 @@ extension SimulatedCluster {
 
   func isWitness(_ node: SimulatedNode) -> Bool { node.nodeIndex == parameters.witness }
 
-  /// Whether the leader, and no other node, holds the VIP. A witness may lead only if no other
-  /// voter is up.
+  /// Whether the leader, and no other node, holds the VIP. A witness never holds the VIP, so if the
+  /// leader is a witness, this is true only if no other voter is running.
   var isAddressSettled: Bool {
     if fencesStayOpen { return true }
     guard let leader else { return false }

@@ -3,16 +3,17 @@ internal import RaftTypes
 
 /// Models the virtual IP's network segment by tracking which nodes currently accept its traffic.
 ///
-/// On loopback, the node with the socket holds the VIP and a second bind fails. On an interface,
-/// each kernel expires the VIP independently of its processes, and nothing prevents two holders.
-/// The address policy must prevent that, which the simulator checks.
+/// A loopback VIP belongs to the node that has bound its socket, and a second bind fails. A VIP on
+/// an interface is expired by each host's kernel, whether or not the node is running, and the
+/// network does not stop two hosts from holding it. Quoin itself must prevent two holders, and the
+/// simulator checks that it does.
 struct VIPNetworkSegment {
   private struct Assignment {
     var term: Term
     var until: Instant
   }
 
-  // Indexed by node.
+  // Each node's VIP assignment, if any, by node index.
   private var assignments: [Assignment?]
   private(set) var changes = 0
 

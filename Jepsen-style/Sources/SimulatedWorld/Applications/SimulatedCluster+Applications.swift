@@ -12,7 +12,7 @@ extension SimulatedCluster {
     guard parameters.levels != .first else { return }
     for index in 0..<min(parameters.clients - 1, Int(clientRandom.below(4))) {
       let caller = parameters.hasUsers ? Caller.user("u\(index)", password: 0) : nil
-      applications.append(SimulatedApplication(index: index, caller: caller))
+      applications.append(SimulatedLockAndSessionClient(index: index, caller: caller))
       schedule(.applicationWakes(index, attempt: 0), in: .milliseconds(clientRandom.below(1000)))
     }
   }
@@ -27,7 +27,8 @@ extension SimulatedCluster {
     note("a\(index)", "asks \(node.id): \(request)")
     schedule(
       .applicationRequest(index, attempt: attempt, to: node.nodeIndex, request), in: clientDelay())
-    // A timeout of a few round trips makes the client disconnect between the steps of a request.
+    // The shortest of these timeouts lasts only a few round trips, so that the client disconnects
+    // in the middle of a multi-step request.
     var maxTimeout: TimeSpan = [.milliseconds(20), .milliseconds(300), .seconds(4)].pick(
       &clientRandom)
     // Usually give election observers a long timeout, so that they stay connected across several
@@ -39,7 +40,7 @@ extension SimulatedCluster {
     schedule(.applicationWakes(index, attempt: attempt), in: timeout + .milliseconds(100))
   }
 
-  private func nextRequest(_ index: Int) -> SimulatedApplication.Request {
+  private func nextRequest(_ index: Int) -> SimulatedLockAndSessionClient.Request {
     if let retry = applications[index].unfinished.take(), clientRandom.chance(1, in: 2) {
       return retry
     }
@@ -58,7 +59,7 @@ extension SimulatedCluster {
     }
   }
 
-  private func nextSessionRequest(_ index: Int) -> SimulatedApplication.Request {
+  private func nextSessionRequest(_ index: Int) -> SimulatedLockAndSessionClient.Request {
     let value = SafetyOracle.value(newValue())[...]
     guard let id = applications[index].session?.id else {
       return .createSession(value: value, timeToLive: timeToLive())
@@ -76,7 +77,7 @@ extension SimulatedCluster {
 
   /// Handles an application's request when it arrives at a node.
   func serve(
-    _ request: SimulatedApplication.Request, of index: Int, _ attempt: UInt64,
+    _ request: SimulatedLockAndSessionClient.Request, of index: Int, _ attempt: UInt64,
     at node: SimulatedNode
   ) {
     let (caller, connection) = (
@@ -102,15 +103,15 @@ extension SimulatedCluster {
       guard case .failure(let error) = result else {
         return run(request, of: index, attempt, since: startTime, in: context, finish)
       }
-      // Authentication must never fail: the simulated users are created by the command that enables
-      // it, and are never removed.
+      // Authentication must never fail here. A single command both creates the simulated users and
+      // enables authentication, and the users are never removed.
       if error.code == .unauthenticated { fail("a\(index) is rejected: \(error.message)") }
       finish(error)
     }
   }
 
   private func run(
-    _ request: SimulatedApplication.Request, of index: Int, _ attempt: UInt64,
+    _ request: SimulatedLockAndSessionClient.Request, of index: Int, _ attempt: UInt64,
     since startTime: Instant,
     in context: RequestContext, _ finish: @escaping (ClientError?) -> Void
   ) {
@@ -143,13 +144,13 @@ extension SimulatedCluster {
         context.schedule(after: pause, $0)
       }
     case .createSession(let value, let timeToLive):
-      // Use a user name of eight bytes, so that `SafetyOracle` cannot decode it as the small number
-      // that identifies another client's write.
+      // `SafetyOracle` identifies writes by decoding their values as 64-bit numbers. An eight-byte
+      // user name decodes to a huge number, so it cannot be mistaken for another client's write.
       sessions.create(
         user: Array("visitor\(index)".utf8)[...], value: value, timeToLive: timeToLive,
         completion { world, result in
           guard case .success(let session) = result else { return }
-          world.applications[index].session = SimulatedApplication.Session(
+          world.applications[index].session = SimulatedLockAndSessionClient.ExpectedWebSession(
             id: session.id, timeToLive: timeToLive, value: value, lastUse: startTime)
         })
     case .readSession(let id):
@@ -209,8 +210,8 @@ extension SimulatedCluster {
     case .failure(let error) where error.code == .notFound:
       applications[index].session = nil
       let idle = now.since(session.lastUse).milliseconds
-      // A session must not expire before its TTL. Allow for over twice the maximum drift, because
-      // one node's clock may be fast and another's slow.
+      // A session must not expire before its TTL. The check tolerates 2.5 times the maximum clock
+      // drift, because one node's clock may be fast while another's is slow.
       guard !session.mayBeEnded,
         idle + 1 + idle * parameters.driftMost / 400_000 < session.timeToLive
       else { return }
@@ -222,7 +223,7 @@ extension SimulatedCluster {
   /// Checks that an election observer reports the correct leader at each revision and misses no
   /// change.
   private func observe(
-    _ name: Bytes, with observer: ElectionObserver, after previous: ElectionObserver.Change?,
+    _ name: Bytes, with observer: ElectionObserver, after previous: ElectionObserver.LeaderChange?,
     maySkip: Bool, _ finish: @escaping (ClientError?) -> Void,
     pause: @escaping (@escaping () -> Void) -> Void
   ) {
@@ -258,8 +259,8 @@ extension SimulatedCluster {
     }
   }
 
-  /// Describes requests still open on these nodes, other than connected clients' watches. Nil if
-  /// there are none.
+  /// Describes any requests that are still open on these nodes, or returns nil if there are none.
+  /// Watches whose clients are still connected do not count as leaks.
   func leakedRequests(at checkedNodes: [SimulatedNode]) -> String? {
     for node in checkedNodes where membership?.members[node.id] != nil {
       guard let process = node.process else { continue }

@@ -4,19 +4,20 @@ internal import RaftCore
 internal import RaftTypes
 internal import Replica
 
-/// Checks that a node discards the tail of its log only when that is safe. Unless a leader
-/// overwrites the tail, its first entry must be corrupt, and a majority, not counting the node,
-/// must have reported not having that entry (decision 25).
+/// Checks that a node discards the tail of its log only when that is safe. It is safe if a leader
+/// overwrites the tail. Otherwise, the first discarded entry must be corrupt, and enough other
+/// voters to form a majority must have reported that they lack it (decision 25).
 struct LogTruncationChecker {
   private var absentOnPeers = SortedMap<LogPosition, [NodeID]>()
   /// The first discarded index. The entries remain on disk until they are overwritten.
   private(set) var discardedFrom: LogIndex?
-  /// The latest term in which the node knew a leader. That leader may have sent entries that the
-  /// node had earlier reported as missing.
+  /// The latest term in which the node knew of a leader. The node's reports of missing entries may
+  /// be out of date, because that leader may have sent the entries since.
   private(set) var lastTermWithLeader = Term.zero
 
   /// Records which entries the peers report as missing in their log repair replies. A reply counts
-  /// only if its term is greater than this node's term in `old`.
+  /// only if its term is greater than the term that this node had before the current event-loop
+  /// iteration (`old`).
   mutating func record(_ inputs: [ReplicaInput], _ old: ObservedNodeState) {
     for input in inputs {
       guard case .frame(.raft(let envelope), let peer) = input, envelope.term > old.term,

@@ -1,8 +1,8 @@
 internal import Determinism
 internal import RaftTypes
 
-/// Tracks when a node last received messages from its leader or followers, by its own boot clock
-/// and across restarts.
+/// Tracks when a node last received messages from its leader or followers. Times are measured by
+/// the node's own boot clock, and are kept across restarts.
 struct PeerContactTracker {
   /// The term of the leader being followed, and the time of its last message.
   private(set) var followed: (term: Term, at: Instant)?
@@ -62,8 +62,8 @@ struct PeerContactTracker {
     return rounds.indices.contains(round - 1) ? rounds[round - 1] : Instant(nanoseconds: 0)
   }
 
-  /// The latest time since which a majority of `voters` has responded. Nil if this node alone is a
-  /// majority.
+  /// Returns the latest time T such that a majority of `voters` has responded at or after T.
+  /// Returns nil if this node alone is a majority or too few voters have responded.
   func lastQuorumContact(of voters: [NodeID], by own: NodeID) -> Instant? {
     let others = voters.filter { $0 != own }
       .compactMap { nodeIndex($0).flatMap { responseTimes[$0] } }.sorted(by: >)
@@ -71,8 +71,8 @@ struct PeerContactTracker {
     return needed == 0 || others.count < needed ? nil : others[needed - 1]
   }
 
-  /// Records the voter set and returns when it was first observed. A newly added voter counts as
-  /// unresponsive only from that time on.
+  /// Records the voter set and returns the time at which that set was first observed. A newly added
+  /// voter's silence is measured from that time.
   mutating func recordVoters(_ voters: [NodeID], at now: Instant) -> Instant {
     if let knownVoters, knownVoters.voters == voters { return knownVoters.since }
     knownVoters = (voters, now)

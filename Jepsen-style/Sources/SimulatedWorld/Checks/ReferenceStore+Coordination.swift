@@ -6,7 +6,8 @@ internal import RaftTypes
 extension ReferenceStore {
   // MARK: Idempotent writes
 
-  /// Applies a command at most once per idempotency key, and only while its lock, if any, is held.
+  /// Applies a command at most once per idempotency key. If the command requires a lock, it is
+  /// applied only while that lock is held.
   mutating func applyIdempotently(_ command: Command, _ index: LogIndex) -> CommandResult {
     guard let key = command.key else { return applyIfLockHeld(command, index) }
     guard let known = operations[Array(key.name)] else {
@@ -62,7 +63,8 @@ extension ReferenceStore {
     queue(lock).first?.createRevision == lock.token
   }
 
-  /// The lock's current holder if the given token is still waiting in the queue, otherwise nil.
+  /// If the request identified by `lock.token` is still waiting for the lock, returns the current
+  /// holder's queue entry. Otherwise returns nil.
   func otherHolder(of lock: LockGuard) -> KeyValue? {
     let queue = queue(lock)
     guard queue.contains(where: { $0.createRevision == lock.token }) else { return nil }
@@ -78,8 +80,8 @@ extension ReferenceStore {
 
   // MARK: Leases
 
-  /// Returns the put's lease ID if no such lease exists, otherwise nil. Always nil at feature level
-  /// 1, which does not validate lease IDs.
+  /// Returns the lease ID of a put that refers to a nonexistent lease, or nil for any other put.
+  /// Always returns nil at feature level 1 (the first release), which does not validate lease IDs.
   func unknownLease(_ put: Put) -> LeaseID? {
     put.lease.flatMap { level > .first && leases[$0.number] == nil ? $0 : nil }
   }

@@ -36,7 +36,8 @@ struct ReferenceStore {
   /// The record of a write with an idempotency key.
   struct IdempotentWrite {
     let fingerprint: UInt64
-    /// The write's cached result, or nil if an outcome query has declared the write not applied.
+    /// The write's cached result. Nil if a client queried the write's outcome and was told that it
+    /// had not been applied.
     let response: CommandResult?
   }
 
@@ -49,7 +50,7 @@ struct ReferenceStore {
   private(set) var changes: [UInt64: [String]] = [:]
   private var sessions: [UInt64: Session] = [:]
   private var time: UInt64 = 0
-  private(set) var permissions = ReferenceAuth()
+  private(set) var permissions = AuthReferenceModel()
 
   var leases: [UInt64: Lease] = [:]
   var leaseClock: UInt64 = 0
@@ -62,7 +63,7 @@ struct ReferenceStore {
 
   mutating func raise(to level: FeatureLevel) { self.level = max(level, self.level) }
 
-  /// Advances the log time. Called for every entry.
+  /// Advances the store's clock to the timestamp of a log entry. Called for every entry.
   mutating func advance(to logTime: LogTime) { time = max(time, logTime.milliseconds) }
 
   /// Applies the command committed at `index` and returns its result.

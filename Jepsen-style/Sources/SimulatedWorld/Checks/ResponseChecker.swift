@@ -6,10 +6,11 @@ internal import RaftTypes
 /// Applies committed entries to a `ReferenceStore` and checks client responses against it.
 struct ResponseChecker {
   private(set) var store = ReferenceStore()
-  /// The newest and the oldest uncompacted revision after each log index.
+  /// For each log index, the store's current revision and its oldest uncompacted revision after
+  /// that entry was applied.
   private var revisions: [(newest: UInt64, oldest: UInt64)] = [(1, 1)]
   /// The permissions in effect after each log index.
-  private var permissions = [ReferenceAuth()]
+  private var permissions = [AuthReferenceModel()]
   /// The results of each encoded command, one for each time it was committed.
   private var responses: [Bytes: [CommandResult]] = [:]
 

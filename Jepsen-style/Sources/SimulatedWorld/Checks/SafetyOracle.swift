@@ -12,8 +12,8 @@ struct SafetyOracle {
     let previous: LogPosition
   }
 
-  /// The committed entries from index 1. `commitTerms` has the term in which each was first seen
-  /// committed.
+  /// The positions of the committed entries, starting at index 1. For each entry, `commitTerms`
+  /// holds the term in which it was first observed to be committed.
   private(set) var committedPositions: [LogPosition] = []
   private var commitTerms: [Term] = []
   /// Every entry that any log ever held, by index. One index can have entries of several terms.
@@ -46,7 +46,9 @@ struct SafetyOracle {
 
   /// Whether an uncommitted configuration can still be committed. It cannot once another entry has
   /// been committed at its index.
-  func mayCommit(_ configuration: IndexedMembership) -> Bool { configuration.index > lastCommitted }
+  func mayCommit(_ configuration: MembershipAtLogIndex) -> Bool {
+    configuration.index > lastCommitted
+  }
 
   /// Whether this is the committed entry at its index. True for index zero.
   func isCommitted(_ position: LogPosition) -> Bool {
@@ -72,7 +74,9 @@ struct SafetyOracle {
 
   // MARK: Logs
 
-  /// Checks log matching by induction: a position has the same entry and predecessor in every log.
+  /// Checks Raft's log matching property. Entries with the same index and term must be identical
+  /// and have the same predecessor in every log. By induction, the logs then match up to that
+  /// entry.
   mutating func recordEntries(
     _ entries: [Entry], after before: LogPosition, in node: NodeID
   ) throws(SimulationViolation) {
@@ -134,8 +138,9 @@ struct SafetyOracle {
     }
   }
 
-  // Voters change in two steps (Raft §6): a joint configuration has the previous voters as its
-  // outgoing set, and the next configuration keeps the incoming set.
+  // Checks that voters change in the two steps of joint consensus (Raft §6). First, a joint
+  // configuration must list the previous voters as its outgoing set. Then the next configuration
+  // must keep the joint configuration's incoming voters.
   private func checkTransition(_ next: Membership, at position: LogPosition)
     throws(SimulationViolation)
   {
@@ -190,8 +195,9 @@ struct SafetyOracle {
     }
     leaders[node.term] = node.id
     elections += 1
-    // The new leader must have the recent entries that were committed in earlier terms. Entries
-    // committed in later terms are exempt, because a paused candidate may win an old term late.
+    // The new leader must have the recent entries that were committed in terms before its own. It
+    // need not have entries committed in later terms, because a paused candidate may resume and win
+    // its election after the cluster has moved to a newer term.
     for offset in committedPositions.indices.suffix(64) where commitTerms[offset] < node.term {
       let position = committedPositions[offset]
       guard position.index <= node.log.base.index || node.log.holds(position) else {

@@ -5,7 +5,8 @@ internal import Replica
 
 // Invariant checks that run after event-loop iterations.
 extension SimulatedCluster {
-  /// Checks a replica after one iteration. It is passed `inout` only to avoid a copy.
+  /// Checks a replica's invariants after one event-loop iteration. The replica is passed `inout`
+  /// only to avoid a copy.
   func check(
     _ replica: inout Replica, _ old: ObservedNodeState, _ view: ObservedNodeState,
     _ effects: ReplicaEffects
@@ -35,8 +36,9 @@ extension SimulatedCluster {
     statistics.frames += effects.frames.count
   }
 
-  // Checks Raft's log matching property for the entries appended in this iteration. Visits the
-  // writes in reverse, to skip those whose preceding entry was replaced by a later write.
+  // Checks Raft's log matching property for the entries appended in this event-loop iteration. The
+  // log writes are visited newest first, so that a write can be skipped if a later write has
+  // replaced the entry just before it.
   private func checkLog(
     _ replica: inout Replica, _ jobs: [StorageJob]
   ) throws(SimulationViolation) {
@@ -90,9 +92,9 @@ extension SimulatedCluster {
     else { throw SimulationViolation("\(id) holds the address and cannot serve") }
   }
 
-  /// Checks that a node does not consider itself the VIP holder while another node holds it. Its
-  /// kernel may expire the VIP just before the process releases it. Skipped if clock drift is out
-  /// of bounds.
+  /// Checks that a node does not consider itself the VIP holder while another node holds the VIP.
+  /// It is not an error if no node holds it, because the kernel may expire the VIP just before the
+  /// process releases it. The check is skipped if clock drift exceeds the assumed limit.
   func checkAddress(_ node: SimulatedNode, _ view: ObservedNodeState) throws(SimulationViolation) {
     guard !allowsMultipleHolders, view.holdsAddress,
       segment.holders(at: now).contains(where: { $0 != node.nodeIndex }), isClockDriftBounded

@@ -35,8 +35,9 @@ extension SimulatedCluster {
     }
   }
 
-  /// Checks that a new leader does not underestimate how recently its voters heard from a previous
-  /// leader, because that leader's lease may count from then (pitfall 20).
+  /// Checks a new leader's estimate of when its voters last heard from a previous leader. The
+  /// estimate must not be too early, because the previous leader's lease may have been renewed at
+  /// that time (pitfall 20).
   private func checkPreviousLeaderContact(_ node: SimulatedNode, _ view: ObservedNodeState)
     throws(SimulationViolation)
   {
@@ -49,8 +50,9 @@ extension SimulatedCluster {
         guard voterSet.contains(voter.id), voter.hasVoted(for: node.id, in: view.term) else {
           return false
         }
-        // Ignore the voter's contact with leaders of this or a later term: a paused candidate may
-        // win its election after its voters have moved on.
+        // Ignore the voter's contact with leaders of this or a later term. Such contact is possible
+        // because a paused candidate may count its votes after the voters have started following a
+        // newer leader.
         guard let contact = voter.contacts.lastLeaderContact, contact.term < view.term else {
           return true
         }
@@ -66,8 +68,8 @@ extension SimulatedCluster {
 
   private static var rounding: TimeSpan { .microseconds(1) }
 
-  /// Checks that forwarded call IDs are not reused across restarts, so that an old response cannot
-  /// complete a new call (pitfall 60).
+  /// Checks that a restarted node does not reuse the IDs of client requests that it forwarded to
+  /// the leader. Otherwise a late response to an old request could complete a new one (pitfall 60).
   func checkForwardedCallID(_ node: SimulatedNode, _ frame: PeerFrame) throws(SimulationViolation) {
     guard case .forward(let call) = frame else { return }
     guard let runID = node.forwarded.updateValue(node.runID, forKey: call.id), runID != node.runID

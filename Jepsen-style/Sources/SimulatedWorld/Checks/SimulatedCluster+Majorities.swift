@@ -12,7 +12,7 @@ extension SimulatedCluster {
     let node = node(replica.state.core.id)
     let before = node.process?.configuration
     if before?.index != replica.state.core.configurations.effectiveIndex {
-      node.process?.configuration = IndexedMembership(replica.state.core)
+      node.process?.configuration = MembershipAtLogIndex(replica.state.core)
     }
     guard view.isLeader, let now = node.process?.configuration else { return }
     // A configuration may be appended only after the previous one is committed (dissertation §4.1;
@@ -33,9 +33,9 @@ extension SimulatedCluster {
     if view.commit > old.commit { try checkCommitDurability(node, old, view, under: known) }
   }
 
-  /// Checks that a new configuration has a live majority. A voter may fail just after responding,
-  /// so it counts as failed only if it has been down since before the operator's request, or for
-  /// more than an election timeout.
+  /// Checks that a majority of the voters in a new configuration is alive. The leader cannot know
+  /// about very recent failures. A voter therefore counts as failed only if it went down before the
+  /// operator's request, or more than an election timeout ago.
   private func checkLiveMajority(
     of membership: Membership, appendedBy leader: SimulatedNode
   ) throws(SimulationViolation) {
@@ -63,7 +63,7 @@ extension SimulatedCluster {
 
   // A joint configuration needs a majority of both voter sets (Raft §6).
   private func checkElected(
-    _ node: SimulatedNode, _ term: Term, by configurations: [IndexedMembership]
+    _ node: SimulatedNode, _ term: Term, by configurations: [MembershipAtLogIndex]
   ) throws(SimulationViolation) {
     let isElected = configurations.contains { configuration in
       configuration.membership.voterSets.allSatisfy { voterSet in
@@ -75,14 +75,17 @@ extension SimulatedCluster {
     }
   }
 
-  // A committed entry must be durable on a majority of each voter set (§5.3, §6; pitfalls 4, 11,
-  // 12). If the iteration appended a configuration, either the old or the new one suffices, except
-  // for entries covered by an uncommitted joint configuration.
+  // Checks that a committed entry is durable on a majority of each voter set (Raft §5.3, §6;
+  // pitfalls 4, 11, 12).
+  //
+  // If the configuration changed in this event-loop iteration, a quorum of either the old or the
+  // new configuration is enough. There is one exception: if the old configuration was joint and
+  // uncommitted, entries up to its index need a majority of both of its voter sets.
   private func checkCommitDurability(
     _ node: SimulatedNode, _ old: ObservedNodeState, _ view: ObservedNodeState,
-    under configurations: [IndexedMembership]
+    under configurations: [MembershipAtLogIndex]
   ) throws(SimulationViolation) {
-    func isDurable(_ index: LogIndex, under configuration: IndexedMembership) -> Bool {
+    func isDurable(_ index: LogIndex, under configuration: MembershipAtLogIndex) -> Bool {
       configuration.membership.voterSets.allSatisfy { voterSet in
         voterSet.count { self.node($0).hasDurable(index, for: node.id, in: view.term) }
           > voterSet.count / 2
@@ -101,8 +104,8 @@ extension SimulatedCluster {
     }
   }
 
-  /// Checks that the log's base and the snapshot belong to the committed history (§7; pitfalls 24
-  /// and 32).
+  /// Checks that the position just before the log's first entry and the position of the snapshot
+  /// both refer to committed entries (Raft §7; pitfalls 24 and 32).
   func checkLogBase(_ replica: inout Replica, _ old: ObservedNodeState, _ view: ObservedNodeState)
     throws(SimulationViolation)
   {
@@ -124,8 +127,9 @@ extension SimulatedCluster {
     }
   }
 
-  /// Checks that the latest configuration in the log is in effect from when it is appended until it
-  /// is removed (§6; pitfall 23).
+  /// Checks that a node always uses the latest configuration in its log. A configuration takes
+  /// effect as soon as it is appended, and loses effect if its entry is removed (Raft §6; pitfall
+  /// 23).
   func checkConfiguration(
     _ replica: inout Replica, _ jobs: [StorageJob]
   ) throws(SimulationViolation) {

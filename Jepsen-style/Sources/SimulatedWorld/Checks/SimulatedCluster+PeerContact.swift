@@ -18,9 +18,10 @@ extension SimulatedCluster {
         node.contacts.clearLeader()
       }
       guard case .frame(.raft(let envelope), let peer) = input else { continue }
-      // A message from a newer term, other than an ordinary vote or pre-vote request, shows that
-      // the followed leader is deposed. Test this before the term filter below, because the node
-      // may have reached a still newer term in this iteration.
+      // A message from a newer term shows that this node's leader has been deposed. Pre-vote
+      // requests and vote requests outside a leadership transfer do not count. This test must come
+      // before messages are filtered by term below, because the node may have reached an even newer
+      // term in this iteration.
       switch envelope.message {
       case .voteRequest(let request) where !request.isTransfer: break
       case .preVoteRequest: break
@@ -68,9 +69,9 @@ extension SimulatedCluster {
     }
   }
 
-  /// Checks that a node grants no vote within the minimum election timeout of a leader's message,
-  /// even across a restart, because the leader's lease relies on that (§4.2.3, §6.4.1, pitfalls 20
-  /// and 28). Leadership transfers are exempt.
+  /// Checks that after hearing from a leader, a node grants no vote for the minimum election
+  /// timeout, even if it restarts. The leader's lease relies on this rule (Raft dissertation §4.2.3
+  /// and §6.4.1, pitfalls 20 and 28). Leadership transfers are exempt.
   func checkVoteTiming(_ node: SimulatedNode, _ frame: PeerFrame) throws(SimulationViolation) {
     guard case .raft(let envelope) = frame else { return }
     switch envelope.message {

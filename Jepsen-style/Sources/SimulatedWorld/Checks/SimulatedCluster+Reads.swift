@@ -8,13 +8,13 @@ internal import Replica
 // Safety checks for linearizable reads and lease reads.
 extension SimulatedCluster {
   /// Checks that a leader serves a linearizable read only after a majority has acknowledged a
-  /// heartbeat round sent in its term after the read arrived, or in the same iteration (§6.4,
-  /// pitfall 17).
+  /// heartbeat of the leader's term. That heartbeat must have been sent no earlier than the
+  /// event-loop iteration in which the read arrived (Raft dissertation §6.4, pitfall 17).
   func checkRead(of client: Int, _ attempt: UInt64, by node: SimulatedNode)
     throws(SimulationViolation)
   {
-    // Only committed configurations are checked: a read served just as a new configuration takes
-    // effect was confirmed by the previous voters.
+    // Skip the check while the latest configuration is uncommitted, because the voters of the
+    // previous configuration may have confirmed this read.
     guard let view = node.process?.view, view.isLeader, !clients[client].usesLeaseReads,
       clients[client].attempt == attempt, let arrival = clients[client].arrivalAtLeader,
       arrival.term == view.term,
@@ -47,7 +47,8 @@ extension SimulatedCluster {
       "\(node.id) answers from a lease in \(old.term), and \(other.id) leads later")
   }
 
-  // An older leader with a valid lease is a violation even if no client reads from it.
+  // Checks that no leader of an earlier term still has a valid lease. Such a lease is a violation
+  // even if no client reads from that leader.
   private func checkOlderLeases(_ node: SimulatedNode, _ view: ObservedNodeState)
     throws(SimulationViolation)
   {

@@ -9,9 +9,9 @@ extension SimulatedNode {
     switch envelope.message {
     case .appendReply(.accepted(let durable)):
       let snapshot = process.storage.snapshot?.index ?? .zero
-      // An acknowledgment from an older term may have been queued behind a hard state write while a
-      // newer leader replaced the entry. In that case, require only that the entry was durable at
-      // some point.
+      // An acknowledgment can be delayed until a hard state write finishes, and a newer leader may
+      // replace the entry in the meantime. For an acknowledgment from an older term, therefore,
+      // require only that the entry was durable at some point.
       let isLate = envelope.term < process.view.term
       let log = process.storage.durable
       guard
@@ -24,11 +24,12 @@ extension SimulatedNode {
     case .voteReply(let reply) where reply.granted: try checkVote(envelope.term, for: envelope.to)
     case .voteRequest: try checkVote(envelope.term, for: id)
     case .repairReply(let reply):
-      // Skip the check if the node has had a leader in the reply's term or later. That leader may
-      // have sent a missing entry while the reply was queued behind a hard state write.
+      // Skip the check if the node has known a leader in the repair reply's term or later. While
+      // the reply was waiting for a hard state write to finish, that leader may have sent an entry
+      // that the reply lists as missing.
       guard process.truncationChecker.lastTermWithLeader < envelope.term else { return }
-      // Entries still on disk may be reported absent if they are being replaced, or were discarded
-      // because a majority lacked them (decision 25).
+      // A node may report an entry as missing although it is still on disk, in two cases: the entry
+      // is being overwritten, or the node discarded it because a majority lacked it (decision 25).
       let voided = process.truncationChecker.discardedFrom ?? LogIndex(.max)
       for position in reply.absent
       where position.index < voided && !isReplacing(position.index)

@@ -12,8 +12,8 @@ struct SimulatedClient {
     case read(key: UInt64)
     case write(key: UInt64, value: UInt64)
     case compareAndSet(key: UInt64, old: UInt64?, new: UInt64)
-    /// The first half of a list-append transaction, which reads all lists. The append is
-    /// conditional on this read.
+    /// The first request of a list-append transaction. It reads all lists, and the second request
+    /// appends only if the lists have not changed since.
     case readLists(read: UInt64, append: UInt64, value: UInt64)
     case append(read: [UInt64], to: UInt64, value: UInt64, from: UInt64)
     /// An arbitrary store operation. `value` identifies the value it writes, if any.
@@ -46,7 +46,7 @@ struct SimulatedClient {
   let usesRanges: Bool
   /// Whether the client uses leases, locks and idempotent writes.
   let usesCoordination: Bool
-  var coordination = ClientCoordinationState()
+  var coordination = ClientLeaseAndLockState()
   let usesLeaseReads: Bool
   /// The session TTL in milliseconds. Some clients use TTLs short enough to expire during clock
   /// jumps or outages.
@@ -59,7 +59,8 @@ struct SimulatedClient {
   /// The target node's term and the time the attempt reached it. Nil if that node was not the
   /// leader.
   var arrivalAtLeader: (term: Term, at: Instant)?
-  /// Whether this is a liveness probe, which contacts only the node in `leaderHint`.
+  /// Whether the simulator uses this client to check that the cluster makes progress. Such a client
+  /// contacts only the node in `leaderHint`.
   var isProbe = false
   /// The node that the current attempt was sent to.
   var target: Int?

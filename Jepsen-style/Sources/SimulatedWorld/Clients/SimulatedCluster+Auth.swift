@@ -4,8 +4,9 @@ internal import Determinism
 internal import Faults
 internal import RaftTypes
 
-// In runs with authentication, the first client is root and changes the other users' permissions
-// under load. The reference store verifies every decision.
+// In simulations with authentication, the first client acts as root and changes the other users'
+// permissions under load. Every decision to allow or deny a request is checked against the
+// reference model of the store.
 extension SimulatedCluster {
   /// The client's identity, or nil if the run has no authentication.
   func caller(of client: Int) -> Caller? {

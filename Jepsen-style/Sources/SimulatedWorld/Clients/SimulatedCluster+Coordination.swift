@@ -14,7 +14,8 @@ internal import Replica
 extension SimulatedCluster {
   func nextCoordinationOperation(_ index: Int) -> SimulatedClient.OperationKind {
     if let next = clients[index].coordination.next.take() { return .lock(next) }
-    // Abandon any interrupted lock acquisition. Its queue entry expires with its lease.
+    // Abandon any interrupted lock acquisition. The client's entry in the lock's wait queue is
+    // deleted when its lease expires.
     clients[index].coordination.request = nil
     switch clientRandom.below(16) {
     case 0...2: return nextLeaseOperation(index)
@@ -70,7 +71,8 @@ extension SimulatedCluster {
   }
 
   private func nextOutcomeQuery(_ index: Int) -> SimulatedClient.OperationKind {
-    // Half of the queries are for a write that has not been sent yet, and may be sent afterwards.
+    // Half of the time, query the outcome of an idempotent write that has not been sent yet. The
+    // client may still send that write afterwards.
     if clients[index].coordination.idempotentWrites.isEmpty || clientRandom.chance(1, in: 2) {
       _ = nextIdempotentWrite(index)
     }
@@ -129,7 +131,7 @@ extension SimulatedCluster {
     if case .range = reply.body, case .awaitChange(let query, let after) = sentRequest {
       try checkAwaited(query, after, reply.stamp)
     }
-    var step: LockAcquisition.Step?
+    var step: LockAcquisition.NextAction?
     step = clients[index].coordination.request?.handle(reply.body)
     switch step {
     case .submit(let request), .wait(let request): clients[index].coordination.next = request
@@ -226,7 +228,8 @@ extension SimulatedCluster {
     }
   }
 
-  /// Checks that the leases expired by newly committed entries did not expire early.
+  /// Checks each lease that the newly committed entries have ended, to verify that it lasted for
+  /// its full TTL.
   func checkExpired() throws(SimulationViolation) {
     for lease in oracle.responseChecker.takeExpired() {
       statistics.leasesEnded += 1

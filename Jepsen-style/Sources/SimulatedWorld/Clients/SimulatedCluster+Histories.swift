@@ -52,7 +52,8 @@ extension SimulatedCluster {
     case .read, .write, .compareAndSet:
       registers.complete(process, outcome, result, at: now.nanoseconds)
     case .readLists:
-      // The append half of the transaction was never sent.
+      // Record the list-append transaction as failed, because it ended during its read and the
+      // append was never sent.
       lists.complete(process, .failed, nil, at: now.nanoseconds)
     case .append: lists.complete(process, outcome, result, at: now.nanoseconds)
     }

@@ -121,7 +121,8 @@ extension SimulatedCluster {
     guard !revision.isPart else { return }
     var expected = oracle.responseChecker.store.events(of: number, for: watchers[index].query)
     if number <= oracle.responseChecker.store.compacted {
-      // Previous values may be unavailable at a compacted revision, so ignore them.
+      // Compare the events without the keys' previous values, because compaction may already have
+      // removed those values.
       expected = expected.map { KeyEvent($0.kind) }
       watchers[index].partialEvents = watchers[index].partialEvents.map { KeyEvent($0.kind) }
     }

@@ -24,7 +24,8 @@ struct SimulatedWatcher {
   /// The start revision requested on the current connection.
   var requestedRevision: UInt64?
   var hasStarted = false
-  /// The events received so far of a revision that is split across responses.
+  /// When one revision's events are split across several responses, this holds the events received
+  /// so far.
   var partialEvents: [KeyEvent] = []
 
   init(_ index: Int, _ random: inout SeededRandom) {

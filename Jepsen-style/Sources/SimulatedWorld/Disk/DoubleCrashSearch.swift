@@ -3,8 +3,9 @@ internal import Determinism
 internal import RaftTypes
 internal import WriteAheadLog
 
-/// Crashes the write-ahead log at every possible step, then restarts it, appends and cuts the power
-/// (pitfall 52).
+/// Tests the write-ahead log against a process crash followed by a power loss (pitfall 52). For
+/// each disk operation in turn, it crashes the process at that operation, reopens the log, appends
+/// entries and cuts the power.
 ///
 /// Everything synced after the restart must survive, even if the first crash left directory entries
 /// unsynced. Only about one full simulation in a thousand hits this sequence.
@@ -28,10 +29,10 @@ public enum DoubleCrashSearch {
   /// The number of random power loss outcomes to try for each crash point.
   private static let seedsPerStep: UInt64 = 16
 
-  /// Runs one scenario, with the first crash at disk operation `step`. Returns false if the
-  /// workload finishes before that step.
-  /// - Parameter compacts: Whether to remove old files after the restart, which also syncs some
-  ///   directories.
+  /// Runs one scenario, with the first crash at disk operation number `step`. Returns false if the
+  /// workload finishes before that operation.
+  /// - Parameter compacts: Whether to remove old files after the restart. Removing them also syncs
+  ///   some directories.
   private static func runScenario(
     _ step: Int, compacts: Bool, _ random: inout SeededRandom
   ) throws(SimulationViolation) -> Bool {

@@ -30,7 +30,8 @@ struct RecoverableDiskContents {
 
   init(_ disk: SimulatedDisk) {
     disk.whileUp {
-      // Inspection fails on a disk with no identity file, which counts as empty.
+      // Ignore errors. Inspection fails if the disk has no identity file, and such a disk is
+      // treated as empty.
       try? LogInspection(disk).run { note($0) }
     }
   }
@@ -71,7 +72,7 @@ struct RecoverableDiskContents {
     return found
   }
 
-  private mutating func note(_ finding: LogFinding) {
+  private mutating func note(_ finding: LogInspectionResult) {
     switch finding {
     case .snapshot(let snapshot): snapshots.append(snapshot.descriptor.position)
     case .segment(let segment):

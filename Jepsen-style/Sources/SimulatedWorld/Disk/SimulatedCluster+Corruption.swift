@@ -2,9 +2,9 @@ internal import Determinism
 internal import Faults
 internal import RaftTypes
 
-// Corrupts sectors within the fault model: anything that may have been acknowledged stays intact on
-// another disk, and only one copy of mirrored metadata is damaged. Quoin does not claim to survive
-// more.
+// Corrupts disk sectors, but only in ways that Quoin is designed to survive. Data that may have
+// been acknowledged always stays intact on another disk. If metadata is stored twice on a disk,
+// only one copy is damaged.
 extension SimulatedCluster {
   private struct SectorLocation: Hashable {
     let path: String
@@ -32,8 +32,8 @@ extension SimulatedCluster {
     let contents = RecoverableDiskContents(node.disk)
     let others = reliableDisks(besides: node)
     var locations = corruptibleLogSectors(node, contents, others)
-    // Corrupt mirrored metadata files and snapshots only at startup. On a running node, a later
-    // torn write could destroy the remaining copy too.
+    // Corrupt snapshots, and metadata files that store two copies, only at startup. On a running
+    // node, a later torn write could destroy the remaining copy too.
     if isStarting {
       locations +=
         corruptibleMirroredSectors(node) + corruptibleSnapshotSectors(node, contents, others)
@@ -103,8 +103,9 @@ extension SimulatedCluster {
     }
   }
 
-  // Returns the newest snapshot's sectors if they are safe to corrupt: an older snapshot plus the
-  // log can rebuild the state, and a peer has it too.
+  // Returns the newest snapshot's sectors if they are safe to corrupt. The node must be able to
+  // rebuild its state from an older snapshot and the log, and a peer must have a snapshot that is
+  // at least as recent.
   private func corruptibleSnapshotSectors(
     _ node: SimulatedNode, _ contents: RecoverableDiskContents,
     _ others: [(node: SimulatedNode, survey: RecoverableDiskContents)]
@@ -120,7 +121,7 @@ extension SimulatedCluster {
     }
   }
 
-  // Whether mirrored data in this sector would still have an intact copy.
+  // Whether metadata that is stored twice would keep one intact copy if this sector were corrupted.
   private func leavesOtherCopyIntact(
     _ location: SectorLocation, _ inode: SimulatedInode, _ contents: RecoverableDiskContents,
     _ lost: Set<SectorLocation>

@@ -41,8 +41,8 @@ final class SimulatedDisk: FileSystem {
   private(set) var isDown = false
   /// Whether syncs report success without persisting anything.
   var ignoresSyncs = false
-  /// Makes syncs persist nothing without recording that they were ignored. Used to test that the
-  /// simulator's checks detect the resulting data loss.
+  /// Like `ignoresSyncs`, but the simulator is not told that syncs were ignored. Used to test that
+  /// the simulator's checks detect the resulting data loss.
   var ignoresSyncsUntracked = false
   /// Makes the next sync fail once.
   var failsNextSync = false
@@ -215,8 +215,9 @@ final class SimulatedDisk: FileSystem {
     let crashes = try step()
     inode.resize(to: inode.content.count / 2)
     try finish(crashes)
-    // Sync the inode directly. `SimulatedFile.sync` could use up an injected sync failure, which is
-    // meant to stop the node but would not do so here.
+    // Sync the inode directly instead of calling `SimulatedFile.sync`, which could consume a
+    // pending injected sync failure. That failure is meant to stop the node, and an error in this
+    // method would not.
     try finish(try step())
     if !ignoresSyncs, !ignoresSyncsUntracked { inode.sync() }
   }

@@ -176,8 +176,9 @@ final class SimulatedInode {
       let bounds = sectorIndex * Self.sector..<min((sectorIndex + 1) * Self.sector, content.count)
       previousContents[sectorIndex] = Array(content[bounds])
       unreadable.remove(sectorIndex)
-      // Treat a corrupt sector as repaired once its first byte is overwritten, because mirrored
-      // metadata starts at a sector boundary and is always written in full.
+      // Treat a corrupt sector as repaired once its first byte is overwritten. This is enough
+      // because each redundant copy of metadata starts at a sector boundary and is always written
+      // in full.
       if range.contains(bounds.lowerBound) { corruptSectors.remove(sectorIndex) }
     }
   }

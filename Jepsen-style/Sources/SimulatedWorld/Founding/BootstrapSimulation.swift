@@ -9,9 +9,10 @@ internal import WriteAheadLog
 /// disks, under crashes, power loss, wiped volumes, partitions, failed probes and arbitrary message
 /// delays.
 ///
-/// Only the Raft rules that bootstrap relies on are modeled: a member admits a node whose disk is
-/// listed in the membership, only members with a log vote, and a quorum replicates the log to all
-/// founding nodes.
+/// Only the Raft rules that bootstrap relies on are modeled:
+/// - A member accepts a node only if the membership lists that node's disk ID.
+/// - Only members that have a log can vote.
+/// - A quorum replicates the log to all initial members.
 struct BootstrapSimulation {
   /// An invariant violation, with the seed that reproduces it.
   struct InvariantError: Error {
@@ -29,8 +30,8 @@ struct BootstrapSimulation {
   private struct SimulatedHost {
     let disk = SimulatedDisk()
     var process = ProcessState.down
-    /// Incremented when the node restarts or commits to a bootstrap proposal. Both close its
-    /// connections, so admissions sent earlier are dropped.
+    /// Incremented when the node restarts or commits to a bootstrap proposal. Both events close the
+    /// node's connections, so any in-flight message that admits it to the cluster is dropped.
     var run = 0
     var poll = 0
     var partitionSide = false
@@ -53,8 +54,8 @@ struct BootstrapSimulation {
   private let endpoints: [MemberEndpoints]
   private var machines: [SimulatedHost]
   private var network: [Message] = []
-  /// For each proposed cluster, the disk incarnation that its membership lists for each founding
-  /// node.
+  /// For each proposed cluster, the disk ID (incarnation) that the proposal lists for each initial
+  /// member.
   private var trusted: [ClusterID: [DiskIncarnation]] = [:]
   private var commitments: [ClusterID: Set<DiskIncarnation>] = [:]
   private(set) var wipes = 0
@@ -71,7 +72,8 @@ struct BootstrapSimulation {
     machines = endpoints.map { _ in SimulatedHost() }
   }
 
-  /// Runs with faults, then without, and checks that all founders end up in one cluster.
+  /// Runs first with faults and then without, and checks that all initial members end up in the
+  /// same cluster.
   mutating func run() throws(InvariantError) {
     let rarity = 10 + random.below(150)
     for _ in 0..<random.below(1500) {
@@ -88,8 +90,8 @@ struct BootstrapSimulation {
     throw InvariantError(seed: seed, reason: "no cluster was founded")
   }
 
-  /// Whether all founders can vote, or a majority of disks is lost and only manual recovery can
-  /// help.
+  /// Whether bootstrap has reached a final state. Either all initial members can vote, or a
+  /// majority of disks is lost and only manual recovery can help.
   private var isSettled: Bool {
     guard let cluster = machines.indices.compactMap(cluster).first else { return false }
     let left = machines.indices.count { diskIncarnation($0) == trusted[cluster]?[$0] }
@@ -141,7 +143,7 @@ struct BootstrapSimulation {
       let openResult = try WriteAheadLog.open(
         disk, Self.options, renewal: DiskIncarnation(random.next()))
       if case .opened(_, let recovery) = openResult {
-        try FoundingFile.remove(from: disk)
+        try BootstrapStateFile.remove(from: disk)
         machines[index].process = .member(recovery.identity.cluster)
         return
       }
@@ -270,7 +272,7 @@ struct BootstrapSimulation {
     let disk = machines[index].disk
     return identity(index)?.incarnation
       ?? disk.whileUp {
-        try? FoundingFile.read(disk).map(ClusterBootstrapState.init(decoding:))?.disk
+        try? BootstrapStateFile.read(disk).map(ClusterBootstrapState.init(decoding:))?.disk
       }
   }
 }

@@ -72,14 +72,16 @@ extension SimulatedCluster {
       return redial(from, to)
     }
     guard !rejects(to, from) else { return redial(from, to) }
-    // The handshake reports the peer's disk incarnation and supported feature level.
+    // Simulate the connection handshake, which reports the peer's disk ID (incarnation) and the
+    // highest feature level that it supports.
     enqueue(.peerDisk(nodes[to].id, nodes[to].incarnation), to: nodes[from])
     let level = min(nodes[from].supportedLevel, nodes[to].supportedLevel)
     enqueue(.peerLevel(nodes[to].id, level), to: nodes[from])
     if rejects(from, to) { redial(from, to) } else { network[from, to].isUp = true }
   }
 
-  /// Applies a new peer set, closing connections to peers with an untrusted disk incarnation.
+  /// Applies a new peer set, and closes the connection to any peer whose disk ID (incarnation)
+  /// differs from the one in the membership.
   func setPeers(_ peers: PeerSet, of node: SimulatedNode, _ process: NodeProcess) {
     process.peers = peers
     for peer in nodes where peer !== node && rejects(node.nodeIndex, peer.nodeIndex) {
@@ -88,9 +90,10 @@ extension SimulatedCluster {
     }
   }
 
-  // Whether a node rejects a peer for having the wrong disk incarnation. A node with an older
-  // configuration than the peer accepts it, so that it can catch up. Non-members are accepted too,
-  // which is harsher than production.
+  // Whether a node rejects a peer because the peer's disk ID (incarnation) differs from the one in
+  // the membership. If the node's configuration is older than the peer's, the node accepts the peer
+  // in order to catch up. Unlike in production, non-members are also accepted, which makes the test
+  // more demanding.
   private func rejects(_ nodeIndex: Int, _ other: Int) -> Bool {
     guard let own = nodes[nodeIndex].process?.peers else { return false }
     // Reject a peer whose binary does not support the cluster's feature level.

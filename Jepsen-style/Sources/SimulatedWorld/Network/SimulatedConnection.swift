@@ -9,12 +9,13 @@ struct SimulatedConnection {
   var isPartitioned = false
   /// The time until which outgoing traffic is held.
   var stalledUntil: Instant?
-  /// Forwarded calls queued while the connection is stalled. They are reported as unsent if it
-  /// breaks.
+  /// Forwarded client requests that are queued while the connection is stalled. If the connection
+  /// breaks, they are reported as unsent.
   var waiting: [PeerFrame] = []
   /// The arrival time of the last in-order frame.
   var lastArrival = Instant(nanoseconds: 0)
-  /// Whether a disconnect is already scheduled because a call was lost.
+  /// Whether a disconnect is already scheduled. The simulator breaks a connection when it loses a
+  /// forwarded client request.
   var isBreaking = false
 }
 

@@ -13,7 +13,8 @@ struct SimulatedNetwork {
     case queued
     /// There is no connection, so the send fails immediately.
     case notConnected
-    /// The frame is lost on a stream, which breaks at the given time.
+    /// The frame is lost. It required reliable delivery, so the connection breaks at the given
+    /// time.
     case breaks(Instant)
   }
 

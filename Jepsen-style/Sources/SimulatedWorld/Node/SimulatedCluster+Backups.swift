@@ -12,10 +12,12 @@ struct DataDirectoryBackup {
   let hardState: HardState
 }
 
-// Simulates an operator restoring an old data directory. That loses acknowledged entries and votes,
-// which Raft cannot survive in general. It is therefore only done when the other voters form a
-// majority, have everything that the node acknowledged, and no node can still win a term in which
-// it may have voted.
+// Simulates an operator restoring an old data directory. The node loses acknowledged entries and
+// votes, which Raft cannot survive in general. The simulator therefore restores a directory only if
+// all of these conditions hold:
+// - The other voters form a majority.
+// - They have every entry that the restored node acknowledged.
+// - No candidate can still win a term in which the restored node may have voted.
 extension SimulatedCluster {
   /// Occasionally copies the node's data directory at startup.
   func takeBackup(of node: SimulatedNode) {
@@ -56,8 +58,9 @@ extension SimulatedCluster {
     return nodes.allSatisfy { other in
       if other === node { return true }
       guard membership.isVoter(other.id) else {
-        // Do not roll back while a removed node still considers itself a voter. It could form a
-        // majority with a node restored to a state from before the removal.
+        // Do not restore the backup while a removed node still considers itself a voter. If the
+        // backup predates the removal, the removed node and the restored node could form a majority
+        // of the old configuration.
         guard !other.considersItselfVoter else { return false }
         return other.hardState.term >= core.term || !other.hasKnownMembers
       }
@@ -68,8 +71,8 @@ extension SimulatedCluster {
 }
 
 extension SimulatedNode {
-  /// Whether the node's own configuration lists it as a voter. Assumed true for a node that is
-  /// down, if it ever had a configuration.
+  /// Whether the node's own configuration lists it as a voter. A stopped node is assumed to be a
+  /// voter if it has ever had a configuration.
   fileprivate var considersItselfVoter: Bool {
     guard let core = process?.replica.state.core else { return hasKnownMembers }
     return [core.membership, core.configurations.at(core.commit)].contains {

@@ -4,33 +4,38 @@ internal import RaftCore
 internal import RaftTypes
 internal import WriteAheadLog
 
-// Disk replacement, and disks that ignore syncs.
+// Simulates disk replacement, and disks that ignore syncs.
 //
-// Raft cannot survive a disk that silently loses synced data: a lost vote could elect two leaders,
-// and lost entries could elect a leader without them. Recovery from such a disk only has to succeed
-// or fail with a specific error, after which the simulated operator replaces the disk. The node
-// counts as failed from when it may ignore syncs until the cluster trusts its new disk.
+// Raft cannot survive a disk that silently loses synced data. A lost vote could lead to two
+// leaders, and lost entries could let a node that lacks them become leader. The simulator therefore
+// requires only that recovery from such a disk either succeeds or fails with a specific error. The
+// simulated operator then replaces the disk. The node counts as failed from the time its disk may
+// start ignoring syncs until the membership lists its new disk.
 extension SimulatedCluster {
-  /// Whether the disk may have ignored syncs, or is new and not yet trusted by the cluster.
+  /// Whether the node's disk may have ignored syncs, or is a replacement that the cluster
+  /// membership does not list yet.
   func hasUnreliableDisk(_ node: SimulatedNode) -> Bool {
     node.disk.ignoresSyncs || node.mustReplaceDisk || node.disk.hasIgnoredSync
       || hasUntrustedIncarnation(node)
   }
 
-  /// Whether any configuration that may be in effect expects a different disk for this voter.
+  /// Whether some possibly active Raft configuration lists this voter with a disk ID (incarnation)
+  /// other than its current one.
   private func hasUntrustedIncarnation(_ node: SimulatedNode) -> Bool {
     possibleMemberships().contains { membership in
       membership.isVoter(node.id) && !trusts(membership, node)
     }
   }
 
-  /// Whether the membership lists this node's disk incarnation, and the disk was not rolled back.
+  /// Whether the membership lists this node's current disk ID (incarnation), and the disk has not
+  /// been restored from an older backup.
   func trusts(_ membership: Membership, _ node: SimulatedNode) -> Bool {
     membership.members[node.id]?.incarnation == node.incarnation && !node.isRolledBack
   }
 
-  /// Whether losing this disk is safe: the others form a quorum in every possible configuration and
-  /// hold everything that may have been acknowledged.
+  /// Whether the cluster can safely lose this node's disk. The other nodes must form a quorum in
+  /// every configuration that may be in effect, and must hold every entry that may have been
+  /// acknowledged.
   func canLoseDisk(_ node: SimulatedNode) -> Bool {
     let others = reliableDisks(besides: node)
     guard isQuorum(others) else { return false }
@@ -41,7 +46,8 @@ extension SimulatedCluster {
       return false
     }
     return own.intactPositions.allSatisfy { position in
-      // An uncommitted entry may be lost, unless a peer needs it to repair a corrupt copy.
+      // Losing an uncommitted entry is acceptable, unless a peer needs the entry to repair its own
+      // corrupt copy.
       let isCommitted = position.index <= oracle.lastCommitted
       let isCorrupt = others.contains { $0.survey.isCorrupt(position.index) }
       return others.contains { isDurable($0.node, $0.survey, position) }
@@ -49,8 +55,8 @@ extension SimulatedCluster {
     }
   }
 
-  /// The contents of the reliable disks of all other nodes that are members and will remain so.
-  /// Removed nodes cannot serve repairs.
+  /// Returns the disk contents of the other members whose disks are reliable. Members that may soon
+  /// be removed are excluded, because a removed node cannot supply entries for log repair.
   func reliableDisks(besides node: SimulatedNode) -> [(
     node: SimulatedNode, survey: RecoverableDiskContents
   )] {
@@ -62,15 +68,15 @@ extension SimulatedCluster {
     .map { ($0, RecoverableDiskContents($0.disk)) }
   }
 
-  /// Whether these disks form a quorum in every possible configuration. A node that has lost its
-  /// only configuration entry cannot vote.
+  /// Whether the nodes with these disks form a quorum in every configuration that may be in effect.
+  /// A node that has lost its only configuration entry cannot vote, so it is not counted.
   func isQuorum(_ disks: [(node: SimulatedNode, survey: RecoverableDiskContents)]) -> Bool {
     let able = disks.filter(\.survey.hasMembership).map(\.node)
     return possibleMemberships().allSatisfy { isQuorum(able, of: $0) }
   }
 
-  /// Gives the node an empty disk with a new incarnation, which is untrusted until the leader
-  /// admits it.
+  /// Gives the node an empty disk with a new disk ID (incarnation). Peers do not trust the disk
+  /// until the leader records that ID in the membership.
   func replaceDisk(_ node: SimulatedNode) throws(SimulationViolation) {
     note(
       "\(node.id)", "gets an empty disk; \(describeVoters(possibleMemberships())) can do without")
@@ -83,8 +89,8 @@ extension SimulatedCluster {
     try format(node, genesis: nil)
   }
 
-  /// Restarts a node that has detected that its data directory was rolled back. As in production,
-  /// the node gets a new disk incarnation (decision 20).
+  /// Restarts a node that has detected that its data directory was replaced with an older copy. As
+  /// in production, the node gets a new disk ID (docs/decisions/0020-disk-incarnations.md).
   func resetRolledBackDisk(_ node: SimulatedNode, _ copy: RolledBackDisk)
     throws(SimulationViolation)
   {
@@ -101,12 +107,13 @@ extension SimulatedCluster {
       return schedule(.start(node.nodeIndex), in: .milliseconds(200))
     }
     node.resetDurableState()
-    // A temporary incarnation that no peer trusts. The next start assigns the permanent one.
+    // Assign a temporary disk ID (incarnation) that no peer accepts. The node gets its permanent ID
+    // when it next starts.
     node.incarnation = newIncarnation()
     schedule(.start(node.nodeIndex), in: .milliseconds(10))
   }
 
-  /// Returns an unused disk incarnation.
+  /// Returns a disk ID (incarnation) that has not been used in this simulation.
   func newIncarnation() -> DiskIncarnation {
     incarnations += 1
     return DiskIncarnation(incarnations)
@@ -124,8 +131,8 @@ extension SimulatedCluster {
   }
 
   /// Applies power loss, corruption or replacement to a disk before its log is reopened.
-  /// - Returns: False if the start must wait, because the disk needs replacing but the cluster
-  ///   cannot lose it yet.
+  /// - Returns: False if the node must not start yet, because its disk needs replacing and the
+  ///   cluster cannot yet afford to lose that disk's data.
   func prepareDisk(_ node: SimulatedNode) throws(SimulationViolation) -> Bool {
     let lostSyncedData = node.lostPower && node.disk.hasIgnoredSync
     if node.lostPower {

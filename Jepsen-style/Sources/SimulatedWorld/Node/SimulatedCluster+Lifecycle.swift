@@ -31,7 +31,7 @@ extension SimulatedCluster {
         seed: diskRandom.next(), at: node.clock.local(now)),
       SimulatedStorageWorker(log, hardState: node.hardState, durable: DurableLogTracker(recovery)),
       SimulatedSnapshotWorker(node.disk, chunkBytes: parameters.chunkBytes),
-      SimulatedServiceEnvironment(of: node, in: self))
+      SimulatedAPIServiceHost(of: node, in: self))
     process.damagedSnapshots = recovery.damaged.map(\.index)
     process.servedBeforeStart = node.served
     node.process = process
@@ -122,8 +122,8 @@ extension SimulatedCluster {
     settings.limits.minShutdownSnapshotBytes = 1 << 10
     settings.limits.minSnapshotEntries = parameters.markEntries
     settings.limits.chunkBytes = parameters.chunkBytes
-    // In some runs, use a tiny per-step work budget, to exercise deferred application of entries
-    // and the evaluation of transactions off the event loop.
+    // In some simulations, let the replica do very little work per event-loop iteration. This
+    // forces it to postpone applying entries and to evaluate transactions off the event loop.
     if parameters.tailBytes == 0 { settings.limits.workPerStep = 3 }
     return settings
   }
@@ -139,8 +139,8 @@ extension SimulatedCluster {
     note("\(node.id)", "dies: \(crashKind)")
     // In-flight jobs run until the disk crashes. Their results are discarded.
     if let job = process.spareSegmentJob, diskRandom.chance(1, in: 2) {
-      // Crash the disk within eight operations, so that the crash usually interrupts this job:
-      // preparing a spare log segment takes about six.
+      // Preparing a spare log segment takes about six disk operations. Crash the disk within the
+      // next eight, so that the crash usually interrupts the preparation.
       node.disk.crash(after: Int(diskRandom.below(8)))
       try? job.carryOut(on: node.disk)
     }
@@ -153,8 +153,8 @@ extension SimulatedCluster {
     removeProcess(node, crashKind)
   }
 
-  // Runs the exiting process's in-flight storage batch. Its writes may become durable although the
-  // replica is never notified.
+  // Completes the storage writes that were in progress when the process exited. They may become
+  // durable although the replica is never notified.
   private func finishStorage(_ node: SimulatedNode, _ process: NodeProcess) {
     if process.storage.isBusy {
       _ = process.storage.complete()
@@ -172,7 +172,8 @@ extension SimulatedCluster {
 
   /// Cleans up after a process exits: releases its addresses and closes its connections.
   func removeProcess(_ node: SimulatedNode, _ crashKind: CrashKind = .process) {
-    node.lastConfiguration = node.process.flatMap(IndexedMembership.init) ?? node.lastConfiguration
+    node.lastConfiguration =
+      node.process.flatMap(MembershipAtLogIndex.init) ?? node.lastConfiguration
     node.process = nil
     node.unresponsiveSince = node.unresponsiveSince ?? now
     node.runID += 1
@@ -202,8 +203,8 @@ extension SimulatedCluster {
     }
     node.disk.crash()
     removeProcess(node)
-    // Once fault injection has ended, schedule the restart here. The originally scheduled one may
-    // have been ignored because the node was still up but suspended.
+    // Once fault injection has ended, schedule another start of the node. The start that the fault
+    // scheduled has no effect if it came while the process was suspended and had not yet exited.
     if !isSafetyPhase, !node.isPermanentlyDown {
       schedule(.start(node.nodeIndex), in: settings.electionLeast)
     }

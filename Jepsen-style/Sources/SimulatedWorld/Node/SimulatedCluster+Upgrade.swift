@@ -11,7 +11,7 @@ internal import WriteAheadLog
 extension SimulatedCluster {
   var initialLevel: FeatureLevel { parameters.levels == .newest ? .newest : .first }
 
-  /// The entries that each founder's log starts with.
+  /// The log entries with which each initial cluster member starts.
   var initialEntries: [Entry] { WriteAheadLog<SimulatedDisk>.founding(genesis, initialLevel) }
 
   /// The interval between upgrade steps, chosen so that the upgrade ends around the middle of the
@@ -26,9 +26,9 @@ extension SimulatedCluster {
     guard
       let old = nodes.first(where: { $0.supportedLevel < .newest && $0.nextSupportedLevel == nil })
     else {
-      // Request the new feature level on every step, because the leader rejects it while any node
-      // is down or runs the old binary. A leader on the old binary does not support the request at
-      // all.
+      // Ask to raise the cluster's feature level at every step of the upgrade, because the leader
+      // rejects the request while any node is down or runs the old binary. Do not ask a leader that
+      // runs the old binary, which does not know this request.
       if let leader, leader.supportedLevel == .newest {
         _ = sendOperatorRequest(leader, .raiseLevel(to: nil))
       }
@@ -45,7 +45,7 @@ extension SimulatedCluster {
     schedule(.start(old.nodeIndex), in: settings.electionMost * 3)
   }
 
-  /// Checks that a node's binary supports the feature level that has taken effect on it.
+  /// Checks that a node never activates a cluster feature level that its binary does not support.
   func checkLevel(_ level: FeatureLevel, at node: SimulatedNode) throws(SimulationViolation) {
     guard level <= node.supportedLevel else {
       throw SimulationViolation(

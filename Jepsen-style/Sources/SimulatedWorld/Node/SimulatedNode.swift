@@ -38,7 +38,8 @@ final class SimulatedNode {
   /// The highest index acknowledged to each term's leader, across restarts.
   var acknowledged = SortedMap<Term, LogIndex>()
   var contacts = PeerContactTracker()
-  /// Maps the ID of each forwarded call to the process run that used it.
+  /// For each ID of a client request forwarded to the leader, the `runID` of the process that used
+  /// the ID.
   var forwarded: [UInt64: Int] = [:]
   /// The highest applied index exposed to clients, across restarts and disk replacements.
   var served = LogIndex.zero
@@ -51,11 +52,11 @@ final class SimulatedNode {
   var pendingCorruption: [SectorCorruption] = []
   /// Whether the disk lost synced data, and so must be replaced with an empty one.
   var mustReplaceDisk = false
-  /// The last log position before an older data directory was restored. Nil if there was no such
-  /// rollback, or the disk has since been given a new incarnation.
+  /// Where the log ended before the data directory was restored from an older backup. Nil if no
+  /// backup was restored, or if the disk has since been given a new ID (incarnation).
   private(set) var logEndBeforeRollback: LogPosition?
   /// The configuration in effect when the process last exited.
-  var lastConfiguration: IndexedMembership?
+  var lastConfiguration: MembershipAtLogIndex?
   /// The highest feature level that the node's binary supports. An upgrade takes effect at the next
   /// start.
   var supportedLevel = FeatureLevel.newest
@@ -73,7 +74,8 @@ final class SimulatedNode {
 
   var isUp: Bool { process != nil }
 
-  /// Whether the disk lacks entries that it once synced, but still has the same incarnation.
+  /// Whether restoring a backup has removed entries that were once synced, while the disk still has
+  /// the same ID (incarnation).
   var isRolledBack: Bool {
     guard let logEndBeforeRollback else { return false }
     return (process?.storage.synced ?? synced) < logEndBeforeRollback
@@ -81,13 +83,15 @@ final class SimulatedNode {
 
   var logEnd: LogPosition { process?.view.last ?? .origin }
 
-  /// Whether the synced entry at this index may be overwritten after a crash.
+  /// Whether a pending or interrupted write overwrites the entry at `index`. If so, the entry may
+  /// not survive a crash even though it was synced.
   func isReplacing(_ index: LogIndex) -> Bool {
     let first = min(replacedFrom ?? LogIndex(.max), process?.storage.replacing ?? LogIndex(.max))
     return first <= index
   }
 
-  /// Clears the durability expectations after the disk is replaced.
+  /// Forgets which data the simulator expects to find on this node's disk. Called after the disk is
+  /// replaced.
   func resetDurableState() {
     synced = .origin
     replacedFrom = nil
@@ -96,7 +100,8 @@ final class SimulatedNode {
     logEndBeforeRollback = nil
   }
 
-  /// Resets the durability expectations to those of a restored backup.
+  /// Records that `backup` was restored, so that the simulator expects the disk to hold only the
+  /// data that was durable when the backup was taken.
   func rollBack(to backup: DataDirectoryBackup, from logEnd: LogPosition) {
     logEndBeforeRollback = max(logEnd, logEndBeforeRollback ?? logEnd)
     synced = backup.synced
@@ -120,7 +125,8 @@ final class SimulatedNode {
     return replacedFrom <= synced.index && last.index >= replacedFrom.previous
   }
 
-  /// Records the recovered state as the new durable baseline.
+  /// Records the recovered log position and hard state as the data that must survive the next
+  /// crash.
   func recordRecovery(_ last: LogPosition, _ hardState: HardState) {
     synced = last
     replacedFrom = nil
@@ -133,18 +139,19 @@ final class NodeProcess {
   var replica: Replica
   let storage: SimulatedStorageWorker
   let snapshots: SimulatedSnapshotWorker
-  let services: SimulatedServiceEnvironment
-  /// The spare segment job running in the background, if any.
+  let services: SimulatedAPIServiceHost
+  /// The background job that is preparing a log segment file for future use, if any.
   var spareSegmentJob: SpareSegmentJob?
   var inputs: [ReplicaInput] = []
   var timerAt = Instant.distantFuture
-  /// When the timer last fired. `wakeupCount` counts repeats at that instant, to detect busy loops.
+  /// When the timer last fired. To detect busy loops, `wakeupCount` counts how often it has fired
+  /// at that same instant.
   var lastWakeup = Instant.distantFuture
   var wakeupCount = 0
   /// The replica's state after its last iteration.
   var view: ObservedNodeState
   /// The configuration in effect after the last iteration.
-  var configuration: IndexedMembership?
+  var configuration: MembershipAtLogIndex?
   /// The log indexes of snapshots found damaged at startup. The node may still use the membership
   /// recorded in them.
   var damagedSnapshots: [LogIndex] = []
@@ -157,7 +164,7 @@ final class NodeProcess {
 
   init(
     _ replica: Replica, _ storage: SimulatedStorageWorker, _ snapshots: SimulatedSnapshotWorker,
-    _ services: SimulatedServiceEnvironment
+    _ services: SimulatedAPIServiceHost
   ) {
     var replica = replica
     view = ObservedNodeState(&replica, nextDeadline: Instant(nanoseconds: 0))

@@ -21,7 +21,8 @@ final class SimulatedSnapshotWorker {
     transferWorker = SnapshotTransferWorker(disk, chunkBytes: chunkBytes)
   }
 
-  /// Queues a job. Returns its queue if the job starts immediately, or nil if that queue is busy.
+  /// Adds a job to the snapshot writing or transfer queue. Returns that queue if it was idle, so
+  /// that the job starts immediately. Returns nil if the job must wait.
   func submit(_ job: SnapshotJob) -> JobQueue? {
     switch job {
     case .write:

@@ -6,9 +6,9 @@ internal import WriteAheadLog
 /// Simulates a process's storage thread around the production log writer. Tasks that arrive during
 /// a sync are batched into the next one.
 final class SimulatedStorageWorker {
-  private var writer: StorageExecutor<SimulatedDisk>
-  private var queued: [StorageTask] = []
-  private var inProgress: [StorageTask] = []
+  private var writer: WALTaskExecutor<SimulatedDisk>
+  private var queued: [WALTask] = []
+  private var inProgress: [WALTask] = []
   private(set) var isBusy = false
   /// Log writes that were submitted but are not yet durable.
   private var writes: [LogWrite] = []
@@ -20,7 +20,7 @@ final class SimulatedStorageWorker {
   private(set) var durable: DurableLogTracker
 
   init(_ log: WriteAheadLog<SimulatedDisk>, hardState: HardState?, durable: DurableLogTracker) {
-    writer = StorageExecutor(log)
+    writer = WALTaskExecutor(log)
     self.durable = durable
     self.hardState = hardState
   }
@@ -33,8 +33,8 @@ final class SimulatedStorageWorker {
   /// The newest snapshot on the disk.
   var snapshot: LogPosition? { writer.snapshot }
 
-  /// The lowest index written since the last sync. From there, recovery may find old or new
-  /// entries.
+  /// The lowest log index written since the last sync. At and after this index, crash recovery may
+  /// find either the old or the new entries.
   var replacing: LogIndex? {
     // After an error, count the failed write too, because part of it may have reached the disk.
     let startedCount =
@@ -42,7 +42,7 @@ final class SimulatedStorageWorker {
     return writes.prefix(startedCount).map(\.change.first).min()
   }
 
-  func submit(_ task: StorageTask) { queued.append(task) }
+  func submit(_ task: WALTask) { queued.append(task) }
 
   /// Starts a batch of all queued tasks. Returns false if there is no work or a batch is in
   /// progress.
@@ -74,7 +74,8 @@ final class SimulatedStorageWorker {
     return responses
   }
 
-  /// A spare segment to prepare in the background, if one is needed.
+  /// Returns a background job that prepares a log segment file for future use, or nil if none is
+  /// needed.
   func nextSpareSegmentJob() -> SpareSegmentJob? { writer.nextSpareJob() }
 }
 

@@ -1,7 +1,7 @@
 internal import Determinism
 
-/// A priority queue of scheduled events, ordered by time and then by insertion. It is a binary heap
-/// of small keys that point to event slots.
+/// A priority queue of scheduled events, ordered by time and then by insertion. The binary heap
+/// holds only small keys, each of which refers to an event stored outside the heap.
 ///
 /// Times are rounded up to `granularity`, which models a busy event loop that handles its inputs in
 /// batches.

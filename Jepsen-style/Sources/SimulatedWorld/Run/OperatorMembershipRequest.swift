@@ -9,10 +9,11 @@ struct OperatorMembershipRequest {
   // How long after its timeout a request may still take effect. A call forwarded to the leader
   // cannot be canceled, and a network stall can delay it this long.
   private static let stallAllowance: TimeSpan = .seconds(5)
-  // The top bit distinguishes operator tags from client tags.
+  // A tag is the ID that matches a response to its request. Operator requests have the top bit set,
+  // to distinguish them from client requests.
   private static let firstTag: UInt64 = 1 << 63
 
-  /// The tag of operator requests other than membership changes.
+  /// The request ID (tag) shared by all operator requests other than membership changes.
   static let otherTag = UInt64.max
 
   let tag: UInt64
@@ -21,8 +22,9 @@ struct OperatorMembershipRequest {
   let requestedAt: Instant
   private(set) var until: Instant
 
-  /// Creates a record of a requested change.
-  /// - Parameter number: Forms the request's tag, so it must be unique within the run.
+  /// Creates a record of a requested membership change.
+  /// - Parameter number: The number from which the request ID (`tag`) is derived. It must be unique
+  ///   within the simulation.
   init(_ change: MembershipChange, number: Int, at now: Instant) {
     tag = Self.firstTag + UInt64(number)
     requestedAt = now

@@ -29,7 +29,8 @@ extension SimulatedCluster {
     note("!!", "\(statistics.faultsDrawn): \(fault)")
     switch fault {
     case .crash(let id, let crashKind, let span):
-      // Half of the crashes wait for a storage operation, where they do the most damage.
+      // Postpone half of the crashes until the node's next storage operation, when a crash does the
+      // most damage.
       if node(id).isUp, diskRandom.chance(1, in: 2) {
         node(id).pendingCrash = crashKind
       } else {
@@ -40,7 +41,8 @@ extension SimulatedCluster {
     case .restart(let id, let span):
       guard node(id).isUp else { return false }
       enqueue(.stop, to: node(id))
-      // Leave time for the leadership transfer. Starting a node that is still up has no effect.
+      // Delay the restart until the node has had time to transfer leadership and exit. A start
+      // event has no effect while the node is still running.
       schedule(.start(node(id).nodeIndex), in: settings.electionMost * 3 + span)
     case .cut(let paths):
       for path in paths { network[nodeIndex(path.from), nodeIndex(path.to)].isPartitioned = true }
@@ -58,8 +60,9 @@ extension SimulatedCluster {
     case .decay(let id, let corruption): self.corrupt(node(id), corruption)
     case .failWrite(let id): node(id).disk.failsNextWrite = true
     case .lie(let id, let span):
-      // Let a disk ignore syncs only if all others are reliable and its node is not about to be
-      // promoted. Otherwise two voters could lose synced data before the first loss is detected.
+      // Let this disk ignore syncs only if all other disks are reliable and the node is not a
+      // learner awaiting promotion. Otherwise two voters could lose synced data before the first
+      // loss is detected.
       guard !nodes.contains(where: hasUnreliableDisk), canLoseDisk(node(id)),
         !possibleMemberships().contains(where: { $0.isBecomingVoter(id) })
       else { return false }
@@ -92,9 +95,9 @@ extension SimulatedCluster {
     return true
   }
 
-  /// Checks that a leader that has been at its memory limit for over a second appends no puts.
-  /// Internal entries and deletes are allowed. The one-second grace period is for writes that were
-  /// accepted earlier but not yet appended.
+  /// Checks that a leader stops appending puts once it has been at its memory limit for one second.
+  /// It may still append internal entries and deletes. The one-second grace period is for writes
+  /// that were accepted earlier but not yet appended.
   func checkMemory(_ node: SimulatedNode, _ jobs: [StorageJob]) throws(SimulationViolation) {
     guard let process = node.process, let since = process.outOfMemorySince,
       since + .seconds(1) < now,

@@ -27,7 +27,7 @@ extension SimulatedCluster {
   }
 
   /// Records a status response, or the rejection of a membership change.
-  func handleOperatorResponse(_ response: TaggedReply) {
+  func handleOperatorResponse(_ response: OutboundClientReply) {
     if case .status(let status) = response.reply.body { lastStatus = status }
     guard case .failed(let error) = response.reply.body, error.outcome == .notApplied,
       let index = membershipRequests.firstIndex(where: { $0.tag == response.tag })

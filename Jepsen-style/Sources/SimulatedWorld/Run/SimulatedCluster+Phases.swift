@@ -8,8 +8,9 @@ internal import RaftCore
 internal import RaftTypes
 internal import Replica
 
-// A run has a safety phase, with clients and faults, and a liveness phase, in which only a random
-// quorum is healed and must make progress.
+// A simulation has two phases. In the safety phase, clients send requests while faults are
+// injected. In the liveness phase, faults are healed on a random quorum of nodes only, and that
+// quorum must make progress.
 extension SimulatedCluster {
   func runSafetyPhase() throws(SimulationViolation) {
     try run(until: now + parameters.safety)
@@ -17,8 +18,9 @@ extension SimulatedCluster {
     safetyEnded = now
   }
 
-  /// Checks that a healed quorum elects a leader, commits a write and converges, each without
-  /// stalling for ten election timeouts. Then checks the client histories.
+  /// Heals a quorum of nodes and checks that it elects a leader, commits a write and converges.
+  /// None of these stages may go ten election timeouts without progress. Then checks the client
+  /// histories.
   func runLivenessPhase() throws(SimulationViolation) {
     var quorum = try healQuorum()
     if !canElect(quorum) {
@@ -79,8 +81,8 @@ extension SimulatedCluster {
     }
   }
 
-  /// Adds a probe client, which contacts only the node that it is pointed at, and returns its
-  /// index.
+  /// Adds a client for the simulator's own liveness checks and returns its index. This client
+  /// contacts only the node in its `leaderHint`.
   func makeProbe() -> Int {
     let probe = clients.count
     clients.append(SimulatedClient(probe, parameters, &clientRandom))
@@ -104,8 +106,9 @@ extension SimulatedCluster {
         + quorum.map { "\n  " + describe($0) }.joined())
   }
 
-  // Retries while logs grow or entries are applied, since catching up can be slow. Fails after ten
-  // election timeouts without progress.
+  // Repeats `attempt` until it succeeds, for as long as the nodes keep appending or applying
+  // entries, because catching up can be slow. Returns false after ten election timeouts without
+  // progress.
   func succeeds(
     among quorum: [SimulatedNode],
     _ attempt: ([SimulatedNode], Instant) throws(SimulationViolation) -> Bool
@@ -127,8 +130,9 @@ extension SimulatedCluster {
     }
   }
 
-  // A membership change in flight when the quorum was chosen can legitimately turn it into a
-  // minority, by removing a healthy voter or promoting a learner that has since crashed.
+  // Whether the healed nodes in `quorum` are no longer a majority because of a membership change
+  // that was in progress when they were chosen. This is not a bug: the change may have removed a
+  // healthy voter, or promoted a learner that has since crashed.
   private func lostMajorityToReconfiguration(_ quorum: [SimulatedNode]) -> Bool {
     guard crashedPromotableLearner || membershipRequests.contains(where: { safetyEnded < $0.until })
     else {
@@ -137,9 +141,9 @@ extension SimulatedCluster {
     return !possibleMemberships().allSatisfy { isQuorum(quorum, of: $0) }
   }
 
-  // Whether no leader can be elected because a node has lost its configuration entry to corruption,
-  // and so cannot vote. A node that was shutting down when the quorum was chosen detects this only
-  // at restart.
+  // Whether no leader can be elected because corruption has destroyed a node's configuration entry,
+  // so that the node cannot vote. The simulator may have picked such a node for the quorum while it
+  // was shutting down, because the corruption is detected only at restart.
   private func hasLostMembership(_ quorum: [SimulatedNode]) -> Bool {
     !canElect(quorum)
       && quorum.compactMap(\.process).contains {
@@ -162,8 +166,8 @@ extension SimulatedCluster {
 
   var areClientsIdle: Bool { clients.allSatisfy { $0.operation == nil } }
 
-  /// Heals a random set of nodes that is a quorum in every possible configuration, and stops the
-  /// rest. Nodes whose disks must be replaced are excluded.
+  /// Picks random nodes that form a quorum in every configuration that may be in effect, ends their
+  /// faults, and stops all other nodes. Nodes whose disks must be replaced are never picked.
   private func healQuorum() throws(SimulationViolation) -> [SimulatedNode] {
     // Exclude nodes that have lost synced data. A disk that ignored a sync loses data only if the
     // machine also lost power.
@@ -218,8 +222,8 @@ extension SimulatedCluster {
       resume(node)
     }
     if !node.isUp { try start(node) }
-    // Upgrade a node that still runs the old binary, or its peers would reject it. This happens if
-    // it was not a member when the feature level was raised.
+    // Upgrade a node that still runs the old binary, because its peers would otherwise reject it. A
+    // node can miss the upgrade if it was not a member when the cluster's feature level was raised.
     if isLevelRaised, node.supportedLevel < .newest { upgrade(node) }
   }
 

@@ -5,12 +5,12 @@ internal import RaftTypes
 internal import Replica
 
 /// A cluster membership and the index of its log entry.
-struct IndexedMembership {
+struct MembershipAtLogIndex {
   let index: LogIndex
   let membership: Membership
 }
 
-extension IndexedMembership {
+extension MembershipAtLogIndex {
   /// The process's effective configuration, or nil if it has none.
   init?(_ process: NodeProcess) { self.init(process.replica.state.core) }
 
@@ -25,11 +25,12 @@ extension IndexedMembership {
 
 // Quorum calculations that use the simulator's global view of all nodes.
 extension SimulatedCluster {
-  /// Every configuration that may be in effect: the latest committed one, and any on a running or
-  /// crashed node that can still be committed.
+  /// Returns every configuration that may be in effect. These are the latest committed
+  /// configuration and any uncommitted ones that could still be committed, whether they are on
+  /// running or crashed nodes.
   func possibleMemberships() -> [Membership] {
     let found = nodes.compactMap {
-      $0.process.flatMap(IndexedMembership.init) ?? $0.lastConfiguration
+      $0.process.flatMap(MembershipAtLogIndex.init) ?? $0.lastConfiguration
     }
     // Before the first commit, all nodes have the initial configuration.
     guard let committed = oracle.configuration else { return found.prefix(1).map(\.membership) }
@@ -94,14 +95,15 @@ extension SimulatedCluster {
     }
   }
 
-  /// Whether one of these nodes is the leader or could win an election.
-  ///
-  /// A torn log record with an intact header counts as corrupt: its node keeps the log position,
-  /// cannot lead, and rejects candidates with shorter logs. Only other nodes can determine whether
-  /// the record was acknowledged, so if they are down, the cluster is safe but unavailable. A node
-  /// that has lost its only configuration entry cannot vote, and one that has lost its state cannot
-  /// campaign, until a peer supplies a copy. A leader that is shutting down counts only if it could
-  /// be elected again.
+  /// Whether one of these nodes is the leader or could win an election. There are four special
+  /// cases:
+  /// - A torn log record with an intact header counts as corrupt. The node keeps that log position,
+  ///   cannot lead, and rejects candidates with shorter logs. Only other nodes can determine
+  ///   whether the record was acknowledged, so while they are down, the cluster is safe but
+  ///   unavailable.
+  /// - A node that has lost its only configuration entry cannot vote until a peer supplies a copy.
+  /// - A node that has lost its state machine cannot campaign until a peer supplies a copy.
+  /// - A leader that is shutting down counts only if it could be elected again.
   func canElect(_ quorum: [SimulatedNode]) -> Bool {
     quorum.contains { candidate in
       guard let process = candidate.process else { return false }

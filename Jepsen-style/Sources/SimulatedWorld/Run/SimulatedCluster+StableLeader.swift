@@ -19,8 +19,9 @@ extension SimulatedCluster {
       statistics.faults.add(.oldCopy)
     }
     for _ in 0...diskRandom.below(5) { try writeUnderStableLeader(probe) }
-    // In half of the runs, test the fault tolerance reported by the cluster status right away,
-    // because it must be correct even while nodes are catching up.
+    // The cluster status reports how many voters may fail. In half of the simulations, test that
+    // number without waiting for convergence, because it must be correct even while nodes are
+    // catching up.
     guard diskRandom.chance(1, in: 2) else { return try checkReportedFaultTolerance(probe) }
     guard try waitForConvergence() else { return }
     statistics.offices += 1
@@ -42,8 +43,8 @@ extension SimulatedCluster {
   }
 
   /// Waits for all running nodes to converge, and returns whether they did. Throws if replication
-  /// stalls under an unchanged leader. Returns false if the leader is lost, which the liveness
-  /// phase checks later.
+  /// stalls while the leader stays the same. Returns false if the leader is lost; the later
+  /// liveness phase checks that a new one is elected.
   private func waitForConvergence() throws(SimulationViolation) -> Bool {
     var progress = -1
     for _ in 0..<Self.attempts {
@@ -81,8 +82,8 @@ extension SimulatedCluster {
 
   // MARK: Reported fault tolerance
 
-  /// Crashes as many voters as the cluster status reports it can lose, and checks that writes still
-  /// succeed.
+  /// Reads from the cluster status how many voter failures can be tolerated, crashes that many
+  /// voters, and checks that writes still succeed.
   private func checkReportedFaultTolerance(_ probe: Int) throws(SimulationViolation) {
     mayCampaign = true
     guard !isChangingMembers, let target = nodes.filter(\.isUp).shuffled(&diskRandom).first,

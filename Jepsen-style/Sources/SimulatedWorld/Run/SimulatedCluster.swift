@@ -31,13 +31,13 @@ final class SimulatedCluster {
   let nodes: [SimulatedNode]
   var clients: [SimulatedClient] = []
   var watchers: [SimulatedWatcher] = []
-  var applications: [SimulatedApplication] = []
+  var applications: [SimulatedLockAndSessionClient] = []
   /// A violation found inside a service callback, which cannot throw.
   private var violation: SimulationViolation?
   var leases: LeaseExpiryChecker
   var faults: FaultGenerator
   var oracle = SafetyOracle()
-  var transcript: EventTranscript
+  var transcript: EventTraceHasher
   var statistics = SimulationStatistics()
   var registers = HistoryRecorder()
   var lists = HistoryRecorder()
@@ -45,7 +45,8 @@ final class SimulatedCluster {
   /// The random generator for disks, crashes and restarts.
   var diskRandom: SeededRandom
   var clientRandom: SeededRandom
-  /// The last disk incarnation assigned. Initial disks use their node's ID instead.
+  /// The most recently assigned disk ID (incarnation). The nodes' original disks do not use this
+  /// counter; their IDs equal the node IDs.
   var incarnations: UInt64 = 1000
   /// Nodes with inputs waiting for an event-loop iteration.
   var ready: [Int] = []
@@ -56,7 +57,8 @@ final class SimulatedCluster {
   var mayCampaign = true
   /// The response to the operator's last status request.
   var lastStatus: ClusterStatus?
-  /// Whether the feature level was raised during the run.
+  /// Whether the simulated operator has completed a rolling upgrade by raising the cluster's
+  /// feature level.
   var isLevelRaised = false
   var membershipRequests: [OperatorMembershipRequest] = []
   /// Whether a learner awaiting promotion was stopped at the start of the liveness phase.
@@ -72,7 +74,7 @@ final class SimulatedCluster {
     throws(SimulationViolation)
   {
     self.parameters = parameters
-    transcript = EventTranscript(trace: trace)
+    transcript = EventTraceHasher(trace: trace)
     eventQueue = EventQueue(granularity: parameters.turnEvery)
     network = SimulatedNetwork(parameters, random.split())
     diskRandom = random.split()

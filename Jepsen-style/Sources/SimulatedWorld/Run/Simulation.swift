@@ -24,8 +24,9 @@ public struct Simulation: Hashable, Sendable {
   public var reduction = SimulationReduction()
   /// Makes all disks ignore syncs, to test that the simulator's checks detect the data loss.
   var disksIgnoreSyncs = false
-  /// Makes hosts keep the virtual IP forever, to test that the checks detect two holders. With
-  /// `allowsMultipleHolders`, the run continues instead and checks that the data stays consistent.
+  /// Makes hosts keep the virtual IP forever, to test that the simulator detects two holders. If
+  /// `allowsMultipleHolders` is also set, two holders do not fail the simulation, which then checks
+  /// that the data stays consistent.
   var fencesStayOpen = false
   var allowsMultipleHolders = false
 
@@ -48,8 +49,8 @@ public struct Simulation: Hashable, Sendable {
   public func run(tell: ((String) -> Void)? = nil) -> Report {
     var random = SeededRandom(seed: seed ^ 0x5157_4f49_4e00)
     var parameters = SwarmConfiguration(profile, nodes: nodes, &random)
-    // Disable service addresses, because `fencesStayOpen` is meant to test only the cluster's own
-    // virtual IP.
+    // `fencesStayOpen` makes hosts keep an address forever. It is meant to test only the cluster's
+    // own virtual IP, so disable the other floating IPs (service addresses).
     if fencesStayOpen { parameters.services = 0 }
     parameters.nodes = nodes
     reduction.apply(to: &parameters)

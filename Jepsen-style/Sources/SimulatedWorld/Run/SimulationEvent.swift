@@ -39,8 +39,8 @@ enum SimulationEvent {
   case claimCompletes(Int, runID: Int, Term, until: Instant)
   /// A crashed node's vipguard helper notifies a peer that the virtual IP has been released.
   case releaseNotice(from: Int, to: Int, runID: Int, Term)
-  /// A host's vipguard helper claims, renews or releases a service address, unless it has restarted
-  /// since the request.
+  /// A host's vipguard helper adds, renews or removes a service address. The event is ignored if
+  /// the helper has restarted since the action was requested.
   case serviceAction(Int, guard: Int, ServiceAddressAction)
   /// A host reports a service address event to its node.
   case serviceAddressEvent(Int, runID: Int, IPAddress, ServiceAddressEvent)
@@ -73,7 +73,7 @@ enum SimulationEvent {
   /// A simulated application starts its next request, after the given attempt has finished or timed
   /// out.
   case applicationWakes(Int, attempt: UInt64)
-  case applicationRequest(Int, attempt: UInt64, to: Int, SimulatedApplication.Request)
+  case applicationRequest(Int, attempt: UInt64, to: Int, SimulatedLockAndSessionClient.Request)
 
   /// Identifies the kind of event in the transcript hash.
   var code: UInt64 {

@@ -8,8 +8,9 @@ public struct SimulationStatistics: Hashable, Sendable, Codable {
   public var elections = 0
   public var snapshots = 0
   public var installs = 0
-  /// Entries read back from disk for replication. The next counters cover reads for repair, reads
-  /// for applying, and reads that found nothing.
+  /// Counts log entries read back from disk for replication. `recalledToRepair` and
+  /// `recalledToApply` do the same for log repair and for applying entries. `vainRecalls` counts
+  /// disk reads that found nothing.
   public var recalledToReplicate = 0
   public var recalledToRepair = 0
   public var recalledToApply = 0
@@ -20,11 +21,12 @@ public struct SimulationStatistics: Hashable, Sendable, Codable {
   public var leaseReads = 0
   public var unknown = 0
   public var faults = FaultCounts()
-  /// All generated faults, including those that were omitted or had no target.
+  /// The number of faults generated, including those that were skipped to minimize a failure or had
+  /// no suitable target.
   public var faultsDrawn = 0
   public var faultsInjected = 0
   public var addressMoves = 0
-  /// The number of times that a service address was claimed.
+  /// The number of times that a host acquired a service address (floating IP).
   public var serviceMoves = 0
   public var unitStarts = 0
   public var failedHooks = 0
@@ -32,16 +34,18 @@ public struct SimulationStatistics: Hashable, Sendable, Codable {
   public var witnessTerms = 0
   /// The number of checks that found the virtual IP on several nodes, in runs that tolerate this.
   public var rivalHolders = 0
-  /// Times that stopped nodes had to be restarted to restore progress, for example because a torn
-  /// record looked corrupt.
+  /// How often the liveness check had to restart stopped nodes because the chosen quorum could not
+  /// make progress alone, for example when a torn log record looked corrupt.
   public var reinforced = 0
   /// Runs in which corrupt or torn log records prevented any election, even with all nodes up.
   public var blocked = 0
   /// Runs in which one leader brought all nodes up to date with elections disabled.
   public var offices = 0
-  /// Times that as many voters were crashed as the cluster status reported it could tolerate.
+  /// How often the simulator tested the fault tolerance reported in the cluster status by crashing
+  /// that number of voters.
   public var promisesTried = 0
-  /// Clusters whose feature level was raised under load.
+  /// The number of simulations that completed a rolling upgrade by raising the cluster's feature
+  /// level under load.
   public var raised = 0
   /// Leases that expired.
   public var leasesEnded = 0

@@ -3,17 +3,18 @@ internal import Determinism
 internal import NetworkTypes
 internal import VirtualIP
 
-/// Tracks which hosts hold each service address. Each kernel expires its addresses independently of
-/// its processes.
+/// Tracks which hosts hold each service address (floating IP). A host's kernel removes an expired
+/// address even if the processes on that host are paused or have crashed.
 struct ServiceAddressHolders {
   private struct Claim {
     let assignment: UInt64
     var until: Instant
-    /// Whether the host's vipguard helper has died, so that this claim will expire without renewal.
+    /// Whether the host's vipguard helper has died, so that the address will not be renewed and
+    /// will expire.
     var isOrphan = false
   }
 
-  // Indexed by node.
+  // The service addresses that each host holds, by node index.
   private var claims: [SortedMap<IPAddress, Claim>]
   private(set) var moves = 0
 
@@ -23,7 +24,7 @@ struct ServiceAddressHolders {
     claims.indices.filter { (claims[$0][address]?.until ?? now) > now }
   }
 
-  /// The unexpired address assignments on this node.
+  /// Returns the assignment IDs of the unexpired service addresses on this node.
   func assignments(of nodeIndex: Int, at now: Instant) -> [UInt64] {
     claims[nodeIndex].values.filter { $0.until > now }.map(\.assignment)
   }
@@ -33,7 +34,8 @@ struct ServiceAddressHolders {
     moves += 1
   }
 
-  /// Extends the deadline, if the node has the address under this assignment.
+  /// Extends the address's expiry time, provided that the node holds the address with this
+  /// assignment ID.
   mutating func renew(_ address: IPAddress, _ nodeIndex: Int, _ assignment: UInt64, until: Instant)
   {
     guard claims[nodeIndex][address]?.assignment == assignment else { return }
@@ -42,7 +44,7 @@ struct ServiceAddressHolders {
     }
   }
 
-  /// Makes all of the node's claims expire no later than `end`.
+  /// Makes all of the node's service addresses expire no later than `end`.
   mutating func endAll(_ nodeIndex: Int, by end: Instant) {
     claims[nodeIndex].updateAll { $1.until = min($1.until, end) }
   }
@@ -67,12 +69,14 @@ struct SimulatedAddressGuard {
   /// Addresses whose health check fails on this host.
   var unhealthy: [IPAddress] = []
   var assignments = SortedMap<IPAddress, AddressClaimState>()
-  /// Addresses for which this host has run the claim hook but not yet the release hook.
+  /// The addresses for which this host has run the hook program on acquiring the address, but not
+  /// yet on releasing it.
   var hooked: [IPAddress] = []
   /// This host's copy of the service address table.
   var definitions = SortedMap<IPAddress, ServiceAddress>()
-  /// The group of addresses that was added to this host for each claimed service address.
+  /// For each service address that this host has acquired, the group of IP addresses that was added
+  /// to the host with it.
   var claimed = SortedMap<IPAddress, [IPAddress]>()
   var isUnitStopping = false
-  var hook = SimulatedHook()
+  var hook = SimulatedAddressHook()
 }

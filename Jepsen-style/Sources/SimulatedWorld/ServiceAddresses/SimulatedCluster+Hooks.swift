@@ -3,21 +3,21 @@ internal import Determinism
 internal import NetworkTypes
 internal import VirtualIP
 
-/// A host's simulated hook program, driven by the production `HookSchedule`.
-struct SimulatedHook {
+/// A host's simulated hook program, driven by the production `AddressHookScheduler`.
+struct SimulatedAddressHook {
   var schedule = Self.fresh
-  /// Whether every run of the claim hook fails.
+  /// Whether the hook program always fails when the host acquires an address.
   var isBroken = false
-  /// The address assignment for which the claim hook last succeeded.
+  /// The ID of the latest address assignment for which the hook program succeeded.
   var succeeded: UInt64?
 
   /// Resets the hook state after the node's process exits.
   mutating func restart() { (schedule, succeeded) = (Self.fresh, nil) }
 
-  private static var fresh: HookSchedule {
+  private static var fresh: AddressHookScheduler {
     // Use a short initial retry delay, so that even the longest back-off ends within a simulation
     // run.
-    var schedule = HookSchedule(firstRetry: .milliseconds(20))
+    var schedule = AddressHookScheduler(firstRetry: .milliseconds(20))
     var options = ServiceAddressOptions()
     options.hookFailureCounts = true
     schedule.configure(options, at: Instant(nanoseconds: 0))
@@ -25,7 +25,8 @@ struct SimulatedHook {
   }
 }
 
-// Simulates failing claim hooks, and checks that the address ends up on a host whose hook works.
+// Simulates failures of the claim hook, the program that a host runs after acquiring a service
+// address. Checks that the address ends up on a host where the hook succeeds.
 extension SimulatedCluster {
   func runClaimHook(of address: IPAddress, _ assignment: UInt64, on node: SimulatedNode) {
     guard address == hookedService?.address else { return }
@@ -75,8 +76,9 @@ extension SimulatedCluster {
 
   // MARK: Liveness
 
-  /// Makes the hook succeed on all hosts. If another host can take over the address, the current
-  /// holder's hook is not repaired, so that a failure there must move the address.
+  /// Makes the hook program succeed on every host except the address's current holder. If the
+  /// holder's hook is failing, the cluster must then move the address. The holder's hook is
+  /// repaired too if no other host can take over.
   func repairHooks() {
     guard let address = hookedService?.address else { return }
     let holder = serviceSegment.holders(of: address, at: now).first
@@ -86,8 +88,8 @@ extension SimulatedCluster {
     }
   }
 
-  /// Whether the holder's claim hook has succeeded, and no host with a working hook still reports a
-  /// failure.
+  /// Whether the hook program has succeeded on the host that holds the address, and all hosts whose
+  /// hooks work again have stopped reporting a failure.
   var areHooksSettled: Bool {
     guard let address = hookedService?.address else { return true }
     let working = nodes.filter { canServe($0.id) && !guards[$0.nodeIndex].hook.isBroken }

@@ -3,9 +3,9 @@ internal import Determinism
 internal import Faults
 internal import NetworkTypes
 
-// Simulates systemd units that are tied to a service address. A unit outlives the address lease by
-// at most its stop timeout, even if the node or the vipguard helper crashes, and must never run on
-// two hosts at once.
+// Simulates systemd units that run on the host holding a service address. Once the host's lease on
+// the address ends, the unit stops within its stop timeout, even if the node or the vipguard helper
+// has crashed. A unit must never run on two hosts at once.
 extension SimulatedCluster {
   private func stopTimeout(of address: IPAddress) -> TimeSpan? {
     managedService.flatMap { $0.address == address ? $0.options.unit?.stopTimeout : nil }

@@ -38,8 +38,9 @@ extension SimulatedCluster {
       in: delay + .microseconds(100))
   }
 
-  /// Delivers a host's address event to its node. As in production, a crash of the vipguard helper
-  /// is not reported for an address whose systemd unit has been started again since.
+  /// Delivers a service address event from the host to its node. As in production, a report that
+  /// the vipguard helper crashed is dropped if the address's systemd unit has been restarted since
+  /// the crash.
   func report(_ event: ServiceAddressEvent, of address: IPAddress, to node: SimulatedNode) {
     if event == .guardGone, address == managedService?.address,
       !guards[node.nodeIndex].isUnitStopping
@@ -49,8 +50,8 @@ extension SimulatedCluster {
     enqueue(.service(address, event), to: node)
   }
 
-  /// Queues an action for the host's vipguard helper. Some claims are delayed, as if the helper
-  /// were suspended between checking the deadline and adding the address.
+  /// Queues an action for the host's vipguard helper. Some requests to add an address are delayed,
+  /// as if the helper were suspended between checking the lease deadline and adding the address.
   func perform(_ action: ServiceAddressAction, by node: SimulatedNode) {
     note("\(node.id)", "\(action.address): \(action.action)")
     var isFrozen = false
@@ -106,9 +107,10 @@ extension SimulatedCluster {
     }
   }
 
-  /// Checks that claim and release hooks alternate on each host, starting with a claim.
+  /// Checks that each host runs the hooks for acquiring and for releasing an address alternately,
+  /// starting with the one for acquiring.
   private func check(
-    _ hook: HookSchedule.Action?, of address: IPAddress, at node: SimulatedNode
+    _ hook: AddressHookScheduler.Action?, of address: IPAddress, at node: SimulatedNode
   ) throws(SimulationViolation) {
     guard let hook else { return }
     guard guards[node.nodeIndex].hooked.contains(address) == (hook == .release) else {
@@ -134,8 +136,8 @@ extension SimulatedCluster {
     stopOrphanedUnit(at: node, by: crashKind)
     let isGuardLost = crashKind == .process && network.random.chance(1, in: 4)
     guard !isGuardLost else { return }
-    // Send no release notice for an address with a systemd unit, because the vipguard helper cannot
-    // confirm that the unit has stopped.
+    // Do not tell peers that an address was released if it has a systemd unit, because the vipguard
+    // helper cannot confirm that the unit has stopped.
     let withUnit = managedService.flatMap { guards[node.nodeIndex].assignments[$0.address]?.number }
     var assignments: [UInt64] = []
     for assignment in serviceSegment.assignments(of: node.nodeIndex, at: now)
@@ -271,10 +273,10 @@ extension SimulatedCluster {
   /// Changes the leader in the middle of a service address move, which random faults almost never
   /// do.
   ///
-  /// Crashes the holder's vipguard helper and fails its health check, so that the leader revokes an
-  /// address whose release cannot be confirmed. Then, within the few hundred milliseconds of the
-  /// address lease, restores health and transfers leadership. The new leader must finish the
-  /// revocation.
+  /// First, it crashes the vipguard helper on the host that holds the address and makes that host's
+  /// health check fail. The leader starts to revoke the address, but the host cannot confirm the
+  /// release. Then, in the few hundred milliseconds before the address lease expires, it makes the
+  /// health check pass and transfers leadership. The new leader must finish the revocation.
   /// - Returns: Whether the scenario ran.
   func interruptMove() throws(SimulationViolation) -> Bool {
     guard parameters.services > 0, clientRandom.chance(1, in: 2), let leader else { return false }
@@ -295,8 +297,8 @@ extension SimulatedCluster {
     return true
   }
 
-  /// Whether every service address is held by exactly the node assigned in the log, given enough
-  /// nodes.
+  /// Whether every service address is held by the node to which the replicated state assigns it,
+  /// and by no other node. An address may stay unassigned if too few nodes are available.
   var areServicesSettled: Bool {
     guard parameters.services > 0 else { return true }
     guard let table = leader?.process?.replica.state.store.services, table.drained.isEmpty else {
@@ -319,14 +321,16 @@ extension SimulatedCluster {
       let isTogether = service.addresses.allSatisfy {
         serviceSegment.holders(of: $0, at: now).map { nodes[$0].id } == holders
       }
-      // An operator's requested move must happen once the target can take the address.
+      // The address is not settled while an operator has asked to move it to a node that is able to
+      // take it.
       let isMovePending =
         entry.wish.map { canServe($0) && !isPooled(service, at: $0, table) } ?? false
       guard !isMovePending, !serviceSegment.isOrphan(service.address, at: now) else { return false }
       let satisfiesPolicy =
         service.policy != .leader || assignment.node == leader?.id || leader.map(isWitness) == true
-      // The holder must also still be a member, because a removed node keeps its addresses until
-      // their leases expire.
+      // `canServe` below also requires that the holder is still a cluster member. Holding the
+      // address does not prove that, because a removed node keeps its addresses until their leases
+      // expire.
       let held = node(assignment.node).process?.replica.heldServiceAddresses ?? []
       return satisfiesPolicy && !assignment.isRecalled && canServe(assignment.node)
         && holders == [assignment.node]

@@ -78,8 +78,8 @@ public struct FailureShrinker {
     return true
   }
 
-  // A different node count produces an unrelated run, so take the smallest that happens to fail the
-  // same way.
+  // Tries smaller clusters and keeps the smallest that fails in the same way. Each size is tried in
+  // turn, because changing the node count produces a completely different simulation.
   private mutating func reduceNodes() {
     for nodes in 1..<max(1, simulation.nodes) {
       var candidate = simulation
@@ -106,7 +106,8 @@ public struct FailureShrinker {
     return tryCandidate(candidate)
   }
 
-  // Delta debugging (Zeller and Hildebrandt): omits ever shorter ranges of faults.
+  // Removes unnecessary faults by delta debugging (Zeller and Hildebrandt): it tries omitting long
+  // ranges of consecutive faults first, and then shorter ones.
   private mutating func reduceFaults() {
     let drawn = lacksStatistics ? 512 : outcome.tally.faultsDrawn
     var kept = (0..<drawn).map { $0 + 1 }.filter { !omitted.contains($0) }

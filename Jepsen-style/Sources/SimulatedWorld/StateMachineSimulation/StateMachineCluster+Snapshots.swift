@@ -176,7 +176,8 @@ extension StateMachineCluster {
     process.storage.submit(.adopt(file, then: .timePassed))
   }
 
-  /// Loads a received snapshot and keeps its state until the Raft core installs it.
+  /// Restores a state machine from a received snapshot, and keeps it aside until the Raft core
+  /// installs the snapshot.
   private func loadReceivedSnapshot(
     _ snapshot: SnapshotDescriptor, _ node: StateMachineNode<Machine>,
     _ process: StateMachineProcess<Machine>

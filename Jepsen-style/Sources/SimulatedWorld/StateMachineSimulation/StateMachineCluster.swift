@@ -19,7 +19,7 @@ final class StateMachineCluster<Workload: StateMachineWorkload> {
   var now = Instant(nanoseconds: 0)
   var eventQueue = EventQueue<StateMachineSimulationEvent>()
   var network: SimulatedNetwork
-  var transcript: EventTranscript
+  var transcript: EventTraceHasher
   var faults: FaultGenerator
   var diskRandom: SeededRandom
   var clientRandom: SeededRandom
@@ -30,7 +30,8 @@ final class StateMachineCluster<Workload: StateMachineWorkload> {
   var history: [StateMachineOperation] = []
   /// The index in `history` of each client's pending operation.
   var pendingOperations: [Int?]
-  /// The entry applied at each index. `hashes` has the state hash after each.
+  /// The entry applied at each log index. `hashes` holds the state machine's hash after each of
+  /// these entries.
   var committed: [Entry] = []
   var hashes: [UInt64] = []
   var leaders: SortedMap<Term, NodeID> = SortedMap()
@@ -44,7 +45,7 @@ final class StateMachineCluster<Workload: StateMachineWorkload> {
   ) {
     self.parameters = parameters
     self.workload = workload
-    transcript = EventTranscript(trace: trace)
+    transcript = EventTraceHasher(trace: trace)
     network = SimulatedNetwork(parameters, random.split())
     diskRandom = random.split()
     clientRandom = random.split()

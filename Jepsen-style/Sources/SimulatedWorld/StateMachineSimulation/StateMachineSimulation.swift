@@ -4,9 +4,13 @@ public import Faults
 /// Tests a custom state machine under faults, using Quoin's unmodified Raft core and write-ahead
 /// log with a simulated network, disks and clocks. The seed determines the run.
 ///
-/// Checks that all nodes have equal states at equal indexes, that each acknowledged command is in
-/// the log once with the correct response, that operations are linearizable (Raft §8), and that a
-/// healed cluster makes progress. Then calls the workload's `objection` method.
+/// The simulation checks that:
+/// - All nodes have the same state at the same log index.
+/// - Each acknowledged command is in the log once and got the correct response.
+/// - Operations are linearizable (Raft §8).
+/// - The cluster makes progress once all faults are healed.
+///
+/// It then calls `objection(to:_:)` to check the workload's own invariants.
 public struct StateMachineSimulation<Workload: StateMachineWorkload> {
   /// The result of a simulation run.
   public struct Report: Sendable {

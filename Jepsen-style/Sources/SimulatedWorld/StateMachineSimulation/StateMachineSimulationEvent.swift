@@ -1,8 +1,8 @@
 internal import RaftTypes
 internal import WriteAheadLog
 
-/// An event in a state machine simulation. One with a `runID` is ignored once that process has
-/// ended.
+/// An event in a state machine simulation. A `runID` identifies the node process that an event is
+/// for, and the event is ignored if that process has exited.
 enum StateMachineSimulationEvent {
   case arrival(Packet)
   case timer(Int, runID: Int)

@@ -27,7 +27,8 @@ public struct ConnectivityGraph: Hashable, Sendable {
     }
   }
 
-  /// All unordered node pairs, in bit mask order.
+  /// Returns all unordered pairs of nodes. The pair at index k corresponds to bit k in
+  /// `init(graph:of:)`.
   public static func pairs(_ count: Int) -> [(Int, Int)] {
     (0..<count).flatMap { a in (a + 1..<count).map { (a, $0) } }
   }
@@ -59,7 +60,8 @@ public struct ConnectivityGraph: Hashable, Sendable {
   /// The smallest number of nodes that is more than half.
   public var majority: Int { count / 2 + 1 }
 
-  /// Whether some connected component, by two-way links, holds a majority.
+  /// Whether a majority of the nodes can reach each other, directly or indirectly, over two-way
+  /// links.
   public var hasConnectedMajority: Bool {
     (0..<count).contains { component(of: $0).count >= majority }
   }

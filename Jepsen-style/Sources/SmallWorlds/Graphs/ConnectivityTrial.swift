@@ -2,12 +2,12 @@ internal import Determinism
 internal import RaftCore
 internal import RaftTypes
 
-/// Runs a cluster on one partial network topology, and checks that a stable leader emerges and
-/// commits entries.
+/// Runs a cluster on a network in which only some of the links work, and checks that a stable
+/// leader emerges and commits entries.
 public struct ConnectivityTrial: Sendable {
-  /// The cluster's state before the topology takes effect.
+  /// The cluster's state before the links fail.
   public enum InitialState: Hashable, Sendable {
-    /// The cluster is bootstrapped on the partial topology.
+    /// The links have already failed when the cluster is bootstrapped.
     case born
     /// The given node was the leader of a fully connected cluster, and clients were idle when the
     /// links failed.
@@ -29,10 +29,11 @@ public struct ConnectivityTrial: Sendable {
   /// The result of a trial.
   public enum Outcome: Hashable, Sendable {
     /// A stable leader commits entries. `timeouts` is the time from the partition to the last
-    /// leader change, in maximum election timeouts.
+    /// leader change, as a multiple of the maximum election timeout.
     case settled(timeouts: Double, elections: Int)
-    /// No leader can be elected: no node has two-way links to a majority whose logs are no newer
-    /// than its own. This blocks any protocol that elects by comparing logs.
+    /// No leader can be elected. A candidate needs two-way links to a majority of nodes whose logs
+    /// are no newer than its own, and no node has them. Any protocol that elects leaders by
+    /// comparing logs would be blocked too.
     case blocked
     /// A safety or liveness property was violated.
     case failed(ModelCheckViolation)

@@ -26,8 +26,8 @@ struct PartiallyConnectedCluster {
   let settings: Settings
   var links: ConnectivityGraph
   private(set) var nodes: [ModelNode]
-  // Each node's next deadline and the term it leads, if any. Cached because they are read after
-  // every event.
+  // Each node's next timer deadline. `leading` holds each node's term if that node is a leader.
+  // Both are cached because they are read after every event.
   private var deadlines: [Instant]
   private var leading: [Term?]
   private(set) var now = Instant(nanoseconds: 1_000_000_000)
@@ -125,7 +125,7 @@ struct PartiallyConnectedCluster {
     }
   }
 
-  private mutating func applyOutput(_ output: ModelNode.Output, of index: Int) {
+  private mutating func applyOutput(_ output: ModelNode.StepOutput, of index: Int) {
     for envelope in output.sent where links[index, Self.nodeIndex(envelope.to)] {
       schedule(
         .arrival(envelope), after: random.span(from: .microseconds(100), to: .milliseconds(2)))
@@ -142,7 +142,8 @@ struct PartiallyConnectedCluster {
     }
   }
 
-  // Schedules a completion for each pending write that has none yet.
+  // Schedules a completion event for each of the node's pending disk writes, unless one is already
+  // scheduled.
   private mutating func awaitDisk(of index: Int) {
     let (hardStates, logs) = (
       nodes[index].disk.pendingHardStates.count, nodes[index].disk.pendingWrites.count

@@ -35,7 +35,7 @@ struct ClusterInvariantChecker {
   /// Checks all invariants after the node at `index` has changed.
   mutating func check(
     _ cluster: inout ModelClusterState, changedAt index: Int,
-    _ transitions: borrowing TransitionCache
+    _ transitions: borrowing StateTransitionCache
   ) throws(ModelCheckViolation) {
     let changed = cluster.nodes[index]
     let summary = transitions.summary(changed)
@@ -54,7 +54,7 @@ struct ClusterInvariantChecker {
 
   /// Election safety: at most one leader per term (§5.2).
   private mutating func recordLeader(
-    _ leader: TransitionCache.NodeSummary, _ elected: UInt32
+    _ leader: StateTransitionCache.NodeInvariantInputs, _ elected: UInt32
   ) throws(ModelCheckViolation) -> UInt32 {
     var known = leaderships[elected]
     if let other = known.first(where: { $0.term == leader.term }) {
@@ -71,7 +71,7 @@ struct ClusterInvariantChecker {
 
   /// State machine safety: all nodes agree on the committed entries (§5.4.3).
   private mutating func extendHistory(
-    _ chosen: UInt32, by node: UInt32, _ transitions: borrowing TransitionCache
+    _ chosen: UInt32, by node: UInt32, _ transitions: borrowing StateTransitionCache
   ) throws(ModelCheckViolation) -> UInt32 {
     if let known = grown[chosen, node] { return known }
     let summary = transitions.summary(node)
@@ -92,8 +92,8 @@ struct ClusterInvariantChecker {
 
   /// Log matching: logs that share a position are equal up to it (§5.3).
   private mutating func checkLogMatching(
-    _ a: TransitionCache.NodeSummary, _ b: TransitionCache.NodeSummary,
-    _ transitions: borrowing TransitionCache
+    _ a: StateTransitionCache.NodeInvariantInputs, _ b: StateTransitionCache.NodeInvariantInputs,
+    _ transitions: borrowing StateTransitionCache
   ) throws(ModelCheckViolation) {
     guard a.log != b.log else { return }
     let known = matching[a.log, b.log]
@@ -109,7 +109,7 @@ struct ClusterInvariantChecker {
 
   /// Leader completeness: a leader has every entry committed in an earlier term (§5.4.3).
   private mutating func checkLeaderCompleteness(
-    _ node: UInt32, _ chosen: UInt32, _ transitions: borrowing TransitionCache
+    _ node: UInt32, _ chosen: UInt32, _ transitions: borrowing StateTransitionCache
   ) throws(ModelCheckViolation) {
     let summary = transitions.summary(node)
     guard summary.isLeader else { return }
@@ -131,7 +131,7 @@ struct ClusterInvariantChecker {
 
   /// Durability: every committed entry is always on a majority of disks.
   private mutating func checkDurability(
-    _ cluster: ModelClusterState, _ transitions: borrowing TransitionCache
+    _ cluster: ModelClusterState, _ transitions: borrowing StateTransitionCache
   ) throws(ModelCheckViolation) {
     let needed = histories[cluster.chosen].count
     guard needed > 0 else { return }
@@ -148,7 +148,7 @@ struct ClusterInvariantChecker {
   }
 
   private mutating func durablePrefixLength(
-    _ node: UInt32, _ chosen: UInt32, _ transitions: borrowing TransitionCache
+    _ node: UInt32, _ chosen: UInt32, _ transitions: borrowing StateTransitionCache
   ) -> Int {
     if let known = kept[chosen, node] { return known }
     let stored = transitions.lists[transitions.summary(node).stored]

@@ -5,8 +5,8 @@ public enum InitialClusterState: String, CaseIterable, Sendable {
   case born
   /// Node 1 leads, and all logs are up to date.
   case led
-  /// Node 1 is a former leader with an unreplicated entry. Node 2 leads, with its first entry only
-  /// on its own disk (Raft paper, figure 8b).
+  /// Node 1 is a former leader with an unreplicated entry. Node 2 is the leader and has written the
+  /// first entry of its term, but has not replicated it (Raft paper, figure 8b).
   case contested
   /// Node 2 leads, while node 1, the former leader, is still writing an unreplicated entry to its
   /// disk.

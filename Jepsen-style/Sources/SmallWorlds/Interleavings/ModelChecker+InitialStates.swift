@@ -22,7 +22,8 @@ extension ModelChecker {
       try settle(among: [0, 1, 2], &cluster)
       for index in [1, 2] { _ = try apply(.expireVotePromise, at: index, &cluster) }
     }
-    // Keep only in-flight appends with entries. Heartbeats and responses are sent again anyway.
+    // Drop all in-flight messages except append requests that carry entries. Heartbeats and
+    // responses will be sent again anyway.
     cluster.inFlight.removeAll { message in
       guard case .append(let append) = transitions.messages[message].message else { return true }
       return append.entries.isEmpty

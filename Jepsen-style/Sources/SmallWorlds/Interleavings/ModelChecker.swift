@@ -5,8 +5,9 @@ internal import RaftTypes
 /// Explores every execution of three Raft nodes within given bounds. The search is breadth-first,
 /// so the first counterexample is a shortest one.
 ///
-/// Clocks are independent and messages unordered, so verified properties rely on neither. A new
-/// cluster's nodes are symmetric, so node 1 always acts first, and node 2 before node 3.
+/// Clocks advance independently and messages arrive in any order, so the verified properties do not
+/// rely on synchronized clocks or ordered delivery. The nodes of a new cluster are interchangeable.
+/// To skip equivalent executions, node 1 always acts first, and node 2 acts before node 3.
 public struct ModelChecker {
   /// The statistics and result of a search.
   public struct Report: Sendable {
@@ -19,8 +20,8 @@ public struct ModelChecker {
     public fileprivate(set) var depth = 0
     /// The number of new states at each depth.
     public fileprivate(set) var layers: [Int] = []
-    /// The most entries committed in any execution. `mostReigns` is the most terms that had a
-    /// leader.
+    /// The highest number of entries committed in any execution. `mostReigns` is the highest number
+    /// of terms with a leader in any execution.
     public fileprivate(set) var mostCommitted = 0
     public fileprivate(set) var mostReigns = 0
     /// Whether the state space was exhausted before the depth limit.
@@ -42,7 +43,7 @@ public struct ModelChecker {
   }
 
   let bounds: SearchBounds
-  var transitions: TransitionCache
+  var transitions: StateTransitionCache
   var invariants = ClusterInvariantChecker()
   private var steps: [TraceStep] = []
   private var seen: Set<UInt64> = []
@@ -57,7 +58,7 @@ public struct ModelChecker {
     self.bounds = bounds
     self.initialState = initialState
     let settings = Self.settings
-    transitions = TransitionCache(settings)
+    transitions = StateTransitionCache(settings)
     let genesis = ModelClusterBootstrap.genesis(3)
     let (chosen, elected) = invariants.emptyHistory()
     var nodes: [UInt32] = []
@@ -113,7 +114,7 @@ public struct ModelChecker {
     steps = [TraceStep(parent: 0, node: 0, action: .expire)]
     var cluster = bootstrapState
     try prepare(initialState, &cluster)
-    cluster.usage = SearchBoundsUsage()
+    cluster.usage = ConsumedSearchBudget()
     return FrontierState(cluster: cluster, step: 0)
   }
 
@@ -142,8 +143,8 @@ public struct ModelChecker {
   }
 
   /// Applies `action` to the node at `index`.
-  /// - Returns: Whether anything changed. A delivery with no effect is skipped, since leaving the
-  ///   message in flight allows the same executions.
+  /// - Returns: Whether anything changed. If delivering a message would have no effect, the message
+  ///   stays in flight. The search misses no executions that way.
   mutating func apply(
     _ action: ModelCheckerAction, at index: Int, _ cluster: inout ModelClusterState
   ) throws(ModelCheckViolation) -> Bool {

@@ -8,8 +8,9 @@ enum ModelCheckerAction: Hashable {
   case deliverCopy(UInt32)
   /// Advances the node's clock to its next deadline, which triggers a pre-vote or a heartbeat.
   case expire
-  /// Advances a follower's clock to just before its deadline, so that it may vote again. A leader's
-  /// clock advances by the minimum election timeout.
+  /// Ends the period in which a follower refuses to vote after hearing from a leader, by advancing
+  /// its clock to just before its election deadline. On a leader, advances the clock by the minimum
+  /// election timeout.
   case expireVotePromise
   /// A client sends a write. Only enabled on leaders.
   case propose
@@ -20,7 +21,8 @@ enum ModelCheckerAction: Hashable {
   /// The node crashes and recovers from its durable state.
   case restart
 
-  /// The action packed into 32 bits: its kind in the top four, and the message ID below.
+  /// The action packed into 32 bits. The top four bits hold the kind of action, and the remaining
+  /// bits hold the message ID.
   var code: UInt32 {
     switch self {
     case .deliver(let message): message

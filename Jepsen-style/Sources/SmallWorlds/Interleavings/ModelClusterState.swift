@@ -1,13 +1,14 @@
-/// A cluster state as interned IDs: nodes, disks and in-flight messages. It also records all past
-/// commits and leaders, which invariants need even after the nodes have forgotten them.
+/// The state of all nodes, disks and in-flight messages, stored as `InternTable` IDs. It also
+/// records all past commits and leaders, because the invariant checks need them even after the
+/// nodes have forgotten them.
 struct ModelClusterState {
   var nodes: [UInt32]
   /// The IDs of in-flight messages, as a sorted multiset.
   var inFlight: [UInt32] = []
-  var usage = SearchBoundsUsage()
-  /// The interned list of all entries ever committed.
+  var usage = ConsumedSearchBudget()
+  /// The `InternTable` ID of the list of all entries ever committed.
   var chosen: UInt32
-  /// The interned list of each term's leader.
+  /// The `InternTable` ID of the list that records the leader of each term.
   var elected: UInt32
 
   mutating func send(_ messages: [UInt32]) {

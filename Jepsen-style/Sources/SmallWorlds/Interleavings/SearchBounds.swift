@@ -20,7 +20,7 @@ public struct SearchBounds: Hashable, Sendable {
 }
 
 /// How much of each search bound an execution has used.
-struct SearchBoundsUsage: Hashable {
+struct ConsumedSearchBudget: Hashable {
   var expiries: UInt8 = 0
   var lingers: UInt8 = 0
   var restarts: UInt8 = 0

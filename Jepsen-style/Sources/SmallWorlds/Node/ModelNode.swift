@@ -2,17 +2,18 @@ internal import Determinism
 internal import RaftCore
 internal import RaftTypes
 
-/// A node in the model: the production Raft core, its disk and the messages waiting for that disk.
+/// A node in the model checker. It consists of the production Raft core, a disk, and the outgoing
+/// messages that are waiting for a disk write to finish.
 ///
 /// The value is the node's complete state, so equal nodes respond identically to an action.
 struct ModelNode: Hashable, Sendable {
   /// The messages sent and entries committed in one step.
-  struct Output: Hashable, Sendable {
+  struct StepOutput: Hashable, Sendable {
     var sent: [Envelope] = []
     var committed: [Entry] = []
   }
 
-  private struct HeldMessage: Hashable, Sendable {
+  private struct MessageAwaitingDiskSync: Hashable, Sendable {
     let hardState: HardState
     let envelope: Envelope
   }
@@ -22,7 +23,7 @@ struct ModelNode: Hashable, Sendable {
   /// The node's local time. Clocks are independent, because the core's safety must not rely on
   /// them.
   private(set) var clock: Instant
-  private var held: [HeldMessage] = []
+  private var held: [MessageAwaitingDiskSync] = []
   private var runID: UInt64 = 1
   /// Every vote that this node has sent, across restarts.
   private var votes: SortedMap<Term, NodeID> = SortedMap()
@@ -44,14 +45,16 @@ struct ModelNode: Hashable, Sendable {
   mutating func setClock(_ now: Instant) { clock = max(clock, now) }
 
   /// Passes an input to the Raft core at the current time.
-  mutating func step(_ input: Input) throws(ModelCheckViolation) -> Output {
+  mutating func step(_ input: Input) throws(ModelCheckViolation) -> StepOutput {
     let old = core
     let effects = core.step(tamper(input), at: clock)
     if injectedBug == nil { try check(old, effects) }
     if let hardState = effects.ballot { disk.submit(hardState) }
     for write in effects.logWrites { disk.submit(write) }
-    held += effects.afterBallot.map { HeldMessage(hardState: core.ballot, envelope: $0) }
-    var output = Output(sent: effects.messages, committed: effects.committed)
+    held += effects.afterBallot.map {
+      MessageAwaitingDiskSync(hardState: core.ballot, envelope: $0)
+    }
+    var output = StepOutput(sent: effects.messages, committed: effects.committed)
     try release(into: &output)
     for envelope in effects.messages { try checkDurable(for: envelope) }
     if injectedBug == .acknowledgeBeforeSync {
@@ -67,16 +70,16 @@ struct ModelNode: Hashable, Sendable {
   }
 
   /// Completes the oldest pending hard state write.
-  mutating func saveHardState() throws(ModelCheckViolation) -> Output {
-    guard let hardState = disk.finishHardState() else { return Output() }
+  mutating func saveHardState() throws(ModelCheckViolation) -> StepOutput {
+    guard let hardState = disk.finishHardState() else { return StepOutput() }
     var output = try step(.ballotDurable(hardState))
     try release(into: &output)
     return output
   }
 
   /// Completes the oldest pending log write.
-  mutating func saveLog() throws(ModelCheckViolation) -> Output {
-    guard let completion = disk.finishWrite() else { return Output() }
+  mutating func saveLog() throws(ModelCheckViolation) -> StepOutput {
+    guard let completion = disk.finishWrite() else { return StepOutput() }
     return try step(.logDurable(completion))
   }
 
@@ -114,7 +117,7 @@ struct ModelNode: Hashable, Sendable {
       Envelope(from: envelope.from, to: envelope.to, term: envelope.term, message: message))
   }
 
-  private mutating func release(into output: inout Output) throws(ModelCheckViolation) {
+  private mutating func release(into output: inout StepOutput) throws(ModelCheckViolation) {
     while let first = held.first, injectedBug == .voteBeforeBallot || isDurable(first.hardState) {
       held.removeFirst()
       try checkDurable(for: first.envelope)
@@ -128,8 +131,8 @@ struct ModelNode: Hashable, Sendable {
       || (saved.term == wanted.term && (wanted.vote == nil || wanted.vote == saved.vote))
   }
 
-  // Per-node invariants. They are skipped with an injected bug, so that the cluster-wide checks
-  // have to find it.
+  // Checks the per-node invariants. These checks are skipped when a bug is deliberately injected,
+  // to verify that the cluster-wide checks detect the bug.
 
   private func check(_ old: RaftNode, _ effects: Effects) throws(ModelCheckViolation) {
     do throws(InvariantViolation) {

@@ -62,9 +62,10 @@ extension ServiceAddress: BinaryCoded {
     apart = try reader.readOptionalText()
     guard code & Self.hasOptions != 0 else { return }
     options = try ServiceAddressOptions(from: &reader)
-    // Reject the `hasOptions` bit if all options have their defaults. Such a command would be
-    // allowed below feature level 4, where older nodes reject the bit as an unknown policy, and all
-    // replicas must agree.
+    // Reject an encoding that sets the `hasOptions` bit although every option has its default
+    // value. Such a command would pass the feature level check in a cluster below level 4. Older
+    // nodes there reject the bit as an unknown policy, so this node must reject it too, or the
+    // replicas would diverge.
     guard needsLevel4 else { throw .unknown(Policy.codeName, value: UInt64(code)) }
   }
 }

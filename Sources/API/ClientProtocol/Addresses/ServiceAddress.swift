@@ -14,7 +14,8 @@ public struct ServiceAddress: Hashable, Sendable {
     /// Each node holds at most one of the addresses with the same service name. Surplus addresses
     /// stay unassigned.
     case pool
-    /// The node whose health check passes. The address is unassigned while no check passes.
+    /// The address is held by the node whose health check passes. It stays unassigned while the
+    /// check fails on every node.
     case follow
 
     var code: UInt8 {
@@ -91,12 +92,15 @@ public struct HealthCheck: Hashable, Sendable {
   public init(_ probe: Probe) { self.probe = probe }
 }
 
-/// The assignment of a service address to a node. It starts and ends with a log entry.
+/// The assignment of a service address to a node. One Raft log entry starts the assignment, and a
+/// later one ends it.
 public struct AddressAssignment: Hashable, Sendable {
-  /// The index of the log entry that made the assignment, which is unique and increasing.
+  /// The assignment's ID: the index of the log entry that created it. Later assignments therefore
+  /// have larger numbers.
   public var number: UInt64
   public var node: NodeID
-  /// The incarnation of the holder's process. A restarted process does not inherit the assignment.
+  /// The random ID that the holder's process chose at startup. A restarted process has a new ID, so
+  /// it does not inherit the assignment.
   public var life: UInt64
   /// How long the holder may keep serving the address after its last renewal request, even if its
   /// process hangs or crashes.

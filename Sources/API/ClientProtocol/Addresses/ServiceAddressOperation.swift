@@ -18,8 +18,9 @@ public enum ServiceAddressOperation: Hashable, Sendable {
   /// Revokes the assignment with this number, so that its node releases the address. Only the
   /// leader proposes this.
   case recall(IPAddress, UInt64)
-  /// Reassigns the address: replaces the ended assignment whose number is `over` with `next`. Has
-  /// no effect if a different assignment is current. Only the leader proposes this operation.
+  /// Reassigns the address. `over` is the number of the assignment that has ended, and `next` is
+  /// its replacement. The operation has no effect unless `over` matches the address's current
+  /// assignment. Only the leader proposes this operation.
   case pass(IPAddress, over: UInt64?, next: Assignment?)
 
   /// The new holder of an address. The fields match those of `AddressAssignment`.

@@ -4,8 +4,9 @@ package import NetworkTypes
 
 /// The settings of a service address that require feature level 4.
 package struct ServiceAddressOptions: Hashable, Sendable {
-  /// Whether a failure of the hook program, when run with `claim` or `verify`, marks the node
-  /// unhealthy for this address.
+  /// Whether a failure of the hook program marks the node as unhealthy for this address. This
+  /// applies to the hook's `claim` action (run on acquiring the address) and its periodic `verify`
+  /// action.
   package var hookFailureCounts = false
   /// The maximum run time of the hook program. If nil, `defaultHookTimeout` applies.
   package var hookTimeout: TimeSpan?
@@ -13,7 +14,8 @@ package struct ServiceAddressOptions: Hashable, Sendable {
   /// verification.
   package var verifyInterval: TimeSpan?
   package var unit: ManagedSystemdUnit?
-  /// Further addresses that are claimed and released together with this one.
+  /// Additional IP addresses that a node acquires and releases together with the primary service
+  /// address.
   package var group: [IPAddress] = []
   package var balancer: LoadBalancerConfig?
 

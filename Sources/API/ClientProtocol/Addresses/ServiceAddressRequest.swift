@@ -13,8 +13,9 @@ public enum ServiceAddressRequest: Hashable, Sendable {
 /// The response to a `ServiceAddressRequest`.
 public enum ServiceAddressResponse: Hashable, Sendable {
   case overview(ServiceAddressOverview)
-  /// The address assignments that the leader renewed, by `AddressAssignment.number`. The node may
-  /// keep them for one sublease period, counted from when it sent the request.
+  /// The address assignments that the leader renewed, identified by `AddressAssignment.number`. A
+  /// renewal is a short lease from the leader (a sublease), whose duration counts from the time at
+  /// which the node sent its request.
   case allowed([UInt64])
 }
 
@@ -49,8 +50,9 @@ public struct ServiceHealth: Hashable, Sendable {
 
 extension ServiceHealth.State: ByteCodedEnum { static let codeName = "health" }
 
-/// The periodic status report that each node eligible for service addresses sends to the leader. It
-/// is sent several times per sublease period, because it also renews the node's assignments.
+/// The periodic status report that a node sends to the leader if it is eligible to hold service
+/// addresses. The report also renews the node's leases on its assigned addresses, so it is sent
+/// several times per lease period.
 public struct CandidateReport: Hashable, Sendable {
   /// A random ID chosen at each process start, so that the leader can detect a restart.
   public var life: UInt64

@@ -21,9 +21,11 @@ public struct Permission: Hashable, Sendable {
   }
 }
 
-/// A stored password verifier, which cannot itself be used to log in. A key pair is derived from
-/// the password and `salt`, and only the public key is stored. The node that receives the password
-/// can therefore sign a token, and every node can verify it.
+/// The stored data for verifying a password. The record alone is not enough to log in.
+///
+/// A key pair is derived from the password and `salt`, and only the public key is stored. At login,
+/// the node that receives the password derives the private key and signs a token. Every node can
+/// then verify that token with the public key.
 public struct PasswordRecord: Hashable, Sendable {
   public var salt: Bytes
   /// The scrypt cost: N = 2^`cost`, p = `passes` and r = 8.

@@ -71,8 +71,9 @@ extension ClientRequestDispatcher {
     return role == .user || authenticator.isRoot(caller) ? nil : .forbidden(.everything)
   }
 
-  /// Determines whether authentication is enabled. If the client expects it to be, this node first
-  /// catches up, because it may not have applied that change yet.
+  /// Determines whether authentication is enabled. If the client expects authentication but it is
+  /// disabled locally, this node first catches up with the leader, because it may not have applied
+  /// the enabling log entry yet.
   package func checkAuthEnabled(expected: Bool, _ completion: @escaping (Bool) -> Void) {
     guard expected, !requiresAuthentication, authenticator != nil, port.leader != nil else {
       return completion(requiresAuthentication)
@@ -89,8 +90,9 @@ extension ClientRequestDispatcher {
     return response == .failed(ClientError(.notSignedIn))
   }
 
-  /// Runs `check`, and reports a denial only after catching up with the cluster's current users. If
-  /// this node cannot catch up, the result is a retryable error with the cause.
+  /// Runs the credential check `check`. This node's copy of the users may be stale, so a denial is
+  /// reported only after the node has caught up with the cluster. If it cannot catch up, the result
+  /// is a retryable error that says why.
   func verify<Value>(
     with authenticator: any Authenticator, attempts: Int = Limits.authenticationAttempts,
     _ check: @escaping (@escaping Completion<Value>) -> Void,
@@ -155,8 +157,9 @@ extension Credential {
   /// certificate.
   package static var rootCertificate: Credential { .certificate("root") }
 
-  /// Whether the client intends to authenticate. False for certificates, which are also presented
-  /// to clusters that use TLS without authentication.
+  /// Whether the credential shows that the client intends to authenticate. False for a certificate,
+  /// because clients also present certificates to clusters that use TLS but have authentication
+  /// disabled.
   package var isExplicit: Bool { if case .certificate = self { false } else { true } }
 }
 

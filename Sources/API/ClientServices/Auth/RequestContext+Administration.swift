@@ -33,8 +33,9 @@ extension RequestContext {
   ) {
     let root = AuthChange.root
     var options = options
-    // Fingerprint only the enable step for the idempotency key. A retry finds that the root user
-    // already exists and builds a different command, which must still match the first attempt.
+    // Compute the idempotency fingerprint from the `.enable` change alone. The first attempt may
+    // also create the root user, whereas a retry finds that user and omits the step. Both commands
+    // must have the same fingerprint.
     options.fingerprint = .rights([.enable])
     submitStep(.examine(.rights, .linearizable), completion) { reply throws(ClientError) in
       guard case .found(.rights(let view)) = reply else { throw .unexpectedReply }

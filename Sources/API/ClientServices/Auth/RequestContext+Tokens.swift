@@ -13,7 +13,8 @@ extension RequestContext {
       guard case .found(.rights(let view)) = reply else { throw .unexpectedReply }
       guard view.isWhole else { throw ClientError(.forbidden(.everything)) }
       let names = view.users.filter { $0.password > 0 }.map(\.name)
-      // Revoke the caller's own tokens last, because the caller's later writes would be denied.
+      // Revoke the caller's own tokens last. Otherwise the caller would lose access before the
+      // remaining batches are written.
       let callerName = self.caller?.name
       let ordered = names.filter { $0 != callerName } + names.filter { $0 == callerName }
       self.revokeTokens(of: ordered[...], after: view.changes, completion)

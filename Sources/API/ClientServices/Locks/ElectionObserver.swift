@@ -6,7 +6,7 @@ internal import RaftTypes
 /// Reports the leader of an election: the current one, and then every change, however brief.
 package final class ElectionObserver {
   /// A change of the election's leader or of the leader's value.
-  package struct Change: Hashable, Sendable {
+  package struct LeaderChange: Hashable, Sendable {
     /// Nil if the election has no candidates.
     package let leader: KeyValue?
     package let revision: Revision
@@ -15,7 +15,7 @@ package final class ElectionObserver {
   /// An update from an observed election: leader changes, or the end of the observation.
   package enum Event {
     /// One or more leader changes.
-    case changes([Change])
+    case changes([LeaderChange])
     /// The observation has ended. `error` is nil if the requested watch duration elapsed.
     case ended(_ error: ClientError?)
   }
@@ -24,10 +24,10 @@ package final class ElectionObserver {
   private let options: WatchSubscription.Options
   private var queue: LockQueue
   private var watch: WatchSubscription?
-  private var reported: Change?
+  private var reported: LeaderChange?
 
-  /// - Parameter options: With `waitsForLeader`, the observer also survives a compaction, skipping
-  ///   the leaders that were compacted.
+  /// - Parameter options: If `waitsForLeader` is set, the observer also continues after a
+  ///   compaction. Leader changes in the compacted revisions are not reported.
   package init(_ queue: LockQueue, _ options: WatchSubscription.Options, in context: RequestContext)
   {
     self.queue = queue
@@ -74,8 +74,8 @@ package final class ElectionObserver {
     }
   }
 
-  private func change(at revision: Revision) -> Change? {
-    let change = Change(leader: queue.entries.first, revision: revision)
+  private func change(at revision: Revision) -> LeaderChange? {
+    let change = LeaderChange(leader: queue.entries.first, revision: revision)
     guard reported == nil || change.leader != reported?.leader else { return nil }
     reported = change
     return change

@@ -17,9 +17,9 @@ package struct LockAcquisition: Sendable {
   }
 
   /// The next action in acquiring a lock.
-  package enum Step: Hashable, Sendable {
+  package enum NextAction: Hashable, Sendable {
     case submit(ClientRequest)
-    /// Subscribe until the first event, and keep the lease alive meanwhile.
+    /// Open this watch and wait for its first event, keeping the client's lease alive meanwhile.
     case wait(ClientRequest)
     case granted(Grant)
     case failed(ClientError)
@@ -64,7 +64,7 @@ package struct LockAcquisition: Sendable {
     leaseSource = lease
   }
 
-  package mutating func start() -> Step {
+  package mutating func start() -> NextAction {
     switch leaseSource {
     case .existing(let id): return enqueue(with: id)
     case .new(let id, let timeToLive, let name):
@@ -77,7 +77,7 @@ package struct LockAcquisition: Sendable {
 
   /// Returns the next step, given the response to the previous one. After `wait`, any event counts
   /// as the response.
-  package mutating func handle(_ response: ClientReply.Body) -> Step {
+  package mutating func handle(_ response: ClientReply.Body) -> NextAction {
     do throws(ClientError) {
       return try advance(response)
     } catch {
@@ -89,7 +89,8 @@ package struct LockAcquisition: Sendable {
     }
   }
 
-  /// The request that renews the lease, or nil unless it was granted for this acquisition.
+  /// The request that renews the lease. Nil if the lease has not been granted yet, or if the client
+  /// supplied its own lease.
   var renewal: ClientRequest? {
     guard let lease, case .new = leaseSource else { return nil }
     return Self.write(.lease(.renew([lease])))
@@ -105,8 +106,9 @@ package struct LockAcquisition: Sendable {
     case (.new, _) where isRejected, (.new(_, _, nil), _): return Self.write(.lease(.revoke(lease)))
     case (.new, _): unchanged = .version(1)
     case (.existing, let revision?): unchanged = .modRevision(revision)
-    // This request is not known to have written the queue key, so do not delete it: an earlier
-    // request or a retry with the same lease may hold the lock through it.
+    // This request is not known to have written the client's key in the lock queue, so do not
+    // delete the key. An earlier request or a retry with the same lease uses the same key, and may
+    // be holding the lock.
     case (.existing, nil): return nil
     }
     let range = KeyRange.key(key(of: lease))
@@ -134,7 +136,7 @@ package struct LockAcquisition: Sendable {
       outcome: .notApplied, retryable: true)
   }
 
-  private mutating func advance(_ response: ClientReply.Body) throws(ClientError) -> Step {
+  private mutating func advance(_ response: ClientReply.Body) throws(ClientError) -> NextAction {
     switch stage {
     case .granting:
       // Treat "lease exists" as success: the ID is random, so only an earlier attempt of this grant
@@ -172,7 +174,7 @@ package struct LockAcquisition: Sendable {
     queue.name + "/\(String(lease.number, radix: 16))".utf8
   }
 
-  private mutating func enqueue(with lease: LeaseID) -> Step {
+  private mutating func enqueue(with lease: LeaseID) -> NextAction {
     (self.lease, stage) = (lease, .enqueuing)
     let put = Put(key: key(of: lease), value: value ?? [], lease: lease)
     let steps: [Transaction.Step] = [.put(put), .range(queue.query)]
@@ -190,12 +192,13 @@ package struct LockAcquisition: Sendable {
 
   private mutating func evaluate(
     _ page: RangeResult, at revision: Revision
-  ) throws(ClientError) -> Step {
+  ) throws(ClientError) -> NextAction {
     let current = try queue.load(page)
     let entries = current.entries
     guard let key = lease.map(key), let position = entries.firstIndex(where: { $0.key == key })
     else { throw .positionLost }
-    // Copy the key: a page's items share one buffer, which a waiter must not retain.
+    // Copy the key's bytes. All items of a range result share one buffer, and keeping a slice would
+    // retain that whole buffer while the client waits.
     blockingKey = entries[..<position].first { $0.lease == nil }.map { Array($0.key)[...] }
     ownEntry = KeyValue(
       key: key, value: [], createRevision: entries[position].createRevision, modRevision: revision,
@@ -218,8 +221,9 @@ package struct LockAcquisition: Sendable {
       stage = .renewing
       return .submit(renewal)
     }
-    // Watch the `slots` keys directly ahead of this client. The client cannot acquire the lock
-    // until one of them is deleted, and they may be deleted in any order.
+    // The lock allows `slots` concurrent holders, so watch that many keys directly ahead of this
+    // client in the queue. The client cannot acquire the lock until one of them is deleted, and any
+    // of them may be deleted first.
     let keys = entries[position - slots..<position].map { Array($0.key)[...] }
       .sorted { $0.lexicographicallyPrecedes($1) }
     let range: KeyRange =
@@ -228,7 +232,7 @@ package struct LockAcquisition: Sendable {
     return .wait(.awaitChange(RangeQuery(range: range, content: .keysOnly), after: revision))
   }
 
-  private func grant(timeToLive: UInt64) throws(ClientError) -> Step {
+  private func grant(timeToLive: UInt64) throws(ClientError) -> NextAction {
     guard let ownEntry, let lease else { throw .positionLost }
     return .granted(
       Grant(

@@ -3,11 +3,11 @@ package import ClientProtocol
 
 /// The holders and waiters of a lock, or the candidates of an election, oldest first.
 ///
-/// Each has a key `NAME/LEASE` that is attached to its lease. That is etcd's layout, so clients of
-/// both protocols exclude each other.
+/// Each participant has a key `NAME/LEASE` that is attached to its lease. etcd uses the same
+/// layout, so a lock provides mutual exclusion between etcd clients and native clients.
 package struct LockQueue: Hashable, Sendable {
   /// Selects which keys under the prefix `NAME/` count as entries of the lock's queue.
-  package enum Scope: Hashable, Sendable {
+  package enum EntryKeyFilter: Hashable, Sendable {
     /// Only keys without a further slash, so locks `a` and `a/b` are independent. Supports
     /// semaphores.
     case direct
@@ -18,9 +18,9 @@ package struct LockQueue: Hashable, Sendable {
 
   package private(set) var entries: [KeyValue] = []
   package let name: Bytes
-  package let scope: Scope
+  package let scope: EntryKeyFilter
 
-  package init(_ name: Bytes, scope: Scope) {
+  package init(_ name: Bytes, scope: EntryKeyFilter) {
     self.name = name
     self.scope = scope
   }

@@ -52,7 +52,7 @@ package final class LockWaiter {
     waiter.run(waiter.acquisition.start())
   }
 
-  private func run(_ step: LockAcquisition.Step) {
+  private func run(_ step: LockAcquisition.NextAction) {
     switch step {
     case .submit(let call): submit(call, failingSince: nil)
     case .wait(let change): wait(for: change)
@@ -141,7 +141,7 @@ package final class LockWaiter {
 
   /// - Parameter step: The step resulting from the call that was in flight when the client
   ///   disconnected.
-  private func withdraw(after step: LockAcquisition.Step?) {
+  private func withdraw(after step: LockAcquisition.NextAction?) {
     switch (acquisition.leaseSource, step) {
     // Keep the queue key: the client already held the lock before this request and still relies on
     // it.

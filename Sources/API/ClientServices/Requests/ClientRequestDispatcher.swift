@@ -9,7 +9,7 @@ package import RaftTypes
 /// Not thread-safe: all calls and callbacks run on the thread that runs `environment`'s timers.
 package final class ClientRequestDispatcher {
   let port: any ClientCallPort
-  let environment: any ServiceEnvironment
+  let environment: any TimeAndRandomSource
   package var authenticator: (any Authenticator)?
   package var requiresAuthentication = false
   /// Nil if audit logging is disabled.
@@ -23,7 +23,7 @@ package final class ClientRequestDispatcher {
   var hasIgnoredCredential = false
   var sessionRenewals = SessionRenewalTracker()
 
-  package init(port: any ClientCallPort, environment: any ServiceEnvironment) {
+  package init(port: any ClientCallPort, environment: any TimeAndRandomSource) {
     self.port = port
     self.environment = environment
   }
@@ -32,7 +32,8 @@ package final class ClientRequestDispatcher {
   /// `receiver` gets exactly one response.
   package func submit(
     _ request: ClientRequest, as caller: Caller?, timeout: TimeSpan, minIndex: LogIndex?,
-    transactionConsistency: Consistency = .linearizable, to receiver: any ReplyReceiver, tag: UInt64
+    transactionConsistency: Consistency = .linearizable, to receiver: any ClientReplyReceiver,
+    tag: UInt64
   ) {
     var call = ClientCall(
       request, minIndex: minIndex, timeoutMilliseconds: timeout.callTimeout, caller: caller)
@@ -119,8 +120,8 @@ package final class ClientRequestDispatcher {
 package struct WriteOptions {
   package var idempotencyKey: Bytes?
   package var lock: LockGuard?
-  /// The operation to fingerprint for the idempotency key, if the command is only one step of the
-  /// request.
+  /// If set, the idempotency fingerprint is computed from this operation instead of the one being
+  /// written. Used when the write is only one step of a client's request.
   var fingerprint: Command.Operation?
 
   package init(idempotencyKey: Bytes? = nil, lock: LockGuard? = nil) {
@@ -129,7 +130,7 @@ package struct WriteOptions {
   }
 }
 
-final class ReplyHandler: ReplyReceiver {
+final class ReplyHandler: ClientReplyReceiver {
   private let body: (ClientReply) -> Void
 
   init(_ body: @escaping (ClientReply) -> Void) { self.body = body }

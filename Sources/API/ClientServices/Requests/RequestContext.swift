@@ -2,10 +2,11 @@ package import ClientProtocol
 package import Determinism
 package import RaftTypes
 
-/// One client request: who made it, how long it may take, and everything that it has started.
+/// Tracks one client request: its caller, its deadline, and the asynchronous work started for it.
 ///
-/// The protocol that creates a context calls `end` when the request is finished or abandoned. That
-/// cancels its timers, subscriptions and child contexts, and no callback of it runs afterwards.
+/// The API handler that creates a context must call `end` when the request is finished or
+/// abandoned. That cancels the context's timers, subscriptions and child contexts, and none of its
+/// callbacks run afterwards.
 package final class RequestContext {
   package let services: ClientRequestDispatcher
   /// Nil only while authentication is disabled, or for requests that need none.
@@ -30,12 +31,13 @@ package final class RequestContext {
     services.openContexts += 1
   }
 
-  /// The header of the latest reply. A client that passes its index back reads its own writes.
+  /// The header of the latest reply. A client gets read-your-writes consistency by sending the
+  /// header's index as `minIndex` in later requests.
   package var header: ReplyHeader { lastHeader ?? services.port.header }
 
   package var now: Instant { services.environment.now }
 
-  /// Moves the deadline to `limit` from now, unless it is earlier.
+  /// Sets the deadline to `limit` from now, unless the existing deadline is earlier.
   package func limitDuration(to limit: TimeSpan) { deadline = min(deadline, now + limit) }
 
   // MARK: Lifetime
@@ -50,8 +52,8 @@ package final class RequestContext {
     for cleanup in pending { cleanup?() }
   }
 
-  /// Runs `cleanup` when the request ends, or now if it has.
-  /// - Returns: a closure that unregisters it; call it at most once.
+  /// Runs `cleanup` when the request ends, or immediately if the request has already ended.
+  /// - Returns: A closure that unregisters `cleanup`. Call it at most once.
   @discardableResult
   package func onEnd(_ cleanup: @escaping () -> Void) -> () -> Void {
     guard !isEnded else {

@@ -4,7 +4,7 @@ package import RaftTypes
 
 /// A subscription to a watch or to a single change. The consumer pulls each event, so nothing is
 /// buffered for a slow consumer; missed events are read from the store's history.
-package final class WatchSubscription: Subscriber {
+package final class WatchSubscription: SubscriptionConsumer {
   /// Watch behavior that differs between the API protocols.
   package struct Options {
     /// If nil, the watch runs until it is canceled.

@@ -19,7 +19,7 @@ package struct WebSession: Sendable {
   /// The revision at which `value` last changed.
   package var revision = Revision(0)
 
-  static func newID(_ environment: any ServiceEnvironment) -> Bytes {
+  static func newID(_ environment: any TimeAndRandomSource) -> Bytes {
     var digits: Bytes = []
     for _ in 0..<2 {
       let number = String(environment.randomNumber(), radix: 16)
@@ -55,8 +55,8 @@ package struct WebSession: Sendable {
   static func redacted(_ key: Bytes) -> Bytes {
     guard key.starts(with: prefix) || key.starts(with: indexPrefix) else { return key }
     let segments = key.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
-    // Also redact range ends derived from a session ID, which have a byte appended or the last
-    // digit incremented.
+    // Also redact range end keys that would reveal a session ID. Such a key contains the ID with
+    // one byte appended or with its last digit incremented.
     let hidden = segments.map { segment -> Bytes in
       isID(segment.prefix(idLength - 1) + "0".utf8) ? [UInt8(ascii: "*")] : segment
     }
@@ -66,8 +66,8 @@ package struct WebSession: Sendable {
 
 /// Tracks when this node last renewed each web session, so that most page views need no write.
 ///
-/// A session's lease is one eighth longer than its TTL, and is renewed by the first use after that
-/// eighth has elapsed. The session therefore lasts at least its TTL after each use.
+/// A session's lease lasts 9/8 of the session's TTL. An access renews the lease only if TTL/8 has
+/// elapsed since the last renewal. At least one full TTL therefore remains after every access.
 struct SessionRenewalTracker {
   private var due = ChunkedMap<LeaseID, Instant>()
 

@@ -65,8 +65,9 @@ package struct WebSessionService {
     }
   }
 
-  /// Writes the session's keys. The transaction reads the key back, so that its cached result gives
-  /// a retry the original session ID.
+  /// Writes the session's keys. The transaction also reads the new session key, which puts the
+  /// session ID into the result. An idempotent retry receives that cached result, and so learns the
+  /// original ID.
   private static func store(
     _ session: WebSession, _ lease: LeaseID, _ options: WriteOptions, _ context: RequestContext,
     _ completion: @escaping Completion<WebSession>

@@ -4,8 +4,9 @@ internal import ClientServices
 internal import Determinism
 internal import NIOCore
 
-/// One call, over gRPC or as JSON. It authenticates the client, passes the messages to the method,
-/// and ends the request's context when either side ends the call.
+/// An etcd RPC in progress, received over gRPC or through the JSON gateway. This object
+/// authenticates the client and passes its messages to the method's handler. It ends the
+/// `RequestContext` when the client or the server ends the RPC.
 final class ActiveRPC: RPCResponseSink {
   private let method: RPCMethod
   private var output: (any RPCResponseSink)?
@@ -66,7 +67,8 @@ final class ActiveRPC: RPCResponseSink {
       timeout: isLongLived ? Limits.timeout : min(timeout ?? Limits.timeout, Limits.maxTimeout))
     if let timeout, !isLongLived { context.limitDuration(to: timeout) }
     self.context = context
-    handler = method.makeHandler(CallContext(server: server, request: context, output: self), self)
+    handler = method.makeHandler(
+      EtcdCallContext(server: server, request: context, output: self), self)
     let messages = backlog
     backlog = []
     for message in messages { handler?.receive(message) }
@@ -131,12 +133,13 @@ protocol RPCMessageHandler: AnyObject {
 protocol RPCResponseSink: AnyObject {
   /// - Parameter onSent: Called when the client is ready for more.
   func send(_ message: [UInt8], onSent: (() -> Void)?)
-  /// Sends a message whose large contents may be held by reference (`ProtobufWriter.Splice`) and
-  /// encoded lazily.
+  /// Sends a message whose large contents may be held by reference
+  /// (`ProtobufWriter.DeferredInsertion`) and encoded lazily.
   func send(_ message: ProtobufWriter, onSent: (() -> Void)?)
-  /// Reserves `bytes` of memory until the call's responses are sent, and then runs `body` unless
-  /// the call has ended. Only a call's first reservation counts, so that it cannot deadlock with
-  /// itself.
+  /// Reserves `bytes` of response memory, and runs `body` once the reservation is granted, unless
+  /// the call has ended. The memory stays reserved until the call's responses are sent. Later
+  /// reservations by the same call succeed at once and reserve nothing, so that a call never waits
+  /// for memory that it holds itself.
   func reserve(_ bytes: Int, _ body: @escaping () -> Void)
   /// Ends the call with a status. Nothing is sent afterward.
   func end(_ status: GRPCStatus)

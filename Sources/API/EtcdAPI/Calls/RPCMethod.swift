@@ -4,7 +4,7 @@ internal import ClientServices
 /// An etcd RPC method, callable over gRPC and through the JSON gateway.
 struct RPCMethod: Sendable {
   /// The streaming type of an RPC. The raw value is its label in metrics.
-  enum Kind: String {
+  enum StreamingKind: String {
     case unary
     case serverStream = "server_stream"
     case bidirectional = "bidi_stream"
@@ -14,16 +14,16 @@ struct RPCMethod: Sendable {
   let path: String
   /// The method's paths under `/v3`. Empty if the JSON gateway does not expose it.
   let gatewayPaths: [String]
-  let request: MessageSchema
-  let response: MessageSchema
+  let request: ProtobufMessageSchema
+  let response: ProtobufMessageSchema
   let access: RequiredRole
-  let kind: Kind
+  let kind: StreamingKind
   /// Whether a call may last as long as the client stays connected.
   let isLongLived: Bool
-  let makeHandler: @Sendable (CallContext, any RPCResponseSink) -> any RPCMessageHandler
+  let makeHandler: @Sendable (EtcdCallContext, any RPCResponseSink) -> any RPCMessageHandler
 
-  /// Whether the method uses the node's state without submitting a read. It must then wait
-  /// explicitly for a restarted node to catch up.
+  /// Whether the method reads the node's state directly instead of submitting a read request to the
+  /// replica. Such a method must wait explicitly until a restarted node has caught up.
   private(set) var readsStateDirectly = false
 
   func readingStateDirectly() -> RPCMethod {
@@ -38,11 +38,11 @@ struct RPCMethod: Sendable {
   /// - Parameter blocks: Whether the response depends on other clients, and so may take arbitrarily
   ///   long.
   init(
-    _ path: String, at gatewayPaths: String..., request: MessageSchema = .empty,
-    response: MessageSchema = .headerOnly, for access: RequiredRole = .user,
+    _ path: String, at gatewayPaths: String..., request: ProtobufMessageSchema = .empty,
+    response: ProtobufMessageSchema = .headerOnly, for access: RequiredRole = .user,
     blocks: Bool = false,
     unary:
-      @escaping @Sendable (CallContext, Bytes, @escaping UnaryCall.ResponseHandler)
+      @escaping @Sendable (EtcdCallContext, Bytes, @escaping UnaryCall.ResponseHandler)
       throws(GRPCStatus) -> Void
   ) {
     (self.path, self.gatewayPaths, self.request, self.response) = (
@@ -56,10 +56,10 @@ struct RPCMethod: Sendable {
 
   /// Creates a server-streaming method, which sends its responses to the context's output.
   init(
-    _ path: String, at gatewayPaths: String..., request: MessageSchema = .empty,
-    response: MessageSchema = .headerOnly, for access: RequiredRole = .user,
+    _ path: String, at gatewayPaths: String..., request: ProtobufMessageSchema = .empty,
+    response: ProtobufMessageSchema = .headerOnly, for access: RequiredRole = .user,
     blocks: Bool = false,
-    serverStream: @escaping @Sendable (CallContext, Bytes) throws(GRPCStatus) -> Void
+    serverStream: @escaping @Sendable (EtcdCallContext, Bytes) throws(GRPCStatus) -> Void
   ) {
     (self.path, self.gatewayPaths, self.request, self.response) = (
       path, gatewayPaths, request, response
@@ -71,8 +71,9 @@ struct RPCMethod: Sendable {
   }
 
   init(
-    _ path: String, at gatewayPaths: String..., request: MessageSchema, response: MessageSchema,
-    stream: @escaping @Sendable (CallContext, any RPCResponseSink) -> any RPCMessageHandler
+    _ path: String, at gatewayPaths: String..., request: ProtobufMessageSchema,
+    response: ProtobufMessageSchema,
+    stream: @escaping @Sendable (EtcdCallContext, any RPCResponseSink) -> any RPCMessageHandler
   ) {
     (self.path, self.gatewayPaths, self.request, self.response) = (
       path, gatewayPaths, request, response

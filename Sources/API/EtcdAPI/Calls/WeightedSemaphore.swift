@@ -1,7 +1,7 @@
 internal import NIOCore
 
-/// Starts work in FIFO order while its total weight stays within a capacity. Work that exceeds the
-/// capacity by itself runs alone.
+/// A FIFO semaphore that limits the total weight of running jobs to a fixed capacity. A job that is
+/// heavier than the whole capacity starts when no other job is running.
 final class WeightedSemaphore {
   /// A granted or pending reservation of part of the capacity.
   final class Permit {
@@ -20,7 +20,8 @@ final class WeightedSemaphore {
 
   init(capacity: Int) { self.capacity = capacity }
 
-  /// Runs `start` when there is room, possibly before this returns.
+  /// Grants `permit` and runs `start` once enough capacity is free, possibly before this method
+  /// returns.
   func acquire(_ permit: Permit, _ start: @escaping () -> Void) {
     permit.start = start
     queue.append(permit)

@@ -16,12 +16,13 @@ final class GRPCConnection: ChannelInboundHandler {
   private var isFlushScheduled = false
   private var isDraining = false
   private var received = 0
-  /// Complete requests that are held back until the client reads earlier responses.
+  /// The streams whose requests are fully received but may not start until the client has read
+  /// earlier responses.
   private var blocked = CircularBuffer<HTTP2StreamID>()
   private var pingBudget = Limits.pingsPerSecond
   let responseBudget = WeightedSemaphore(capacity: Limits.connectionResponseBytes)
-  /// The size of complete requests that have not started. While it is high, the flow-control window
-  /// is not replenished.
+  /// The total size of the requests that are fully received but still waiting to run. While it is
+  /// high, the HTTP/2 flow-control window is not replenished, which slows the client down.
   var waitingBytes = 0 {
     didSet { if waitingBytes < oldValue { openWindow() } }
   }
@@ -133,8 +134,8 @@ final class GRPCConnection: ChannelInboundHandler {
 
   // MARK: Backpressure
 
-  /// Starts the call for a complete request, or queues it if the client is not reading its
-  /// responses.
+  /// Starts the RPC on `stream`, whose request has been fully received. If the client is behind in
+  /// reading its responses, the RPC is queued instead.
   func start(_ stream: GRPCStream) {
     guard isBackedUp || !blocked.isEmpty else { return stream.start() }
     // Canceled streams are not removed from the queue eagerly, so compact it when it grows.
@@ -163,8 +164,8 @@ final class GRPCConnection: ChannelInboundHandler {
     pingBudget = min(pingBudget + count, Limits.pingBurst)
   }
 
-  /// Charges a PING, SETTINGS or PRIORITY frame to the ping budget, and closes the connection when
-  /// that is exhausted.
+  /// Counts a PING, SETTINGS or PRIORITY frame against the connection's rate limit (`pingBudget`),
+  /// and closes the connection if the limit is exceeded.
   private func countPing() {
     pingBudget -= 1
     guard pingBudget == -1 else { return }
@@ -231,7 +232,8 @@ final class GRPCConnection: ChannelInboundHandler {
     if idleSeconds >= Limits.secondsUntilDisconnect { context?.close(promise: nil) }
   }
 
-  /// Fails the calls that set `hasleader`, so that their clients switch to another node.
+  /// Fails the calls that require a leader (etcd's `hasleader` request metadata), so that their
+  /// clients switch to another node.
   func failCallsRequiringLeader() {
     for stream in Array(streams.values) where stream.needsLeader {
       stream.fail(.noLeader)

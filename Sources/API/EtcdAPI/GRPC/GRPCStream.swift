@@ -3,7 +3,7 @@ internal import NIOCore
 internal import NIOHPACK
 internal import NIOHTTP2
 
-/// One call over gRPC, which is one stream of its connection.
+/// The HTTP/2 stream that carries one gRPC call.
 final class GRPCStream: RPCResponseSink {
   let id: HTTP2StreamID
   private let connection: GRPCConnection
@@ -92,8 +92,9 @@ final class GRPCStream: RPCResponseSink {
     }
   }
 
-  /// - Returns: False if buffering `bytes` exceeds the node's limit, in which case the call has
-  ///   been failed.
+  /// Counts this stream's buffered input against the node-wide limit.
+  /// - Returns: False if the limit is exceeded, in which case the call has been ended with an
+  ///   error.
   private func accountForInput(_ bytes: Int) -> Bool {
     partialRequestBytes = bytes
     guard bytes > 0, connection.server.partialRequestBytes > Limits.partialRequestBytes else {
@@ -119,7 +120,8 @@ final class GRPCStream: RPCResponseSink {
     }
   }
 
-  /// Starts the call of a complete request, as soon as the node has room for it.
+  /// Runs the RPC after its request has been fully received. The RPC first waits for a permit from
+  /// `callBudget`, which limits the total request size of the node's running calls.
   func start() {
     guard !isFinished else { return }
     let permit = WeightedSemaphore.Permit(weight: max(requestBytes, Limits.callBytes))
@@ -154,10 +156,11 @@ final class GRPCStream: RPCResponseSink {
     connection.write(frame, on: id, onSent: onSent)
   }
 
-  /// Accounts for a response whose sender does not wait for it to be written. A long-lived stream
-  /// is accounted separately from its connection, so that a stalled watch blocks no other call.
-  /// - Returns: The callback to run once the response is written, or nil if the bytes are released
-  ///   when the stream closes.
+  /// Counts a response as unsent when the caller of `send` passed no `onSent` callback. The bytes
+  /// also count against the connection's limit, unless the stream is long-lived: a stalled watch
+  /// must not block other calls.
+  /// - Returns: A callback that subtracts the bytes once they are written, or nil if they are
+  ///   subtracted when the stream closes.
   private func trackUnsent(_ bytes: Int) -> (() -> Void)? {
     unsentBytes += bytes
     guard !isLongLived else { return { self.unsentBytes -= bytes } }
@@ -172,8 +175,9 @@ final class GRPCStream: RPCResponseSink {
       WeightedSemaphore.Permit(weight: bytes), WeightedSemaphore.Permit(weight: bytes)
     )
     responsePermits = (connectionPermit, nodePermit)
-    // Release the running-call permit: from here on the call only waits for clients to read
-    // responses, which must not keep other calls from starting.
+    // Stop counting this call against the node's limit on running calls. From here on, its progress
+    // depends only on how fast clients read responses, and slow readers must not keep other calls
+    // from starting.
     releaseCallPermit()
     connection.responseBudget.acquire(connectionPermit) { [server = connection.server] in
       server.responseBudget.acquire(nodePermit, body)

@@ -1,9 +1,9 @@
 internal import NIOCore
 internal import NIOHTTP2
 
-/// Queues a gRPC stream's large responses, and any later responses to preserve their order. Each
-/// chunk is encoded only after the previous one has been written, so flow control bounds memory
-/// use.
+/// The send queue for a gRPC stream's large responses. Smaller responses that follow a large one
+/// are queued too, to preserve their order. Each chunk is encoded only after the previous one has
+/// been written, so flow control bounds memory use.
 final class ResponseQueue {
   private let stream: HTTP2StreamID
   private weak var connection: GRPCConnection?
@@ -45,8 +45,8 @@ final class ResponseQueue {
   /// - Returns: The number of bytes written.
   private func writeChunk() -> Int {
     guard let connection, let first = messages.first else { return 0 }
-    // Stop short of the full chunk size. The encoder may overshoot by one key-value pair, which
-    // would otherwise double the buffer's power-of-two capacity.
+    // Leave headroom in the chunk buffer, because the encoder may exceed `limit` by one key-value
+    // pair. Overflowing the buffer would double its capacity, which is always a power of two.
     let limit = Limits.chunkBytes - Limits.smallResponseBytes
     var chunk = ProtobufWriter(capacity: min(Limits.chunkBytes, first.message.size + 5))
     var callbacks: [() -> Void] = []

@@ -5,7 +5,7 @@ internal import JSONText
 /// client has accepted the previous one.
 package final class JSONGatewayCall {
   /// A part of the HTTP response to a JSON gateway call.
-  package enum Chunk {
+  package enum ResponsePart {
     /// An entire non-streamed response, with its HTTP status.
     case complete(status: Int, Bytes)
     /// One line of a streamed response.
@@ -15,8 +15,8 @@ package final class JSONGatewayCall {
 
   private let method: RPCMethod
   private var call: ActiveRPC?
-  private var chunks: [(chunk: Chunk, taken: (() -> Void)?)] = []
-  private var consumer: ((Chunk) -> Void)?
+  private var chunks: [(chunk: ResponsePart, taken: (() -> Void)?)] = []
+  private var consumer: ((ResponsePart) -> Void)?
   private var hasResponded = false
   private var isFinished = false
 
@@ -62,7 +62,7 @@ package final class JSONGatewayCall {
   }
 
   /// Requests the next chunk. `completion` is called exactly once, unless `stop` is called first.
-  package func next(_ completion: @escaping (Chunk) -> Void) {
+  package func next(_ completion: @escaping (ResponsePart) -> Void) {
     consumer = completion
     deliverNextChunk()
   }
@@ -85,7 +85,7 @@ package final class JSONGatewayCall {
     onSent?()
   }
 
-  private func add(_ chunk: Chunk, onSent: (() -> Void)? = nil) {
+  private func add(_ chunk: ResponsePart, onSent: (() -> Void)? = nil) {
     chunks.append((chunk, onSent))
     deliverNextChunk()
   }

@@ -4,14 +4,14 @@ internal import KeyValueStore
 /// One range to read from a view of the store, on any thread.
 struct RangeReadJob: Sendable {
   /// A part of a range, and the revision at which to read it.
-  struct Segment {
+  struct SubrangeAtRevision {
     let range: KeyRange
     let revision: Revision
   }
 
   let request: RangeRequest
   /// The segments to read, in key order. If nil, the whole range is read at the request's revision.
-  var segments: [Segment]?
+  var segments: [SubrangeAtRevision]?
   /// The total number of keys in all segments, if known.
   var count: UInt64?
 
@@ -33,18 +33,21 @@ struct RangeReadJob: Sendable {
     guard let query = try? request.query(), !request.countOnly else { return 0 }
     let keys = count.map { Int($0) } ?? view.count(query.range, at: view.revision)
     let limit = request.limit > 0 ? Int(request.limit) : .max
-    return min(keys, limit) * MemoryLayout<StoredKey>.stride
+    return min(keys, limit) * MemoryLayout<KeyVersionReference>.stride
   }
 
   func select(in view: StoreView) throws(GRPCStatus) -> RangeReadResult {
     let query = try request.query()
-    let parts = segments ?? [Segment(range: query.range, revision: query.revision ?? view.revision)]
+    let parts =
+      segments ?? [
+        SubrangeAtRevision(range: query.range, revision: query.revision ?? view.revision)
+      ]
     do throws(StoreRejection) {
       for part in parts { try view.checkRevision(part.revision) }
     } catch {
       throw GRPCStatus(error)
     }
-    var collector = RangeCollector<StoredKey>(request)
+    var collector = RangeResultCollector<KeyVersionReference>(request)
     for part in query.order == .ascending ? parts : parts.reversed() where !request.countOnly {
       guard !collector.isSatisfied else { break }
       view.visit(part.range, at: part.revision, order: query.order) { key in

@@ -4,7 +4,7 @@ internal import KeyValueStore
 /// The result of a range read, as references to the store's records. Unaffected by writes and
 /// compactions that happen while it is being sent.
 struct RangeReadResult: Sendable {
-  let keys: ArraySlice<StoredKey>
+  let keys: ArraySlice<KeyVersionReference>
   let hasValues: Bool
   /// The encoded size of the keys in a response, in bytes.
   let size: Int
@@ -14,12 +14,13 @@ struct RangeReadResult: Sendable {
   var more = false
   var revision = Revision(0)
 
-  init(_ keys: ArraySlice<StoredKey>, hasValues: Bool) {
+  init(_ keys: ArraySlice<KeyVersionReference>, hasValues: Bool) {
     (self.keys, self.hasValues) = (keys, hasValues)
     size = keys.reduce(0) { $0 + $1.fieldSize(withValue: hasValues) }
   }
 
-  /// The keys from `start` on that fit into `limit` bytes, but at least one.
+  /// Returns as many keys as fit into `limit` bytes, beginning at index `start`. The first key is
+  /// included even if it exceeds the limit.
   func part(from start: Int, limit: Int) -> RangeReadResult {
     var (end, bytes) = (start, 0)
     while end < keys.endIndex {

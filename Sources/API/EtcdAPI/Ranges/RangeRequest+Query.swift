@@ -3,7 +3,8 @@ internal import ClientProtocol
 extension RangeRequest {
   enum SortTarget: Int { case key, version, create, mod, value }
 
-  /// Whether the store's own order and limit produce the result, with nothing to filter or sort.
+  /// Whether the store's range query can serve this request directly, with no filtering or sorting
+  /// afterward.
   var isPlain: Bool { isInKeyOrder && modRevisions.isUnbounded && createRevisions.isUnbounded }
 
   var isInKeyOrder: Bool { target == SortTarget.key.rawValue }

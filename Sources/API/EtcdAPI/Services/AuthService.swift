@@ -5,7 +5,7 @@ internal import ClientServices
 /// `etcdserverpb.Auth`: users, roles and tokens, which are shared with the `/v1` API and kvctl.
 enum AuthService {
   static func logIn(
-    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+    _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
     let request = try AuthRequest(message)
     // Catch up before reporting that authentication is disabled. A lagging node could report that
@@ -21,7 +21,7 @@ enum AuthService {
   }
 
   static func status(
-    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+    _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
     context.readPermissions(completion) { view, writer throws(GRPCStatus) in
       writer.write(2, view.isEnabled)
@@ -29,11 +29,12 @@ enum AuthService {
     }
   }
 
-  /// Returns a handler for a method whose changes depend only on the request.
+  /// Returns an RPC handler that applies the user and role changes that `changes` derives from the
+  /// request alone.
   static func handler(
     _ changes: @escaping @Sendable (AuthRequest) throws(GRPCStatus) -> [AuthChange]
   )
-    -> @Sendable (CallContext, Bytes, @escaping UnaryCall.ResponseHandler) throws(GRPCStatus) ->
+    -> @Sendable (EtcdCallContext, Bytes, @escaping UnaryCall.ResponseHandler) throws(GRPCStatus) ->
     Void
   {
     { context, message, completion throws(GRPCStatus) in
@@ -43,7 +44,7 @@ enum AuthService {
   }
 
   static func addUser(
-    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+    _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
     let request = try AuthRequest(message)
     guard !request.name.isEmpty else { throw .noUserName }
@@ -53,7 +54,7 @@ enum AuthService {
   }
 
   static func changePassword(
-    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+    _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
     let request = try AuthRequest(message)
     context.request.setPassword(
@@ -61,7 +62,7 @@ enum AuthService {
   }
 
   static func user(
-    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+    _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
     let name = try AuthRequest(message).name
     context.readPermissions(completion) { view, writer throws(GRPCStatus) in
@@ -73,7 +74,7 @@ enum AuthService {
   }
 
   static func users(
-    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+    _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
     context.readPermissions(completion) { view, writer throws(GRPCStatus) in
       for user in view.users { writer.writeElement(2, Array(user.name.utf8)[...]) }
@@ -81,7 +82,7 @@ enum AuthService {
   }
 
   static func role(
-    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+    _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
     let name = try AuthRequest(message).name
     context.readPermissions(completion) { view, writer throws(GRPCStatus) in
@@ -95,7 +96,7 @@ enum AuthService {
   }
 
   static func roles(
-    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+    _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
     context.readPermissions(completion) { view, writer throws(GRPCStatus) in
       for role in view.roles { writer.writeElement(2, Array(role.name.utf8)[...]) }
@@ -103,7 +104,7 @@ enum AuthService {
   }
 }
 
-extension CallContext {
+extension EtcdCallContext {
   fileprivate func acknowledge(_ completion: @escaping UnaryCall.ResponseHandler) -> Completion<
     CommandResult
   > {

@@ -4,14 +4,15 @@ internal import ClientServices
 internal import Determinism
 internal import RaftTypes
 
-/// `etcdserverpb.Cluster`. Members are added with `kvctl member add` instead, because that needs
-/// their disk IDs.
+/// Implements etcd's `etcdserverpb.Cluster` service. Adding a member is not supported, because that
+/// requires the new node's disk ID; use `kvctl member add`.
 ///
-/// Clients match on etcd's errors to retry changes safely. The leader rejects all invalid changes
-/// with one error code, so the specific reason is derived from the committed membership.
+/// Clients rely on etcd's specific errors to retry changes safely. Quoin's leader rejects all
+/// invalid changes with the same error code, so this service derives the matching etcd error from
+/// the committed membership.
 enum ClusterService {
   static func list(
-    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+    _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
     context.submit(.membership) { reply in
       guard case .membership(let view) = reply.body else {
@@ -22,7 +23,7 @@ enum ClusterService {
   }
 
   static func remove(
-    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+    _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
     let id = try node(message)
     func rejection(_ view: MembershipView) -> GRPCStatus? {
@@ -42,7 +43,7 @@ enum ClusterService {
 
   /// Responds once the learner has become a voter, as etcd does.
   static func promote(
-    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+    _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
     let id = try node(message)
     func rejection(_ view: MembershipView) -> GRPCStatus? {
@@ -62,7 +63,8 @@ enum ClusterService {
       guard match * 100 >= view.last.number * Limits.learnerReadyPercent else {
         return completion(.failure(.learnerNotReady))
       }
-      // Also check reachability: a learner that has just stopped still has most of the log.
+      // Also check that the learner is reachable and can store entries. A learner that stopped a
+      // moment ago would still pass the replication check above.
       context.submit(.clusterStatus) { reply in
         guard case .status(let cluster) = reply.body else {
           return completion(.failure(reply.body.status))
@@ -74,13 +76,13 @@ enum ClusterService {
   }
 
   static func add(
-    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+    _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
     try reject(try MemberAddRequest(message).peerURLs, of: nil, context, completion)
   }
 
   static func update(
-    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+    _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
     let request = try MemberUpdateRequest(message)
     try reject(request.peerURLs, of: NodeID(request.id), context, completion)
@@ -90,7 +92,7 @@ enum ClusterService {
   /// too, and as unimplemented otherwise.
   /// - Parameter member: The member to update, or nil for `MemberAdd`.
   private static func reject(
-    _ peerURLs: [String], of member: NodeID?, _ context: CallContext,
+    _ peerURLs: [String], of member: NodeID?, _ context: EtcdCallContext,
     _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
     let unimplemented = GRPCStatus(
@@ -125,11 +127,11 @@ enum ClusterService {
     NodeID(UInt64(bitPattern: try LeaseRequest(message).field1))
   }
 
-  /// Calls `next` with the leader's membership once no change is in progress.
-  /// - Parameter promoted: also waits until this member is a voter. Its promotion may still happen
-  ///   after a failure, which is therefore reported as a timeout.
+  /// Calls `next` with the leader's view of the membership once no change is in progress.
+  /// - Parameter promoted: If set, also waits until this member is a voter. Any failure is then
+  ///   reported as a timeout, because the promotion may still take effect later.
   private static func readMembership(
-    _ context: CallContext, _ completion: @escaping UnaryCall.ResponseHandler,
+    _ context: EtcdCallContext, _ completion: @escaping UnaryCall.ResponseHandler,
     promoted: NodeID? = nil,
     reads: Int = Limits.membershipReads, _ next: @escaping (MembershipView) -> Void
   ) {
@@ -153,7 +155,7 @@ enum ClusterService {
   /// - Parameter rejection: Derives etcd's specific error from the current membership, if a
   ///   concurrent change made this one invalid.
   private static func change(
-    _ change: MembershipChange, _ context: CallContext,
+    _ change: MembershipChange, _ context: EtcdCallContext,
     _ completion: @escaping UnaryCall.ResponseHandler,
     _ rejection: @escaping (MembershipView) -> GRPCStatus?,
     _ next: @escaping (MembershipView) -> Void
@@ -167,7 +169,7 @@ enum ClusterService {
   }
 
   private static func response(
-    _ members: [Member], of view: MembershipView, _ context: CallContext
+    _ members: [Member], of view: MembershipView, _ context: EtcdCallContext
   ) -> [UInt8] {
     var writer = ProtobufWriter(capacity: 256)
     var header = context.header

@@ -6,7 +6,7 @@ internal import RaftTypes
 /// Implements etcd's `v3lockpb.Lock` and `v3electionpb.Election` services.
 enum ElectionService {
   static func lock(
-    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+    _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
     acquire(try CampaignRequest(message), value: nil, context, completion) { grant, writer in
       writer.write(2, grant.key)
@@ -14,7 +14,7 @@ enum ElectionService {
   }
 
   static func campaign(
-    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+    _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
     let request = try CampaignRequest(message)
     acquire(request, value: request.value, context, completion) { grant, writer in
@@ -26,7 +26,7 @@ enum ElectionService {
   }
 
   private static func acquire(
-    _ request: CampaignRequest, value: Bytes?, _ context: CallContext,
+    _ request: CampaignRequest, value: Bytes?, _ context: EtcdCallContext,
     _ completion: @escaping UnaryCall.ResponseHandler,
     render: @escaping (LockAcquisition.Grant, inout ProtobufWriter) -> Void
   ) {
@@ -46,7 +46,7 @@ enum ElectionService {
   }
 
   static func observe(
-    _ context: CallContext, _ message: Bytes, to output: any RPCResponseSink
+    _ context: EtcdCallContext, _ message: Bytes, to output: any RPCResponseSink
   ) throws(GRPCStatus) {
     let observer = ElectionObserver(
       try CampaignRequest(message).queue, .init(waitsForLeader: true), in: context.request)
@@ -71,7 +71,7 @@ enum ElectionService {
   }
 
   static func unlock(
-    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+    _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
     let key = try CampaignRequest(message).name
     guard !key.isEmpty else { throw .noKey }
@@ -81,9 +81,9 @@ enum ElectionService {
   }
 
   static func proclaim(
-    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+    _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
-    let request = try LeaderRequest(message)
+    let request = try ProclaimOrResignRequest(message)
     guard let leader = request.leader else { throw noLeaderField }
     let lease = leader.lease == 0 ? nil : LeaseID(UInt64(bitPattern: leader.lease))
     let put = Put(key: leader.key, value: request.value, lease: lease)
@@ -93,9 +93,9 @@ enum ElectionService {
   }
 
   static func resign(
-    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+    _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
-    guard let leader = try LeaderRequest(message).leader else { throw noLeaderField }
+    guard let leader = try ProclaimOrResignRequest(message).leader else { throw noLeaderField }
     let delete = Delete(range: .key(leader.key))
     let transaction = Transaction(
       compare: [leader.isUnchanged], success: [.delete(delete)], failure: [])
@@ -105,7 +105,7 @@ enum ElectionService {
   }
 
   static func leader(
-    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+    _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
     let queue = try CampaignRequest(message).queue
     context.submit(.read(queue.query, .linearizable)) { reply in
@@ -128,7 +128,7 @@ enum ElectionService {
   }
 
   private static func change(
-    _ transaction: Transaction, _ context: CallContext,
+    _ transaction: Transaction, _ context: EtcdCallContext,
     _ completion: @escaping UnaryCall.ResponseHandler
   ) {
     context.write(.transaction(transaction)) { result in

@@ -4,7 +4,7 @@ internal import ClientServices
 /// Implements `grpc.health.v1.Health`. The node reports SERVING if it has a leader and has finished
 /// replaying its log after startup.
 enum HealthService {
-  private enum State: UInt64 {
+  private enum ServingStatus: UInt64 {
     case serving = 1, notServing, unknownService
 
     var message: [UInt8] {
@@ -22,7 +22,7 @@ enum HealthService {
       if field.number == 1 { service = try field.text() }
     }
 
-    func state(_ context: CallContext) -> State {
+    func state(_ context: EtcdCallContext) -> ServingStatus {
       guard service.isEmpty || context.server.statistics.contains(where: { $0.service == service })
       else { return .unknownService }
       return context.node.leader == nil || context.server.services.isReplayingLog
@@ -31,7 +31,7 @@ enum HealthService {
   }
 
   static func check(
-    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+    _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
     let state = try Request(message).state(context)
     guard state != .unknownService else { throw GRPCStatus(.notFound, "unknown service") }
@@ -39,9 +39,9 @@ enum HealthService {
   }
 
   /// Streams the current health state and each later change.
-  static func watch(_ context: CallContext, _ message: Bytes) throws(GRPCStatus) {
+  static func watch(_ context: EtcdCallContext, _ message: Bytes) throws(GRPCStatus) {
     let request = try Request(message)
-    func report(after last: State?) {
+    func report(after last: ServingStatus?) {
       let state = request.state(context)
       let next = { context.request.schedule(after: Limits.healthInterval) { report(after: state) } }
       if state == last { next() } else { context.output.send(state.message, onSent: next) }

@@ -3,13 +3,13 @@ internal import ClientProtocol
 
 /// Handles a `LeaseKeepAlive` stream, sending one response per request in order.
 final class KeepAliveStream: RPCMessageHandler {
-  private let context: CallContext
+  private let context: EtcdCallContext
   private let output: any RPCResponseSink
   private var waiting: [LeaseID] = []
   private var isRenewing = false
   private var hasInput = true
 
-  init(_ context: CallContext, _ output: any RPCResponseSink) {
+  init(_ context: EtcdCallContext, _ output: any RPCResponseSink) {
     self.context = context
     self.output = output
   }

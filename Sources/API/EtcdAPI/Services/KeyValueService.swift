@@ -4,7 +4,7 @@ internal import ClientProtocol
 /// Implements etcd's `etcdserverpb.KV` service.
 enum KeyValueService {
   static func range(
-    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+    _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
     try context.read(try RangeRequest(message)) { result in
       switch result {
@@ -19,7 +19,7 @@ enum KeyValueService {
   }
 
   /// Streams a range in several messages. Only the last has the header, `more` and `count`.
-  static func rangeStream(_ context: CallContext, _ message: Bytes) throws(GRPCStatus) {
+  static func rangeStream(_ context: EtcdCallContext, _ message: Bytes) throws(GRPCStatus) {
     func send(_ range: RangeReadResult, from start: Int, _ header: EtcdResponseHeader) {
       var part = range.part(from: start, limit: Limits.rangeStreamBytes)
       let next = part.keys.endIndex
@@ -42,7 +42,7 @@ enum KeyValueService {
   }
 
   static func put(
-    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+    _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
     let request = try PutRequest(message)
     guard !request.ignoreValue, !request.ignoreLease else {
@@ -54,7 +54,7 @@ enum KeyValueService {
   }
 
   static func deleteRange(
-    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+    _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
     let request = try DeleteRangeRequest(message)
     context.write(.delete(try request.delete())) { result in
@@ -81,7 +81,7 @@ enum KeyValueService {
 
   /// Runs a put or a delete that needs more than one request to the store.
   private static func transaction(
-    of step: TxnRequest.Step, _ context: CallContext,
+    of step: TxnRequest.Step, _ context: EtcdCallContext,
     _ completion: @escaping UnaryCall.ResponseHandler
   ) -> TransactionCall {
     TransactionCall(TxnRequest(step), context) { result in
@@ -105,7 +105,7 @@ enum KeyValueService {
   }
 
   static func transaction(
-    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+    _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
     try TransactionCall(try TxnRequest(message), context) { result in
       switch result {
@@ -116,7 +116,7 @@ enum KeyValueService {
   }
 
   static func compact(
-    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+    _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
     let request = try CompactionRequest(message)
     let respond = { (header: EtcdResponseHeader) in

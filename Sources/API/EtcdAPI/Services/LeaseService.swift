@@ -6,7 +6,7 @@ internal import KeyValueStore
 /// Implements etcd's `etcdserverpb.Lease` service.
 enum LeaseService {
   static func grant(
-    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+    _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
     let request = try LeaseRequest(message)
     // In `LeaseGrantRequest`, the TTL is field 1 and the ID is field 2.
@@ -31,7 +31,7 @@ enum LeaseService {
   }
 
   static func revoke(
-    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+    _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
     let lease = try LeaseRequest(message).lease
     context.write(.lease(.revoke(lease))) { result in
@@ -45,7 +45,7 @@ enum LeaseService {
   }
 
   static func timeToLive(
-    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+    _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
     let request = try LeaseRequest(message)
     var pages: [[UInt8]] = []
@@ -64,7 +64,9 @@ enum LeaseService {
       var writer = ProtobufWriter()
       writer.write(context.header)
       writer.write(2, request.field1)
-      // Some time has passed since the last renewal, and etcd rounds down.
+      // Report a remaining TTL that is strictly less than the granted TTL, to match etcd. There,
+      // some time has always passed since the last renewal, and the result is rounded down to whole
+      // seconds.
       writer.write(3, min(lease.left, lease.timeToLive - 1) / 1000)
       writer.write(4, lease.timeToLive / 1000)
       for page in pages { writer.splice(page) }
@@ -91,9 +93,10 @@ enum LeaseService {
 
   /// Lists all leases in order of expiry, as etcd does.
   static func leases(
-    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+    _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
-    // Read an empty page, to check the permission and make the view linearizable.
+    // First submit a linearizable query that matches no leases. It checks the caller's permission
+    // and brings this node up to date, so that the leases can then be listed from local state.
     context.submit(.examine(.leases(after: LeaseID(.max)), .linearizable)) { reply in
       guard case .found = reply.body else { return completion(.failure(reply.body.status)) }
       context.reserve(0, toRead: .ranges([.all])) { opened in

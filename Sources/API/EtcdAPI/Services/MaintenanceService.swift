@@ -7,7 +7,7 @@ internal import RaftTypes
 enum MaintenanceService {
   /// Reports this node's own status. Works without a leader.
   static func status(
-    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+    _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
     let status = context.node.ownStatus
     // Report memory use as the database size, because memory is the resource with a quota. It must
@@ -47,7 +47,7 @@ enum MaintenanceService {
   /// Handles etcd's `Alarm` RPC. The NOSPACE alarm is reported while the leader is out of space,
   /// and clears automatically.
   static func alarm(
-    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+    _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
     let request = try AlarmRequest(message)
     guard request.action != AlarmRequest.activate else {
@@ -85,13 +85,13 @@ enum MaintenanceService {
 
   /// A no-op: old versions are freed continuously, so there is nothing to defragment.
   static func defragment(
-    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+    _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
     completion(.success([]))
   }
 
   static func hash(
-    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+    _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
     var writer = ProtobufWriter()
     writer.write(context.header)
@@ -102,7 +102,7 @@ enum MaintenanceService {
   /// Hashes the key history. The result is equal on all nodes for the same revision and compacted
   /// revision.
   static func hashKV(
-    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+    _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
     let wanted = try LeaseRequest(message).field1
     context.reserve(0, toRead: .everything) { opened in
@@ -126,7 +126,7 @@ enum MaintenanceService {
   }
 
   static func moveLeader(
-    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+    _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
     let target = NodeID(UInt64(bitPattern: try LeaseRequest(message).field1))
     context.submit(.transferLeadership(to: target)) { reply in
@@ -140,7 +140,7 @@ enum MaintenanceService {
   }
 
   static func downgrade(
-    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+    _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
     throw GRPCStatus(.unimplemented, "to downgrade this cluster, see docs/guides/UPGRADING.md")
   }

@@ -10,14 +10,14 @@ internal import KeyValueStore
 ///
 /// `@unchecked Sendable` is safe because only one thread at a time runs `nextMessage`.
 final class SnapshotTransfer: @unchecked Sendable {
-  private var content: any SnapshotContent
+  private var content: any SnapshotByteSource
   private var digest = SHA256()
   private var sent = 0
   private var isPadded = false
 
-  private init(_ content: any SnapshotContent) { self.content = content }
+  private init(_ content: any SnapshotByteSource) { self.content = content }
 
-  static func begin(_ context: CallContext, _ message: Bytes) throws(GRPCStatus) {
+  static func begin(_ context: EtcdCallContext, _ message: Bytes) throws(GRPCStatus) {
     func start() {
       let view: StoreView
       do throws(GRPCStatus) { view = try context.view(reading: .everything) } catch {
@@ -40,7 +40,7 @@ final class SnapshotTransfer: @unchecked Sendable {
     }
   }
 
-  private func send(_ context: CallContext) {
+  private func send(_ context: EtcdCallContext) {
     context.offload {
       self.nextMessage()
     } completion: { message, isLast in

@@ -6,9 +6,9 @@ internal import NIOCore
 /// `etcdserverpb.Watch`: multiplexes any number of watches on one stream. An error in one watch
 /// cancels only that watch.
 final class WatchStream: RPCMessageHandler {
-  let context: CallContext
+  let context: EtcdCallContext
   let output: any RPCResponseSink
-  let budget: WatchEventBudget
+  let budget: WatchMemoryBudget
   private var watchers: [Int64: Watcher] = [:]
   private var nextID: Int64 = 0
   /// Pending watch creation requests. They are processed one at a time, because clients match
@@ -16,15 +16,16 @@ final class WatchStream: RPCMessageHandler {
   private var queued = CircularBuffer<WatchCreateRequest>()
   private var creating: Int64?
   private var isDraining = false
-  /// The watches that have not yet reported for the pending progress request.
+  /// The IDs of the watches that must still report their revision before the stream can respond to
+  /// the client's progress request.
   private var awaitingProgress: Set<Int64> = []
   private var progress: Revision?
   private var isProgressRequestQueued = false
 
-  init(_ context: CallContext, _ output: any RPCResponseSink) {
+  init(_ context: EtcdCallContext, _ output: any RPCResponseSink) {
     self.context = context
     self.output = output
-    budget = WatchEventBudget(context, output)
+    budget = WatchMemoryBudget(context, output)
   }
 
   func receive(_ message: Bytes) {
@@ -50,7 +51,8 @@ final class WatchStream: RPCMessageHandler {
     output.send(response.message, onSent: onSent)
   }
 
-  /// Called once a watch's create request has its response, to start the next queued one.
+  /// Starts the next queued watch creation. Called after responding to the create request for watch
+  /// `id`.
   func didCreate(_ id: Int64) {
     guard creating == id else { return }
     creating = nil
@@ -108,7 +110,8 @@ final class WatchStream: RPCMessageHandler {
 
   private func cancel(_ id: Int64) {
     guard let watcher = watchers[id] else {
-      // A client that chooses its IDs may cancel before the watch is created.
+      // A client that assigns its own watch IDs may cancel a watch whose create request is still
+      // queued.
       if id != 0, let index = queued.firstIndex(where: { $0.id == id }) {
         queued[index].isCancelled = true
       }

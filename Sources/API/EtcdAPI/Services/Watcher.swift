@@ -10,7 +10,7 @@ final class Watcher {
   private var query: WatchQuery
   private var subscription: WatchSubscription
   /// The memory reserved for the events about to be sent.
-  private var reservation: WatchEventBudget.Reservation?
+  private var reservation: WatchMemoryBudget.Reservation?
   private var isCreated = false
   /// The encoded events of a revision that has not been received in full.
   private var partialRevision: [[UInt8]] = []
@@ -24,8 +24,8 @@ final class Watcher {
   }
 
   private static func subscribe(_ query: WatchQuery, on stream: WatchStream) -> WatchSubscription {
-    // Stay open without a leader. Clients that prefer to fail over set `hasleader`, which the
-    // connection enforces.
+    // Keep the watch open while the cluster has no leader. A client that would rather switch to
+    // another node sets etcd's `hasleader` metadata, and `GRPCConnection` then fails its stream.
     WatchSubscription(.watch(query), .init(waitsForLeader: true), in: stream.context.request)
   }
 
@@ -105,8 +105,8 @@ final class Watcher {
 
   // MARK: Events
 
-  /// Reserves memory for the events. If none is available, returns false; the events are dropped
-  /// and reread once there is.
+  /// Reserves memory for sending the events. Returns false if not enough is available. The events
+  /// are then dropped, and are read again from history once memory is free.
   private func reserveMemory(for revisions: [RevisionEvents], on stream: WatchStream) -> Bool {
     guard reservation == nil, let first = revisions.first else { return true }
     let bytes = revisions.reduce(0) { $0 + $1.size }
@@ -115,7 +115,7 @@ final class Watcher {
     guard reservation == nil else { return true }
     subscription.cancel()
     query.from = first.revision
-    let next = WatchEventBudget.Reservation(bytes: max(bytes, Limits.eventPageBytes))
+    let next = WatchMemoryBudget.Reservation(bytes: max(bytes, Limits.eventPageBytes))
     reservation = next
     stream.budget.wait(for: next) { [weak self] in self?.resume() }
     return false

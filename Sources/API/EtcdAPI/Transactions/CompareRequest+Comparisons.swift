@@ -32,8 +32,10 @@ extension CompareRequest {
     case (2, _): add(relation, .modRevision(Revision(bits)))
     case (3, _): add(relation, .value(value))
     case (_, .equal), (_, .notEqual): add(relation, .lease(bits))
-    // A client may choose a negative lease ID, which the store sorts above all others. The IDs that
-    // match form one unsigned interval only if they all have the same sign.
+    // etcd compares lease IDs as signed integers, and a client may choose a negative ID. The store
+    // compares them as unsigned, so negative IDs sort last. A `greater` or `less` comparison can
+    // therefore be translated only if all IDs that satisfy it have the same sign, and so form one
+    // unsigned interval.
     case (_, .greater):
       guard operand >= -1 else { return false }
       add(.less, .lease(UInt64(bitPattern: .min)))

@@ -3,15 +3,16 @@ internal import ClientProtocol
 internal import ClientServices
 internal import KeyValueStore
 
-/// Runs one etcd transaction: reads what it depends on, applies it, and completes its result.
+/// Runs one etcd transaction in three steps: reads the keys needed to translate it, submits it to
+/// the store, and reads any data that the store's result omitted.
 ///
-/// It is submitted again only while nothing was applied, a bounded number of times, and not after
-/// the deadline or after the client has cancelled the call.
+/// The transaction is retried only if no earlier attempt was applied. Retries are limited in
+/// number, and stop when the deadline passes or the client cancels the call.
 final class TransactionCall {
   typealias Completion = (Result<TxnResponse, GRPCStatus>) -> Void
 
   private let request: TxnRequest
-  private let context: CallContext
+  private let context: EtcdCallContext
   private let completion: Completion
   /// The ranges to read before each attempt, to resolve `ignore_value`, `ignore_lease` and lease
   /// comparisons.
@@ -21,7 +22,7 @@ final class TransactionCall {
   /// Whether previous values are read from history, because the store's result cannot hold them.
   private var omitsPrevious = false
 
-  init(_ request: TxnRequest, _ context: CallContext, _ completion: @escaping Completion) {
+  init(_ request: TxnRequest, _ context: EtcdCallContext, _ completion: @escaping Completion) {
     self.request = request
     self.context = context
     self.completion = completion
@@ -39,8 +40,9 @@ final class TransactionCall {
     guard Command(.transaction(resolved.transaction)).encoded().count <= requestLimit else {
       throw .tooLarge
     }
-    // Check for duplicate keys here, because the store could miss one: an `ignore_value` or
-    // `ignore_lease` put of a missing key is translated into a read.
+    // Check here that no key is written twice, because the store could miss the duplicate. If a put
+    // uses `ignore_value` or `ignore_lease` on a missing key, the store receives a read in place of
+    // that put.
     do throws(StoreRejection) { try Store.checkWrites(of: resolved.transaction) } catch {
       throw GRPCStatus(error)
     }
@@ -51,7 +53,8 @@ final class TransactionCall {
   /// They are read from history instead.
   func startWithoutPrevious() {
     omitsPrevious = true
-    // Read the previous values first: if they do not fit into a response, nothing must be deleted.
+    // Read the previous values before writing. If they are too large for a response, the request
+    // must fail before it deletes anything.
     read(request.previousSpans.map { RangeRequest(span: $0) }) { _ in self.attempt() }
   }
 

@@ -4,17 +4,19 @@ internal import KeyValueStore
 
 /// An etcd transaction translated into a store transaction.
 ///
-/// Parts that the store cannot evaluate are replaced by the results of a prior read: the value or
-/// lease that a put preserves (`ignore_value`, `ignore_lease`), and lease comparisons with no
-/// unsigned equivalent. The transaction is then nested in one that checks that those reads are
-/// still valid.
+/// The store cannot evaluate puts that keep a key's value or lease (`ignore_value`,
+/// `ignore_lease`), or signed lease ID comparisons that have no unsigned equivalent. For these, the
+/// keys are read beforehand and the results are substituted. The transaction is then wrapped in an
+/// outer transaction, which checks that the data read has not changed.
 struct TranslatedEtcdTransaction {
   private(set) var transaction = Transaction(compare: [], success: [], failure: [])
-  /// The reads whose results are still needed. Unless this is empty, `transaction` may be used only
-  /// to measure the request.
+  /// The reads that must be performed before the translation can be completed. While any remain,
+  /// `transaction` must not be submitted; it may be used only for preliminary checks such as the
+  /// request's size.
   private(set) var missingReads: [RangeRequest] = []
-  /// Whether a put uses `ignore_value` or `ignore_lease` on a key that does not exist. If its
-  /// branch is taken, the store rejects the whole transaction as `compacted`.
+  /// Whether a put uses `ignore_value` or `ignore_lease` on a key that does not exist. Such a put
+  /// is replaced by a read at revision 0, so that the store rejects the whole transaction as
+  /// `compacted` if that branch runs.
   private(set) var hasMissingKey = false
   private var guards: [Comparison] = []
   /// The number of comparisons and operations, across all nesting levels.
@@ -100,8 +102,10 @@ struct TranslatedEtcdTransaction {
     return nil
   }
 
-  /// Fills in the value or lease that a put preserves. Only that part is guarded, so that other
-  /// writes to the key cause no retry.
+  /// Copies the key's current value (`ignore_value`) or lease (`ignore_lease`) into the put, and
+  /// adds a comparison that detects a concurrent change. Only the copied field is compared, so that
+  /// other writes to the key cause no retry. A large value is the exception: it is compared by
+  /// revision.
   private mutating func resolve(_ original: Put, _ request: PutRequest) -> Transaction.Step {
     var put = original
     let key = KeyRange.key(put.key)
@@ -111,8 +115,8 @@ struct TranslatedEtcdTransaction {
     guard let item = read.keys.first?.copy else {
       hasMissingKey = true
       guards.append(.isEmpty(key))
-      // A put that preserves part of a missing key must fail the transaction. The store has no
-      // "fail" operation, so substitute a read at revision 0, which always fails.
+      // Using `ignore_value` or `ignore_lease` on a missing key must fail the transaction. The
+      // store has no "fail" operation, so substitute a read at revision 0, which always fails.
       return .range(RangeQuery(range: key, revision: Revision(0)))
     }
     if request.ignoreLease {
@@ -151,8 +155,8 @@ struct TranslatedEtcdTransaction {
   private mutating func guardLease(of item: KeyValue) {
     let key = KeyRange.key(item.key)
     guards.append(Comparison(range: key, relation: .equal, target: .lease(item.lease?.number ?? 0)))
-    // Also require that the key still exists, because a deleted key would pass the comparison with
-    // lease 0 too.
+    // If the key has no lease, also require that it still exists. A deleted key counts as having
+    // lease 0, so it would pass the comparison above.
     if item.lease == nil { guards.append(.isNotEmpty(key)) }
   }
 }

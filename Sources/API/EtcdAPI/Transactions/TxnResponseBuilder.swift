@@ -1,13 +1,15 @@
 internal import BinaryCodec
 internal import ClientProtocol
 
-/// Turns the store's result of a transaction into the one that etcd would return.
+/// Converts the store's transaction result into the response that etcd would return.
 ///
-/// The store neither sorts nor filters, and the ranges of a transaction share one page, so that
-/// applying an entry stays cheap on every node. What did not fit is read afterwards from history.
-/// That is exact, because a transaction writes each key at most once: an operation sees the keys
-/// that earlier operations wrote as they are at the transaction's revision, and all other keys as
-/// they were at the revision before.
+/// To keep applying a log entry cheap on every node, the store neither sorts nor filters, and
+/// returns at most one page of results for all of a transaction's ranges together. The remaining
+/// results are read afterward from the store's history.
+///
+/// Those reads reproduce exactly what each operation saw, because a transaction writes each key at
+/// most once. Keys written by earlier operations are read at the transaction's revision, and all
+/// other keys at the preceding revision.
 struct TxnResponseBuilder {
   private let result: TransactionResult
   private let before: Revision
@@ -78,7 +80,7 @@ struct TxnResponseBuilder {
   }
 
   private mutating func complete(_ page: RangeResult, of request: RangeRequest, at position: Int) {
-    var collector = RangeCollector<KeyValue>(request)
+    var collector = RangeResultCollector<KeyValue>(request)
     for item in page.items where !collector.isSatisfied { collector.add(item) }
     let isFull = request.isPlain && request.limit > 0 && page.items.count == request.limit
     guard page.more, !isFull, !collector.isSatisfied else {
@@ -97,12 +99,16 @@ struct TxnResponseBuilder {
     let parts =
       page.readRevision > before
       ? segments(of: request.span, at: position)
-      : [RangeReadJob.Segment(range: request.span.interval.range, revision: page.readRevision)]
+      : [
+        RangeReadJob.SubrangeAtRevision(
+          range: request.span.interval.range, revision: page.readRevision)
+      ]
     read(request, parts, count: page.count, at: position)
   }
 
   private mutating func read(
-    _ request: RangeRequest, _ segments: [RangeReadJob.Segment], count: UInt64?, at position: Int
+    _ request: RangeRequest, _ segments: [RangeReadJob.SubrangeAtRevision], count: UInt64?,
+    at position: Int
   ) {
     jobs.append(RangeReadJob(request: request, segments: segments, count: count))
     positions.append(position)
@@ -110,17 +116,17 @@ struct TxnResponseBuilder {
 
   /// Splits `span` into one or more segments, each with the revision at which to read it, to
   /// reproduce the state visible to the operation at `position`.
-  private func segments(of span: KeySpan, at position: Int) -> [RangeReadJob.Segment] {
+  private func segments(of span: KeySpan, at position: Int) -> [RangeReadJob.SubrangeAtRevision] {
     let whole = span.interval
     guard writes[position...].contains(where: { $0?.intersection(whole) != nil }) else {
-      return [RangeReadJob.Segment(range: whole.range, revision: after)]
+      return [RangeReadJob.SubrangeAtRevision(range: whole.range, revision: after)]
     }
     let written = writes[..<position].compactMap { $0?.intersection(whole) }
-    var segments: [RangeReadJob.Segment] = []
+    var segments: [RangeReadJob.SubrangeAtRevision] = []
     var next: Bytes? = whole.low
     func extend(to high: Bytes?, at revision: Revision) {
       guard let part = next.map({ KeyInterval(low: $0, high: high) }), !part.isEmpty else { return }
-      segments.append(RangeReadJob.Segment(range: part.range, revision: revision))
+      segments.append(RangeReadJob.SubrangeAtRevision(range: part.range, revision: revision))
       next = high
     }
     for interval in written.sorted(by: { $0.low.lexicographicallyPrecedes($1.low) }) {

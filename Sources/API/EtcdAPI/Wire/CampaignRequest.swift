@@ -51,7 +51,7 @@ struct LeaderKey: RequestMessage {
 }
 
 /// Decodes etcd's `ProclaimRequest` and `ResignRequest`.
-struct LeaderRequest: RequestMessage {
+struct ProclaimOrResignRequest: RequestMessage {
   var leader: LeaderKey?
   var value: Bytes = []
 

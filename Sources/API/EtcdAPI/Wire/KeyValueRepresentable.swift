@@ -3,7 +3,8 @@ internal import ClientProtocol
 internal import Glibc
 internal import KeyValueStore
 
-/// A key with its value and metadata, whether it is a copy or refers to the store.
+/// A common interface for a key with its value and metadata. It covers both copied key-value pairs
+/// and references to records in the store.
 protocol KeyValueRepresentable {
   var keyCount: Int { get }
   var valueCount: Int { get }
@@ -47,7 +48,7 @@ extension KeyValueRepresentable {
   }
 }
 
-extension StoredKey: KeyValueRepresentable {}
+extension KeyVersionReference: KeyValueRepresentable {}
 
 extension KeyValue: KeyValueRepresentable {
   var keyCount: Int { key.count }

@@ -7,19 +7,19 @@ internal import BinaryCodec
 /// produces the complete message.
 struct ProtobufWriter: Sendable {
   /// Content to insert at an offset in `bytes` when the message is encoded.
-  struct Splice: Sendable {
-    enum Content {
+  struct DeferredInsertion: Sendable {
+    enum DeferredPayload {
       case keys(field: Int, RangeReadResult)
       case fields([UInt8])
     }
 
     var offset: Int
-    let content: Content
+    let content: DeferredPayload
   }
 
   /// The encoded message, excluding the contents that `splices` holds by reference.
   private(set) var bytes: [UInt8] = []
-  private(set) var splices: [Splice] = []
+  private(set) var splices: [DeferredInsertion] = []
   private var splicedBytes = 0
 
   /// The length of the whole message.
@@ -70,8 +70,9 @@ struct ProtobufWriter: Sendable {
       bytes[start] = UInt8(length)
       return
     }
-    // The length needs more than the one reserved byte. This is rare, and the bytes to shift are
-    // still in the CPU cache.
+    // One byte was reserved for the nested message's length prefix, but the length needs more, so
+    // the message must be shifted. This is acceptable because it is rare and the bytes are still in
+    // the CPU cache.
     var prefix = ProtobufWriter(capacity: 10)
     prefix.append(UInt64(length))
     bytes.replaceSubrange(start...start, with: prefix.bytes)
@@ -92,13 +93,13 @@ struct ProtobufWriter: Sendable {
   /// Appends the keys as a repeated field, without copying them.
   mutating func splice(_ field: Int, _ selection: RangeReadResult) {
     guard !selection.keys.isEmpty else { return }
-    splices.append(Splice(offset: bytes.count, content: .keys(field: field, selection)))
+    splices.append(DeferredInsertion(offset: bytes.count, content: .keys(field: field, selection)))
     splicedBytes += selection.size
   }
 
   /// Appends already encoded fields, without copying them.
   mutating func splice(_ fields: [UInt8]) {
-    splices.append(Splice(offset: bytes.count, content: .fields(fields)))
+    splices.append(DeferredInsertion(offset: bytes.count, content: .fields(fields)))
     splicedBytes += fields.count
   }
 

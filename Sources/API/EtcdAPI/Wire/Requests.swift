@@ -110,7 +110,8 @@ struct CompareRequest: RequestMessage {
   var relation = 0
   var target = 0
   var span = KeySpan()
-  /// The integer operands by field number. Only the target's operand is used, and it defaults to 0.
+  /// The comparison's integer operands, keyed by protobuf field number. Only the operand that
+  /// corresponds to `target` is used; it defaults to 0 if absent.
   var numbers: [Int: Int64] = [:]
   var value: Bytes = []
 

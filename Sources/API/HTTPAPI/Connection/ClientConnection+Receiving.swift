@@ -40,7 +40,8 @@ extension ClientConnection {
       rejectAndClose(rejection)
       return false
     }
-    // "PRI" starts the HTTP/2 connection preface (RFC 9113, section 3.4), and no HTTP/1.1 method.
+    // The HTTP/2 connection preface starts with "PRI" (RFC 9113, section 3.4). No HTTP/1.1 method
+    // starts with those bytes.
     guard bytes.readableBytesView.starts(with: "PRI".utf8), let serve = server.serveHTTP2,
       let context
     else { return false }
@@ -189,7 +190,7 @@ extension ClientConnection {
     return .allow(allow)
   }
 
-  private func persistence(after head: RequestHead) -> ResponseHead.Persistence {
+  private func persistence(after head: RequestHead) -> ResponseHead.KeepAliveMode {
     guard head.isKeepAlive, !server.isDraining else { return .close }
     return head.version == .http11 ? .keepAlive : .explicitKeepAlive
   }
@@ -293,8 +294,8 @@ extension ClientConnection {
         }
       case .local(let render):
         try request.validateHeaderOptions(for: nil)
-        // Local routes respond immediately and ignore `timeout_ms`, but validate it like every
-        // other route.
+        // Routes served from local state respond immediately, so they do not use `timeout_ms`.
+        // Validate the parameter anyway, for consistency with the other routes.
         _ = try request.timeout(server.limits)
         newestExchange.state = .responseReady(
           .local(request) { request, server, response throws(ClientError) in
@@ -326,7 +327,7 @@ extension ClientConnection {
       tag: firstTag + UInt64(exchanges.count - 1))
   }
 
-  private func stream(_ source: any ResponseSource) {
+  private func stream(_ source: any StreamingResponseSource) {
     newestExchange.state = .responseReady(.stream(source))
     writeReadyResponses()
   }

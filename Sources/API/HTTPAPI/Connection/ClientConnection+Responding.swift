@@ -33,9 +33,10 @@ extension ClientConnection {
     writeReadyResponses()
   }
 
-  // An out-of-order reply is buffered and counts against the same memory limit as requests. Over
-  // the limit, a read is rejected instead. An applied write cannot be rejected, so its connection
-  // is reset.
+  // Buffers a reply that must wait for earlier responses on the connection. It counts against the
+  // same memory limit as request bodies. If that limit is exceeded, the reply to a read is replaced
+  // by a rejection. A write that was already applied cannot be reported as rejected, so the
+  // connection is reset instead.
   private func buffer(_ reply: ClientReply, at index: CircularBuffer<HTTPExchange>.Index) {
     let size = reply.bufferedBytes
     if server.metrics.bufferedBytes + size <= server.limits.inFlightBytes {

@@ -12,7 +12,7 @@ extension ClientConnection: ResponseChunkReceiver {
   }
 
   /// Starts streaming the response to the oldest pending request.
-  func startStreaming(_ source: any ResponseSource) {
+  func startStreaming(_ source: any StreamingResponseSource) {
     let index = exchanges.startIndex
     // Stop counting the request body against the server's memory limit now, because the stream may
     // run indefinitely.

@@ -12,16 +12,16 @@ internal import NIOCore
 /// Invariants: `exchanges` holds the requests whose responses have not been written, oldest first;
 /// exchange i has the tag `firstTag + i`; only the newest can be `receiving`; the port calls
 /// `deliver` exactly once for each `waiting` exchange, even after the connection has closed.
-final class ClientConnection: ChannelDuplexHandler, ReplyReceiver {
+final class ClientConnection: ChannelDuplexHandler, ClientReplyReceiver {
   typealias InboundIn = ByteBuffer
   typealias InboundOut = ByteBuffer
   typealias OutboundIn = ByteBuffer
   typealias OutboundOut = ByteBuffer
 
   let server: HTTPServer
-  /// The listener that accepted this connection. The reference is strong because a connection that
-  /// closes before it is registered is torn down one event-loop iteration later, when nothing else
-  /// may retain the listener.
+  /// The listener that accepted this connection. The reference must be strong: if the connection
+  /// closes before it is registered, its teardown runs one event-loop iteration later. By then,
+  /// this may be the only reference to the listener.
   let listener: Listener
   var context: ChannelHandlerContext?
 
@@ -30,7 +30,7 @@ final class ClientConnection: ChannelDuplexHandler, ReplyReceiver {
   /// empty.
   var unread = ByteBuffer()
   var inputState = ConnectionInputState.idle
-  var wireProtocol = DetectedProtocol.unknown
+  var wireProtocol = DetectedHTTPVersion.unknown
   /// The server tick at which the current `inputState`, or the wait for the next request, began.
   var stateStartTick: UInt64 = 0
   var exchanges = CircularBuffer<HTTPExchange>(initialCapacity: 4)
@@ -99,8 +99,9 @@ final class ClientConnection: ChannelDuplexHandler, ReplyReceiver {
     unread = ByteBuffer()
     releaseUnsentBytes()
     if case .streaming(let streaming)? = exchanges.first?.state { streaming.source.stop() }
-    // Release the memory accounted to this connection's requests, except those still waiting for
-    // the node: `deliver` releases these when their replies arrive.
+    // Subtract this connection's requests from the server's count of buffered bytes. Skip requests
+    // that are still waiting for the node, because `deliver` subtracts them when their replies
+    // arrive.
     for index in exchanges.indices {
       if case .waiting = exchanges[index].state { continue }
       server.metrics.bufferedBytes -= exchanges[index].bufferedBytes
@@ -123,7 +124,8 @@ final class ClientConnection: ChannelDuplexHandler, ReplyReceiver {
 
   // MARK: Flow control
 
-  /// False while the pipeline is full, a rejection is delayed, or the client is not reading its
+  /// Whether to keep reading from the socket. Reading pauses while too many pipelined requests are
+  /// pending, an overload rejection is waiting to be sent, or the client is not reading its
   /// responses. The socket buffer then fills, and TCP applies backpressure.
   private var mayRead: Bool {
     if case .http2 = wireProtocol { return true }

@@ -8,8 +8,8 @@ enum ConnectionInputState {
   case head
   /// The newest request's body is being received.
   case body(Request, ByteBuffer)
-  /// The response to the newest request was decided before its body ended. The payload is the
-  /// number of bytes discarded so far.
+  /// The rest of the newest request's body is being discarded, because the response has already
+  /// been decided. The associated value is the number of bytes discarded so far.
   case discarding(Int)
   /// Further input is ignored. The connection closes once its responses are sent.
   case ended(EndReason)
@@ -17,8 +17,8 @@ enum ConnectionInputState {
   enum EndReason {
     /// The final request was received in full.
     case afterRequest
-    /// Input ended in the middle of a request. The client may still be sending, and must be able to
-    /// read its response before the connection is reset.
+    /// The server stopped processing input in the middle of a request. The client may still be
+    /// sending, and must be able to read its response before the connection is reset.
     case midRequest
     /// The client has closed its sending side.
     case byClient
@@ -26,7 +26,7 @@ enum ConnectionInputState {
 }
 
 /// The HTTP version of a connection, detected from its first bytes.
-enum DetectedProtocol {
+enum DetectedHTTPVersion {
   case unknown
   case http1
   /// HTTP/2, whose requests are served by later handlers in the pipeline. `ClientConnection` only

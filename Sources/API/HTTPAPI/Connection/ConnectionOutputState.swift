@@ -11,7 +11,7 @@ enum ConnectionOutputState {
 /// Whether the client keeps up with reading its responses.
 enum BackpressureState {
   case writable
-  /// Responses have been backed up since the given tick, at which the client had consumed
-  /// `consumedBytes` in total.
+  /// The client is reading too slowly. `since` is the server timer tick at which responses began to
+  /// back up, and `consumedBytes` is the total number of bytes that the client had read by then.
   case lagging(since: UInt64, consumedBytes: Int)
 }

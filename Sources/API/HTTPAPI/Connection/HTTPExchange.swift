@@ -25,7 +25,7 @@ struct HTTPExchange {
     /// Rendered by the HTTP server itself, once all earlier responses are written.
     case local(Request, Route.LocalHandler)
     /// Streamed in chunks, once all earlier responses are written.
-    case stream(any ResponseSource)
+    case stream(any StreamingResponseSource)
     /// The allowed methods, in response to OPTIONS.
     case allow(String)
   }

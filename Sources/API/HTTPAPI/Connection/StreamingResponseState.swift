@@ -9,11 +9,11 @@ struct StreamingResponseState {
     case untilClose
   }
 
-  let source: any ResponseSource
+  let source: any StreamingResponseSource
   /// Whether a chunk has been requested from the source and not yet delivered.
   var isChunkRequested = false
   /// Nil until the response head has been written.
   var framing: Framing?
 
-  init(_ source: any ResponseSource) { self.source = source }
+  init(_ source: any StreamingResponseSource) { self.source = source }
 }

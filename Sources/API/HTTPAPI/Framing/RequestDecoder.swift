@@ -16,7 +16,7 @@ struct RequestDecoder {
     case end
   }
 
-  private enum Stage {
+  private enum ParsingState {
     case requestLine, fields
     /// Reading a fixed-length body, with this many bytes remaining.
     case sized(Int)
@@ -25,7 +25,7 @@ struct RequestDecoder {
   }
 
   private let limits: Limits
-  private var stage = Stage.requestLine
+  private var stage = ParsingState.requestLine
   private var head: RequestHead?
   /// The number of bytes of the incomplete line already scanned for a line ending.
   private var scannedBytes = 0
@@ -72,7 +72,7 @@ struct RequestDecoder {
     }
   }
 
-  private static func body(of head: RequestHead) -> Stage {
+  private static func body(of head: RequestHead) -> ParsingState {
     if head.fields.isChunked { return .chunkSize }
     guard let length = head.fields.contentLength, length > 0 else { return .done }
     return .sized(length)

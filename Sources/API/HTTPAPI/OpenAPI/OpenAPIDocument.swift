@@ -4,7 +4,7 @@ internal import JSONText
 /// Generates the OpenAPI 3.1 document from a route table and `schemas.json`.
 ///
 /// The table supplies paths, methods, descriptions, query parameters and roles. The file's `routes`
-/// has an entry for each route, with its types written in `SchemaNotation`:
+/// has an entry for each route, with its types written in `SchemaShorthandExpander`:
 ///
 /// - `id`: the operation ID.
 /// - `path`: the type of the path parameter.
@@ -21,11 +21,11 @@ struct OpenAPIDocument {
   private static let commonHeaders = ["X-Raft-Term", "X-Raft-Index", "X-Revision", "X-Node"]
 
   private let source: JSONTree
-  private let notation: SchemaNotation
+  private let notation: SchemaShorthandExpander
 
   init(source text: [UInt8] = PackageResources.schemas_json) throws(OpenAPIError) {
     do { source = try JSONTree(parsing: text) } catch { throw OpenAPIError("\(error)") }
-    notation = SchemaNotation(
+    notation = SchemaShorthandExpander(
       requests: try source.require("requests"), responses: try source.require("responses"))
   }
 
@@ -151,7 +151,7 @@ struct OpenAPIDocument {
   }
 
   private func content(
-    _ type: JSONTree, _ direction: SchemaNotation.Direction
+    _ type: JSONTree, _ direction: SchemaShorthandExpander.RequestOrResponse
   ) throws(OpenAPIError) -> JSONTree {
     let hasMediaTypes = type.members.contains { $0.name.contains("/") }
     var content: JSONTree = [:]

@@ -3,7 +3,8 @@ internal import ClientProtocol
 internal import ClientServices
 
 extension Credential {
-  /// The value of `Authorization`: Basic, Bearer, or a token alone, as etcd's clients send it.
+  /// Parses an `Authorization` header value. Accepts the Basic and Bearer schemes, and also a bare
+  /// token, which is what etcd clients send.
   init?(_ value: Span<UInt8>) {
     let space = value.firstIndex(of: UInt8(ascii: " ")) ?? 0
     let rest = value.extracting(value.trimmed(space..<value.count)).array[...]

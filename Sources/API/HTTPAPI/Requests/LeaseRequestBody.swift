@@ -64,8 +64,9 @@ struct LeaseRequestBody {
     guard (1...Limits.slots).contains(slots) else {
       throw .badRequest("slots must be between 1 and \(Limits.slots)")
     }
-    // A semaphore stores `slots=N` as the value of each holder's key, so it cannot have a client
-    // value, and no client value may use that prefix.
+    // A semaphore stores its maximum number of holders as `slots=N` in the value of each holder's
+    // key. The client therefore cannot supply a value for a semaphore. Nor may any client value
+    // start with `slots=`, because it would be mistaken for that setting.
     guard slots == 1 || value.isEmpty, !value.starts(with: "slots=".utf8) else {
       throw .badRequest(
         "value cannot be set when slots is greater than 1, and must not begin with slots=")

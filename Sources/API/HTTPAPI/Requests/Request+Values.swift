@@ -20,8 +20,9 @@ extension Request {
     return context
   }
 
-  /// Rechecks the caller's role for a response that does not come from the replica. The request may
-  /// have waited arbitrarily long for an earlier one on the same connection.
+  /// Checks the caller's role again, and returns an error if access is now denied. Used for
+  /// responses that bypass the replica's permission checks. The role may have been revoked while
+  /// the request waited for an earlier one on the same connection.
   func denial(on server: HTTPServer) -> ClientError? {
     if credential == .rootCertificate,
       Routes.openToRootCertificate.contains(where: { $0 === route })

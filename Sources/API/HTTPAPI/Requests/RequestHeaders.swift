@@ -22,7 +22,7 @@ struct RequestHeaders {
   private(set) var hasUnrecognizedTag = false
   private(set) var accepts = AcceptHeader()
   private(set) var minIndex: LogIndex?
-  private(set) var options: RequestHeaderOptions?
+  private(set) var options: UncommonRequestHeaders?
   private(set) var host: URIAuthority?
   /// The origin of the web page that made the request.
   private(set) var origin: URIAuthority?
@@ -108,8 +108,8 @@ struct RequestHeaders {
       guard contentLength == nil else { throw .malformed("Content-Length is given twice") }
       contentLength = length
     case 13 where name.equalsIgnoringCase("last-event-id"):
-      // Ignore an invalid ID. It may come from another server, because browsers keep it when the
-      // URL changes.
+      // Ignore an invalid `Last-Event-ID`. Another server may have issued it, because browsers keep
+      // the ID when the URL changes.
       guard let revision = value.decimal, revision < 1 << 63 else { return }
       updateOptions { $0.lastEventID = Revision(revision) }
     case 15 where name.equalsIgnoringCase("idempotency-key"):
@@ -140,8 +140,8 @@ struct RequestHeaders {
     updateOptions { $0.lock = LockGuard(name: name, token: Revision(token)) }
   }
 
-  private mutating func updateOptions(_ change: (RequestHeaderOptions) -> Void) {
-    let options = options ?? RequestHeaderOptions()
+  private mutating func updateOptions(_ change: (UncommonRequestHeaders) -> Void) {
+    let options = options ?? UncommonRequestHeaders()
     change(options)
     self.options = options
   }

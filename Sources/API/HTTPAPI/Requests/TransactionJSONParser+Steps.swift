@@ -36,7 +36,7 @@ extension TransactionJSONParser {
       throw .badRequest(
         "a put must specify both create_revision (at least 2) and version (at least 1), or neither")
     }
-    put.origin = KeyOrigin(createRevision: Revision(created), version: version)
+    put.origin = ImportedKeyMetadata(createRevision: Revision(created), version: version)
     return put
   }
 

@@ -1,7 +1,7 @@
 internal import ClientProtocol
 
-/// Maps error codes to HTTP statuses. Only the `outcome` in the response body guarantees whether
-/// the request took effect.
+/// Maps error codes to HTTP statuses. The status does not reliably show whether the request took
+/// effect; clients must read `outcome` in the response body for that.
 enum HTTPStatusMapping {
   static func status(of code: ClientError.Code) -> Int {
     switch code {

@@ -38,7 +38,7 @@ extension JSONWriter {
     endObject()
   }
 
-  private mutating func writeMembers(of details: NodeDetails) {
+  private mutating func writeMembers(of details: NodeProcessInfo) {
     member("host", details.host)
     member("version", details.version)
     member("uptime_seconds", details.uptimeSeconds)

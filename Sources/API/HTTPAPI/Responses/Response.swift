@@ -2,8 +2,8 @@ internal import BinaryCodec
 internal import ClientProtocol
 internal import JSONText
 
-/// A response under construction. A renderer writes a JSON document or sets a raw body, and changes
-/// the head where it differs from a plain 200.
+/// An HTTP response under construction. It starts as a plain 200 response. A renderer then writes a
+/// JSON document or sets a raw body, and changes the status and headers as needed.
 struct Response {
   var head: ResponseHead
   /// The JSON body. Ignored if `body(_:_:)` has set a raw one.

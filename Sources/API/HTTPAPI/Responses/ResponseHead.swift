@@ -20,7 +20,7 @@ struct ResponseHead {
   }
 
   /// Whether the connection stays open after the response.
-  enum Persistence {
+  enum KeepAliveMode {
     /// The HTTP/1.1 default, which needs no header.
     case keepAlive
     /// Sends `Connection: keep-alive`, for an HTTP/1.0 client that requested it.
@@ -40,7 +40,7 @@ struct ResponseHead {
 
   /// - Parameter date: Formatted according to RFC 9110, section 5.6.7.
   func write(
-    date: [UInt8], _ framing: StreamingResponseState.Framing, _ persistence: Persistence,
+    date: [UInt8], _ framing: StreamingResponseState.Framing, _ persistence: KeepAliveMode,
     into out: inout ByteBuffer
   ) {
     let capacity = Limits.responseHeadBytes + (allow?.utf8.count ?? 0)
@@ -90,7 +90,7 @@ struct ResponseHead {
     }
   }
 
-  private func writeOptionalHeaders(_ persistence: Persistence, into text: inout OutputRawSpan) {
+  private func writeOptionalHeaders(_ persistence: KeepAliveMode, into text: inout OutputRawSpan) {
     if let seconds = HTTPStatusMapping.retryAfter(status) {
       text.append("\r\nRetry-After: ", UInt64(seconds))
     }

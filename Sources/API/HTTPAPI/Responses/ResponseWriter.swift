@@ -12,7 +12,7 @@ struct ResponseWriter {
     /// Whether this is a HEAD request, which gets Content-Length but no body.
     var isHead = false
     var isHTTP10 = false
-    var persistence = ResponseHead.Persistence.keepAlive
+    var persistence = ResponseHead.KeepAliveMode.keepAlive
   }
 
   private var response = Response(

@@ -82,8 +82,9 @@ enum LeaseRoutes {
       [.sentAgo]
     ) { request, _ throws(ClientError) in
       let ago = try request.parameters.number(.sentAgo) ?? 0
-      // Ignore an `Idempotency-Key` header that equals the key in the path. This request is
-      // idempotent by itself, and below feature level 4 the store would record that key twice.
+      // Ignore the `Idempotency-Key` header if it repeats the idempotency key named in the URL
+      // path. This request is idempotent without the header, and below feature level 4 the store
+      // would record the same key twice.
       if request.fields.options?.idempotencyKey == request.key {
         request.fields.options?.idempotencyKey = nil
       }

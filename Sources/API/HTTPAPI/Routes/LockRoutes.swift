@@ -60,7 +60,7 @@ enum LockRoutes {
 }
 
 extension Request {
-  /// The queue of the lock or election in the path.
+  /// The queue of holders and waiters for the lock or election named in the URL path.
   var queue: LockQueue { LockQueue(key, scope: .direct) }
 
   /// Returns the lock name from the path together with the `token` parameter.

@@ -18,7 +18,7 @@ final class Route: Sendable {
     /// Streams one line per reply until either side ends the watch.
     case watch(ClientRequest, EventStreamRenderer)
     /// A multi-step operation that runs while the client stays connected.
-    case run((HTTPServer) -> any ResponseSource)
+    case run((HTTPServer) -> any StreamingResponseSource)
   }
 
   /// How a route processes its requests.

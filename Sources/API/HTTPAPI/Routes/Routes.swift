@@ -5,18 +5,21 @@ enum Routes {
   static let table: [Route] =
     KeyRoutes.all + RangeRoutes.all + TransactionRoutes.all + WatchRoutes.all + LeaseRoutes.all
     + LockRoutes.all + ElectionRoutes.all + WebSessionRoutes.all + ClusterRoutes.all
-    + EpochRoutes.all
+    + RecoveryEpochRoutes.all
     + MemberRoutes.all + JoinRoutes.all + SnapshotRoutes.all + VIPRoutes.all
     + ServiceAddressRoutes.all
     + AuthRoutes.all + RevisionTimeRoutes.all + NodeRoutes.all + OpenAPIRoutes.all + EtcdRoutes.all
 
   /// Routes that always accept the root user's client certificate. Bootstrap and recovery call them
   /// on nodes that have no leader and may not have loaded any users.
-  static let openToRootCertificate = [NodeRoutes.status, EpochRoutes.list, EpochRoutes.dismiss]
+  static let openToRootCertificate = [
+    NodeRoutes.status, RecoveryEpochRoutes.list, RecoveryEpochRoutes.dismiss,
+  ]
 
-  /// Routes that stay available while a restarted node replays its log, authenticated against the
-  /// users in its snapshot. Operators need them to diagnose a node that cannot catch up, or to
-  /// dismiss a recovery epoch.
+  /// Routes that stay available while a restarted node replays its log. During the replay, callers
+  /// are authenticated against the users in the node's snapshot. Operators need these routes to
+  /// diagnose a node that cannot catch up, or to make it ignore another recovery epoch (a cluster
+  /// generation created by disaster recovery).
   static let openDuringLogReplay: Set = [
     "GET /v1/status", "GET /v1/vip", "GET /v1/vip/history", "GET /v1/cluster/limits",
     "GET /v1/cluster/epochs", "GET /metrics",

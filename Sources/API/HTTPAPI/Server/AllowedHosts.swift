@@ -2,12 +2,13 @@ internal import ClientProtocol
 internal import ClientServices
 internal import NIOCore
 
-/// Validates the Host and Origin headers, against cross-site requests and DNS rebinding.
+/// Validates the Host and Origin headers to prevent cross-site requests and DNS rebinding.
 ///
 /// Any web page can post a form to 127.0.0.1, or point its own DNS name there so that the browser
-/// treats the node as same-origin. The Host or Origin header reveals such requests. A client that
-/// can reach a non-loopback listener needs no browser, so any host name is accepted there unless
-/// names are configured.
+/// treats the node as same-origin. The Host or Origin header reveals such requests.
+///
+/// A non-loopback listener accepts any host name unless allowed names are configured, because an
+/// attacker who can reach it can connect directly, without a victim's browser.
 package struct AllowedHosts: Sendable {
   private let names: Set<String>
   /// Whether non-loopback listeners also validate the host name.

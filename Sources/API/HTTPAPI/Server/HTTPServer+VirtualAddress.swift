@@ -10,9 +10,9 @@ package protocol VIPConnectionObserver: AnyObject {
   func closed(local: SocketAddress, remote: SocketAddress)
 }
 
-/// Listening on the virtual IP. In loopback mode the bind itself provides mutual exclusion, so the
-/// address is bound when it is acquired. In other modes it is bound in advance to speed up
-/// failover.
+/// Manages the listeners on the virtual IP. In loopback mode, only one process can bind the
+/// address, which ensures a single holder, so a node binds it only on acquiring the virtual IP. In
+/// the other modes, nodes bind the address in advance to speed up failover.
 extension HTTPServer {
   /// Listens on the virtual IP, which this node now holds. Fails with EADDRINUSE until the previous
   /// holder has released it; the caller should retry.
@@ -68,7 +68,8 @@ extension HTTPServer {
     }
   }
 
-  /// Whether a listener on the virtual IP is serving connections or being bound to do so.
+  /// Whether this server accepts clients on the virtual IP. Also true while the listener that will
+  /// accept them is still being bound.
   package var holdsVirtualAddress: Bool { virtualListeners.contains(where: \.isAdmitting) }
 }
 

@@ -21,7 +21,7 @@ package final class HTTPServer {
   private(set) var tick: UInt64 = 0
   private var sweepTimer: RepeatedTask?
   private var connectionsToFlush: [ClientConnection] = []
-  private var rejections = RejectionThrottle()
+  private var rejections = OverloadResponseThrottle()
   private var isThrottling = false
 
   var listeners: [Listener] = []
@@ -58,7 +58,8 @@ package final class HTTPServer {
     on loop: any EventLoop, port: any HTTPNodeDelegate & ClientCallPort, limits: Limits = Limits(),
     names: AllowedHosts = AllowedHosts()
   ) {
-    let services = ClientRequestDispatcher(port: port, environment: EventLoopEnvironment(loop))
+    let services = ClientRequestDispatcher(
+      port: port, environment: EventLoopTimeAndRandomSource(loop))
     self.init(on: loop, port: port, services: services, limits: limits, names: names)
   }
 
@@ -141,7 +142,9 @@ package final class HTTPServer {
 
   private func scheduleThrottleInterval() {
     let loopBound = NIOLoopBound(self, eventLoop: loop)
-    loop.scheduleTask(in: RejectionThrottle.interval) { loopBound.value.throttleIntervalElapsed() }
+    loop.scheduleTask(in: OverloadResponseThrottle.interval) {
+      loopBound.value.throttleIntervalElapsed()
+    }
   }
 
   private func throttleIntervalElapsed() {

@@ -76,8 +76,8 @@ final class HTTPServerMetrics {
   }
 }
 
-/// A histogram with power-of-two buckets from 16 µs to 16 s, fine enough to show a percentile
-/// doubling.
+/// A latency histogram with power-of-two buckets from 16 µs to 16 s. That resolution is enough to
+/// show when a latency percentile doubles.
 struct LatencyHistogram {
   private static let buckets = 21
   /// The upper bound of bucket i is 2^i · 16,384 ns.

@@ -4,7 +4,7 @@ internal import Determinism
 
 /// Runs an operation that needs several calls to the node or that waits, such as acquiring a lock,
 /// and produces its single HTTP response.
-final class AsyncOperationResponder<Value: Sendable>: ResponseSource {
+final class AsyncOperationResponder<Value: Sendable>: StreamingResponseSource {
   typealias StartFunction = (RequestContext, @escaping Completion<Value>) -> Void
   typealias Renderer = @Sendable (Value, inout Response) throws(ClientError) -> Void
 

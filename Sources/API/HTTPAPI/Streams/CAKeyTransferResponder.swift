@@ -2,9 +2,10 @@ internal import ClientProtocol
 internal import ClientServices
 internal import JSONText
 
-/// The response to a request that transfers the CA key in either direction. It requires TLS, is
-/// audited, and waits for file I/O that runs off the event loop.
-final class CAKeyTransferResponder: ResponseSource {
+/// Responds to a request that sends the CA's private key to this node or fetches the key from it.
+/// Such a request requires TLS and is recorded in the audit log. The response waits for file I/O
+/// that runs off the event loop.
+final class CAKeyTransferResponder: StreamingResponseSource {
   typealias Outcome = Result<@Sendable (inout JSONWriter) -> Void, ClientError>
 
   private let request: Request

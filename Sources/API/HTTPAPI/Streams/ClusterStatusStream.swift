@@ -8,7 +8,7 @@ internal import JSONText
 ///
 /// Polls the node four times per second, which is cheaper than a browser polling over HTTP and
 /// shows a failover as it happens.
-final class ClusterStatusStream: ResponseSource {
+final class ClusterStatusStream: StreamingResponseSource {
   private static let interval = TimeSpan.milliseconds(250)
   /// The status is resent at least this often, so that clients can tell an idle stream from a dead
   /// one.

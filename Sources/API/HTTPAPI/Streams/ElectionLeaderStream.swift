@@ -5,7 +5,7 @@ internal import Determinism
 internal import JSONText
 
 /// Streams one line for an election's current leader and one for each later change.
-final class ElectionLeaderStream: ResponseSource {
+final class ElectionLeaderStream: StreamingResponseSource {
   private let request: Request
   private let server: HTTPServer
   private let duration: TimeSpan?

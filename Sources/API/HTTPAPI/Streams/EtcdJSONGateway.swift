@@ -42,7 +42,7 @@ package enum EtcdGatewayResponseChunk {
 }
 
 /// Forwards the output of etcd's JSON gateway to an HTTP client.
-final class EtcdGatewayResponseForwarder: ResponseSource {
+final class EtcdGatewayResponseForwarder: StreamingResponseSource {
   private let request: Request
   private let server: HTTPServer
   private var source: (any EtcdGatewayResponseSource)?
@@ -72,9 +72,9 @@ final class EtcdGatewayResponseForwarder: ResponseSource {
 
   func stop() { source?.stop() }
 
-  /// Returns the next slice of a JSON document, which if sent whole could exceed the server's limit
-  /// on unsent bytes. Slices are kept large, because some clients expect each HTTP chunk to be a
-  /// complete watch message.
+  /// Returns the next slice of a JSON document. Sending a large document at once could exceed the
+  /// server's limit on unsent bytes. The slice size is large so that messages are rarely split,
+  /// because some clients expect each HTTP chunk to be a complete watch message.
   private func nextSlice(of bytes: Bytes) -> Bytes {
     let slice = bytes.prefix(max(1, server.limits.unsentBytes / 2))
     remainder = slice.count < bytes.count ? bytes[slice.endIndex...] : []

@@ -4,14 +4,14 @@ internal import ClientServices
 internal import Determinism
 
 /// The response to a watch (one line per event) or to a long poll for one change.
-final class WatchResponseSource: ResponseSource {
-  enum Mode {
+final class WatchResponseSource: StreamingResponseSource {
+  enum LongPollOrStream {
     case once(ReplyRenderer)
     case lines(EventStreamRenderer)
   }
 
   private let clientRequest: ClientRequest
-  private let mode: Mode
+  private let mode: LongPollOrStream
   private let request: Request
   private let server: HTTPServer
   private let options: WatchSubscription.Options
@@ -22,7 +22,8 @@ final class WatchResponseSource: ResponseSource {
   let endsOnHalfClose = true
 
   init(
-    _ clientRequest: ClientRequest, _ mode: Mode, for request: Request, on server: HTTPServer
+    _ clientRequest: ClientRequest, _ mode: LongPollOrStream, for request: Request,
+    on server: HTTPServer
   ) throws(ClientError) {
     (self.clientRequest, self.mode, self.request, self.server) = (
       clientRequest, mode, request, server

@@ -3,13 +3,14 @@ public import ClientProtocol
 internal import JSONText
 internal import NIOCore
 
-// Changes to authentication, users and roles are not resent after a lost response: a second copy
-// would fail, or undo a later change. The outcome is `unknown`; read the state before retrying.
+// The client does not retry a change to authentication, users or roles after a lost response,
+// because a duplicate request could fail or undo a later change. It throws an error with outcome
+// `unknown`, and the caller should read the current state before retrying.
 extension KeyValueClient {
   /// Exchanges a password for a token, to use as `ClientCredentials.token`. The token expires after
   /// twelve hours, or when the user's password or permissions change.
   public func signIn(user: String, password: String) async throws(ClientError) -> String {
-    try await read(.login(user: user, password: password), ReplyReader.token).0
+    try await read(.login(user: user, password: password), JSONReplyParser.token).0
   }
 
   /// Whether authentication is enabled, and which user this client is.
@@ -41,7 +42,7 @@ extension KeyValueClient {
   /// Returns the authentication status together with the raw JSON response.
   package func authenticationDocument() async throws(ClientError) -> (AuthenticationStatus, [UInt8])
   {
-    try await read(HTTPRequest(.get, "/v1/auth"), ReplyReader.authenticationStatus)
+    try await read(HTTPRequest(.get, "/v1/auth"), JSONReplyParser.authenticationStatus)
   }
 
   /// Whether a connection to the first endpoint, with its TLS handshake, succeeds.
@@ -53,8 +54,8 @@ extension KeyValueClient {
     return true
   }
 
-  /// Returns the reason the first endpoint gives for having no leader, or nil if it has one or does
-  /// not respond.
+  /// Queries the first endpoint for the reason why it has no leader. Returns nil if that node has a
+  /// leader or does not respond.
   ///
   /// This uses the unauthenticated readiness route, because a restarted node cannot verify
   /// credentials until it has a leader.

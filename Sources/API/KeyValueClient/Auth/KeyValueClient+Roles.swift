@@ -38,7 +38,7 @@ extension KeyValueClient {
 
   /// Returns the roles together with the raw JSON response.
   package func rolesDocument() async throws(ClientError) -> ([RoleView], [UInt8]) {
-    try await read(HTTPRequest(.get, "/v1/roles"), ReplyReader.roles)
+    try await read(HTTPRequest(.get, "/v1/roles"), JSONReplyParser.roles)
   }
 
   private static func path(role: String) -> String { RequestTarget("/v1/roles", name: role).text }

@@ -2,7 +2,8 @@ public import ClientProtocol
 internal import JSONText
 
 extension KeyValueClient {
-  /// All users if the caller has the role `root`, otherwise only the caller.
+  /// Returns all users if the caller has the `root` role. Otherwise returns only the caller's own
+  /// account.
   public func users() async throws(ClientError) -> [UserAccount] { try await usersDocument().0 }
 
   /// Creates a user. Throws `alreadyExists` if the name is taken.
@@ -48,7 +49,7 @@ extension KeyValueClient {
 
   /// Returns the users together with the raw JSON response.
   package func usersDocument() async throws(ClientError) -> ([UserAccount], [UInt8]) {
-    try await read(HTTPRequest(.get, "/v1/users"), ReplyReader.users)
+    try await read(HTTPRequest(.get, "/v1/users"), JSONReplyParser.users)
   }
 
   private static func path(user: String) -> String { RequestTarget("/v1/users", name: user).text }

@@ -21,7 +21,8 @@ final class TokenCache: Sendable {
       ?? credentials?.authorization
   }
 
-  /// Records that a request with a password succeeded, and returns whether to log in now.
+  /// Records that a password-authenticated request succeeded. Returns whether the client should now
+  /// exchange the password for a login token.
   func isLoginDue(with credentials: ClientCredentials, at now: ContinuousClock.Instant) -> Bool {
     state.withLock { state in
       guard let known = state, known.credentials == credentials else {

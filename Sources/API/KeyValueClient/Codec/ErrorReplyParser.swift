@@ -15,7 +15,7 @@ enum ErrorReplyParser {
     var scanner = JSONScanner(body)
     var found: ClientError?
     do throws(JSONError) {
-      try ReplyReader.members(&scanner) { name, scanner throws(JSONError) in
+      try JSONReplyParser.members(&scanner) { name, scanner throws(JSONError) in
         guard name == "error" else { return false }
         found = try error(&scanner)
         return true
@@ -33,7 +33,7 @@ enum ErrorReplyParser {
     var outcome = ""
     var retryable = false
     var leader: LeaderHint?
-    try ReplyReader.members(&scanner) { name, scanner throws(JSONError) in
+    try JSONReplyParser.members(&scanner) { name, scanner throws(JSONError) in
       switch name {
       case "code": code = try scanner.readString()
       case "message": message = try scanner.readString()
@@ -57,7 +57,7 @@ enum ErrorReplyParser {
     if try scanner.readNull() { return nil }
     var id: UInt64?
     var client: String?
-    try ReplyReader.members(&scanner) { name, scanner throws(JSONError) in
+    try JSONReplyParser.members(&scanner) { name, scanner throws(JSONError) in
       switch name {
       case "id": id = try scanner.readUInt64()
       case "client": client = try scanner.readString()

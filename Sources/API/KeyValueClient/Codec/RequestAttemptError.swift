@@ -21,9 +21,9 @@ struct RequestAttemptError: Error, Sendable {
   /// Whether `error` was parsed from a server's error response.
   let isFromServer: Bool
 
-  /// Whether the endpoint is healthy but overloaded (429), so that the same endpoint should be
-  /// retried later. A node at its connection limit responds 503 instead, because another node may
-  /// have capacity.
+  /// Whether the node responded with 429, meaning that it is healthy but overloaded. The client
+  /// should then retry the same endpoint later. This does not cover a node at its connection limit,
+  /// which responds with 503 so that the client tries another node.
   let isOverload: Bool
   private(set) var isTLSRejection = false
 
@@ -59,7 +59,7 @@ struct RequestAttemptError: Error, Sendable {
     }
   }
 
-  /// Wraps an error that ended a response after it had started successfully.
+  /// Wraps an error that interrupted a streamed response after the stream had started successfully.
   init(streamError error: ClientError) {
     self.error = error
     retryAfter = nil
@@ -94,8 +94,9 @@ struct RequestAttemptError: Error, Sendable {
     retryAfter = reply.status == 429 ? reply.retryAfter.map { .seconds(min(max($0, 0), 60)) } : nil
   }
 
-  /// Derives an error from the HTTP status alone. The reply may come from a proxy, so only statuses
-  /// that imply rejection before processing count as not applied.
+  /// Derives an error from the HTTP status alone, for a reply without an API error body. Such a
+  /// reply may come from a proxy. The outcome is therefore `notApplied` only if the status implies
+  /// that the request was rejected before being processed.
   private static func fallbackError(status: Int, at endpoint: Endpoint) -> ClientError {
     let message = "\(endpoint) responded with HTTP \(status) and no error body; is it a Quoin node?"
     switch status {

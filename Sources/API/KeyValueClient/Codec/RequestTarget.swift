@@ -66,9 +66,9 @@ struct RequestTarget {
 }
 
 extension KeyRange {
-  /// The range as sent in a delete request. The server rejects an empty prefix there as a likely
-  /// mistake, so "all keys" is sent as an unbounded range from the smallest key, which every
-  /// version accepts.
+  /// The form of this range to send in a delete request. The server rejects a delete with an empty
+  /// prefix as a likely mistake. "All keys" is therefore sent as an unbounded range that starts at
+  /// the smallest key; every server version accepts that form.
   var forDeletion: KeyRange { self == .all ? KeyRange(start: [0], end: .unbounded) : self }
 
   /// Returns the part of the range that remains after the key `after` in the given order, for

@@ -18,7 +18,7 @@ package struct EtcdClusterReader: Sendable {
   }
 
   /// One page of a range read.
-  package struct Page: Sendable {
+  package struct KeyValuePage: Sendable {
     package var items: [KeyValuePair] = []
     /// The etcd cluster's current revision, which may be later than the revision at which the page
     /// was read.
@@ -77,7 +77,7 @@ package struct EtcdClusterReader: Sendable {
   /// Reads up to `limit` keys, beginning at `start`, as of `revision`.
   package func page(
     from start: Bytes, at revision: UInt64, limit: Int
-  ) async throws(ClientError) -> Page {
+  ) async throws(ClientError) -> KeyValuePage {
     let body = """
       {"key":"\(Self.base64(start))","range_end":"AA==","limit":\(limit),"revision":\(revision)}
       """
@@ -94,7 +94,7 @@ package struct EtcdClusterReader: Sendable {
     try await range(#"{"key":"AA=="}"#).revision
   }
 
-  private func range(_ body: String) async throws(ClientError) -> Page {
+  private func range(_ body: String) async throws(ClientError) -> KeyValuePage {
     let page = try await query("/v3/kv/range", body) { name, scanner, page throws(JSONError) in
       switch name {
       case "header": page.revision = try EtcdJSONParser.revision(&scanner)
@@ -106,7 +106,7 @@ package struct EtcdClusterReader: Sendable {
       }
       return true
     } into: {
-      Page()
+      KeyValuePage()
     }
     guard page.revision > 0, !page.more || !page.items.isEmpty else {
       throw incompleteResponseError("range")
@@ -126,7 +126,7 @@ package struct EtcdClusterReader: Sendable {
       guard name == "leases" else { return false }
       try scanner.beginArray()
       while try scanner.nextElement() {
-        found.0.append(try ReplyReader.member("ID", &scanner, EtcdJSONParser.number))
+        found.0.append(try JSONReplyParser.member("ID", &scanner, EtcdJSONParser.number))
       }
       return true
     } into: {
@@ -136,10 +136,10 @@ package struct EtcdClusterReader: Sendable {
     return ids
   }
 
-  /// The TTL that a lease was granted with, in seconds; nil if the lease does not exist.
+  /// Returns the lease's granted TTL in seconds, or nil if the lease does not exist.
   ///
-  /// An overdue lease exists until etcd revokes it: it still has its keys, and a leader change
-  /// restarts its TTL.
+  /// A lease whose TTL has run out counts as existing until etcd revokes it, because it still has
+  /// its keys and a leader change would restart its TTL.
   package func timeToLive(of lease: UInt64) async throws(ClientError) -> UInt64? {
     let (granted, remaining) = try await query(
       "/v3/kv/lease/timetolive", #"{"ID":"\#(Int64(bitPattern: lease))"}"#
@@ -215,9 +215,9 @@ package struct EtcdClusterReader: Sendable {
     request.takesTimeout = false
     request.wait = wait
     return try await client.perform(request, .read) { reply throws(ReplyDecodingError) in
-      try ReplyReader.document(reply.body) { scanner throws(JSONError) in
+      try JSONReplyParser.document(reply.body) { scanner throws(JSONError) in
         var response = empty()
-        try ReplyReader.members(&scanner) { name, scanner throws(JSONError) in
+        try JSONReplyParser.members(&scanner) { name, scanner throws(JSONError) in
           try read(name, &scanner, &response)
         }
         return response

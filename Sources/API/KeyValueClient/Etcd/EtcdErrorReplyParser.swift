@@ -10,7 +10,7 @@ enum EtcdErrorReplyParser {
     var scanner = JSONScanner(body)
     let message: String
     do throws(JSONError) {
-      message = try ReplyReader.member("message", &scanner) { scanner throws(JSONError) in
+      message = try JSONReplyParser.member("message", &scanner) { scanner throws(JSONError) in
         try scanner.readString()
       }
     } catch {

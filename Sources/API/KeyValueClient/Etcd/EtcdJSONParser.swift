@@ -17,7 +17,7 @@ enum EtcdJSONParser {
   /// Parses a response header and returns its revision.
   static func revision(_ scanner: inout JSONScanner) throws(JSONError) -> UInt64 {
     var revision: UInt64 = 0
-    try ReplyReader.members(&scanner) { name, scanner throws(JSONError) in
+    try JSONReplyParser.members(&scanner) { name, scanner throws(JSONError) in
       guard name == "revision" else { return false }
       revision = try number(&scanner)
       return true
@@ -28,7 +28,7 @@ enum EtcdJSONParser {
   static func item(_ scanner: inout JSONScanner) throws(JSONError) -> EtcdClusterReader.KeyValuePair
   {
     var item = EtcdClusterReader.KeyValuePair()
-    try ReplyReader.members(&scanner) { name, scanner throws(JSONError) in
+    try JSONReplyParser.members(&scanner) { name, scanner throws(JSONError) in
       switch name {
       case "key": item.key = try scanner.readBase64()
       case "value": item.value = try scanner.readBase64()

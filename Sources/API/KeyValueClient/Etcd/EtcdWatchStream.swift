@@ -5,7 +5,7 @@ internal import JSONText
 /// An ordered stream of the key changes in an etcd cluster.
 package struct EtcdWatchStream: Sendable {
   /// A put or deletion of one key.
-  package enum Change: Sendable {
+  package enum KeyChangeEvent: Sendable {
     case put(EtcdClusterReader.KeyValuePair)
     case delete(Bytes)
   }
@@ -13,7 +13,7 @@ package struct EtcdWatchStream: Sendable {
   /// The key changes in one etcd watch response. The changes of its last revision may continue in
   /// the next response.
   package struct ChangeBatch: Sendable {
-    package var changes: [Change] = []
+    package var changes: [KeyChangeEvent] = []
     /// The revision up to which all changes have been delivered, or 0 if this response does not
     /// establish one.
     package var revision: UInt64 = 0
@@ -56,21 +56,22 @@ package struct EtcdWatchStream: Sendable {
   }
 
   private static func parseBatch(in line: [UInt8]) throws(ReplyDecodingError) -> ChangeBatch {
-    try ReplyReader.document(line) { scanner throws(JSONError) in
+    try JSONReplyParser.document(line) { scanner throws(JSONError) in
       var batch = ChangeBatch()
-      try ReplyReader.members(&scanner) { name, scanner throws(JSONError) in
+      try JSONReplyParser.members(&scanner) { name, scanner throws(JSONError) in
         batch.isCanceled = name == "error" || batch.isCanceled
         guard name == "result" else { return false }
-        try ReplyReader.members(&scanner) { name, scanner throws(JSONError) in
+        try JSONReplyParser.members(&scanner) { name, scanner throws(JSONError) in
           try read(name, &scanner, into: &batch)
         }
         return true
       }
-      // The `created` response precedes historical events, so its revision does not indicate
-      // progress.
+      // etcd sends the `created` response before it replays past events. The revision in that
+      // response therefore does not mean that earlier events have been delivered.
       if batch.isCreated { batch.revision = 0 }
-      // A fragment's last revision may be incomplete. Report progress only up to the previous
-      // revision, so that a reopened watch fetches the last one again.
+      // etcd may split one revision's events across several response fragments, so this fragment's
+      // last revision may be incomplete. Report progress only up to the preceding revision, so that
+      // a reopened watch fetches the incomplete revision again.
       if batch.isFragment, batch.revision > 0 { batch.revision -= 1 }
       return batch
     }
@@ -89,7 +90,7 @@ package struct EtcdWatchStream: Sendable {
       try scanner.beginArray()
       while try scanner.nextElement() {
         var (item, isDeletion) = (EtcdClusterReader.KeyValuePair(), false)
-        try ReplyReader.members(&scanner) { name, scanner throws(JSONError) in
+        try JSONReplyParser.members(&scanner) { name, scanner throws(JSONError) in
           switch name {
           case "type": isDeletion = try scanner.readString() == "DELETE"
           case "kv": item = try EtcdJSONParser.item(&scanner)

@@ -29,8 +29,8 @@ extension KeyValueClient {
     }
     return try await perform(request, .write(ifUnknown: .sendAgain)) {
       reply throws(ReplyDecodingError) in
-      let times = try ReplyReader.document(reply.body) { scanner throws(JSONError) in
-        try ReplyReader.member("ttl_ms", &scanner) { scanner throws(JSONError) in
+      let times = try JSONReplyParser.document(reply.body) { scanner throws(JSONError) in
+        try JSONReplyParser.member("ttl_ms", &scanner) { scanner throws(JSONError) in
           var times: [UInt64] = []
           try scanner.beginArray()
           while try scanner.nextElement() { times.append(try scanner.readUInt64()) }

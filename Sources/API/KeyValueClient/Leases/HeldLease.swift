@@ -55,8 +55,9 @@ public final class HeldLease: Sendable {
       return false
     } catch {
       expiry.renewalFailed(error)
-      // Report a loss only if the response arrived before the lease's expiry time. Otherwise the
-      // lease may have expired during this request, and still have been valid when it was sent.
+      // Report a loss only if the response arrived before the lease's expiry time. A later response
+      // proves nothing: the lease may have been valid when this check began and have expired while
+      // the request was in flight.
       return [.leaseNotFound, .lockLost].contains(error.code) && .now < end
     }
   }
@@ -86,7 +87,8 @@ final class LeaseExpiryTracker: Sendable {
 
   init(end: ContinuousClock.Instant) { state = Mutex(State(end: end)) }
 
-  /// The earliest expiry time. Never in the future once the lease has ended.
+  /// The earliest time at which the lease can expire. Once the lease has ended, this is never later
+  /// than the current time.
   var end: ContinuousClock.Instant {
     state.withLock { $0.hasEnded ? Swift.min($0.end, .now) : $0.end }
   }
@@ -152,7 +154,8 @@ extension KeyValueClient {
   ) async {
     await withTaskGroup { group in
       group.addTask { await self.renew(id, holding: lock, timeToLive, expiry) }
-      // Expiry is timed separately because a renewal may hang for longer than the TTL.
+      // A separate task waits for the expiry time, because a renewal request may hang for longer
+      // than the TTL.
       group.addTask {
         while expiry.end > .now, !Task.isCancelled {
           try? await Task.sleep(until: expiry.end, clock: .continuous)

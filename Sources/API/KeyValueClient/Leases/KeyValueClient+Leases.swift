@@ -14,7 +14,8 @@ extension KeyValueClient {
     writer.member("ttl", timeToLive.milliseconds)
     writer.endObject()
     let request = HTTPRequest(.post, "/v1/leases", body: writer.bytes[...])
-    // Retrying is safe: an orphaned lease simply expires.
+    // Retrying is safe. If an earlier attempt also created a lease, nobody renews that lease and it
+    // expires.
     return try await lease(request, ifUnknown: .sendAgain)
   }
 
@@ -43,8 +44,8 @@ extension KeyValueClient {
         if let last = keys.last { target.add("after", bytes: last) }
         let (lease, more) = try await perform(HTTPRequest(.get, target.text), .read) {
           reply throws(ReplyDecodingError) in
-          try ReplyReader.document(reply.body) { scanner throws(JSONError) in
-            try ReplyReader.leaseWithKeys(&scanner)
+          try JSONReplyParser.document(reply.body) { scanner throws(JSONError) in
+            try JSONReplyParser.leaseWithKeys(&scanner)
           }
         }
         keys += lease.keys
@@ -66,11 +67,11 @@ extension KeyValueClient {
     var lease: LeaseView
     do throws(ClientError) {
       do throws(ClientError) {
-        lease = try await read(HTTPRequest(.get, path + "?ttl_only"), ReplyReader.lease).0
+        lease = try await read(HTTPRequest(.get, path + "?ttl_only"), JSONReplyParser.lease).0
       } catch {
         // Older servers reject the `ttl_only` parameter, so retry without it.
         guard error.code == .badRequest else { throw error }
-        lease = try await read(HTTPRequest(.get, path), ReplyReader.lease).0
+        lease = try await read(HTTPRequest(.get, path), JSONReplyParser.lease).0
       }
     } catch {
       guard error.code == .leaseNotFound else { throw error }
@@ -87,8 +88,8 @@ extension KeyValueClient {
       if let last = all.last { target.add("after", last.id.number) }
       let page = try await perform(HTTPRequest(.get, target.text), .read) {
         reply throws(ReplyDecodingError) in
-        try ReplyReader.document(reply.body) { scanner throws(JSONError) in
-          try ReplyReader.leases(&scanner)
+        try JSONReplyParser.document(reply.body) { scanner throws(JSONError) in
+          try JSONReplyParser.leases(&scanner)
         }
       }
       all += page.leases
@@ -100,8 +101,8 @@ extension KeyValueClient {
     _ request: HTTPRequest, ifUnknown: UnknownOutcome
   ) async throws(ClientError) -> LeaseView {
     try await perform(request, .write(ifUnknown: ifUnknown)) { reply throws(ReplyDecodingError) in
-      try ReplyReader.document(reply.body) { scanner throws(JSONError) in
-        try ReplyReader.lease(&scanner)
+      try JSONReplyParser.document(reply.body) { scanner throws(JSONError) in
+        try JSONReplyParser.lease(&scanner)
       }
     }
   }

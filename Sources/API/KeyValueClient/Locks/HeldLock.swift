@@ -47,7 +47,8 @@ public struct LockRequest: Hashable, Sendable {
   public var wait: Duration
   /// The maximum number of concurrent holders. All contenders must use the same value.
   public var slots: Int
-  /// A value that the holder publishes to other clients. Not supported with more than one slot.
+  /// A value that the holder publishes to other clients. Not supported if the lock allows several
+  /// concurrent holders (`slots` is greater than 1).
   public var value: Bytes
 
   public init(

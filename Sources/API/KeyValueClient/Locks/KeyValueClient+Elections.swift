@@ -2,9 +2,9 @@ public import BinaryCodec
 public import ClientProtocol
 internal import RaftTypes
 
-// An election is a lock whose holder, the leader, publishes a value. It is acquired through
-// `/v1/locks` and uses the same keys as `/v1/elections` and etcd's clients, so all three are
-// mutually exclusive.
+// An election is a lock whose holder, the leader, publishes a value. This client acquires the lock
+// through `/v1/locks`. The `/v1/elections` API and etcd's clients use the same keys, so there is
+// only one leader even if candidates use different APIs.
 extension KeyValueClient {
   /// Campaigns in an election and returns once this client is the leader. Throws `locked` if that
   /// takes longer than `request.wait`.

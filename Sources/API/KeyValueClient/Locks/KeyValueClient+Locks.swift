@@ -24,8 +24,8 @@ extension KeyValueClient {
           .lock(name, request, wait: remaining), .write(ifUnknown: .fail),
           idempotencyKey: idempotencyKey
         ) { reply throws(ReplyDecodingError) in
-          try ReplyReader.document(reply.body) { scanner throws(JSONError) in
-            try ReplyReader.grant(&scanner)
+          try JSONReplyParser.document(reply.body) { scanner throws(JSONError) in
+            try JSONReplyParser.grant(&scanner)
           }
         }
       } catch {
@@ -51,9 +51,9 @@ extension KeyValueClient {
     }
   }
 
-  /// Wraps a grant in a `HeldLock`. The expiry time is counted from when the request was sent,
-  /// which is much too early after a long wait for the lock. In that case the lease is renewed
-  /// first.
+  /// Wraps a granted lock in a `HeldLock`. The client counts the lease's TTL from the time it sent
+  /// the request. After a long wait for the lock, that would give an expiry time that is much too
+  /// early, so this method then renews the lease first.
   private func makeHeldLock(
     _ name: Bytes, _ grant: LockGrant, _ timeToLive: Duration, sent: ContinuousClock.Instant
   ) async throws(ClientError) -> HeldLock {

@@ -19,14 +19,14 @@ extension KeyValueClient {
     let request = HTTPRequest(.post, "/v1/cluster/leader/transfer", body: writer.bytes[...])
     return try await perform(request, .write(ifUnknown: .fail)) {
       reply throws(ReplyDecodingError) in
-      try ReplyReader.document(reply.body) { scanner throws(JSONError) in
+      try JSONReplyParser.document(reply.body) { scanner throws(JSONError) in
         var leader: UInt64?
-        try ReplyReader.members(&scanner) { name, scanner throws(JSONError) in
+        try JSONReplyParser.members(&scanner) { name, scanner throws(JSONError) in
           guard name == "leader" else { return false }
           leader = try scanner.readUInt64()
           return true
         }
-        return NodeID(try ReplyReader.required(leader, "leader"))
+        return NodeID(try JSONReplyParser.required(leader, "leader"))
       }
     }
   }
@@ -38,14 +38,14 @@ extension KeyValueClient {
     // The upgrade is idempotent.
     return try await perform(request, .write(ifUnknown: .sendAgain)) {
       reply throws(ReplyDecodingError) in
-      try ReplyReader.document(reply.body) { scanner throws(JSONError) in
+      try JSONReplyParser.document(reply.body) { scanner throws(JSONError) in
         var level: FeatureLevel?
-        try ReplyReader.members(&scanner) { name, scanner throws(JSONError) in
+        try JSONReplyParser.members(&scanner) { name, scanner throws(JSONError) in
           guard name == "level" else { return false }
-          level = try ReplyReader.level(&scanner)
+          level = try JSONReplyParser.level(&scanner)
           return true
         }
-        return try ReplyReader.required(level, "level")
+        return try JSONReplyParser.required(level, "level")
       }
     }
   }
@@ -60,8 +60,8 @@ extension KeyValueClient {
     let request = HTTPRequest(.post, "/v1/snapshot")
     return try await perform(request, .write(ifUnknown: ifUnknown)) {
       reply throws(ReplyDecodingError) in
-      try ReplyReader.document(reply.body) { scanner throws(JSONError) in
-        try ReplyReader.snapshot(&scanner)
+      try JSONReplyParser.document(reply.body) { scanner throws(JSONError) in
+        try JSONReplyParser.snapshot(&scanner)
       }
     }
   }
@@ -71,8 +71,8 @@ extension KeyValueClient {
   /// Returns the cluster status together with the raw JSON response.
   package func statusDocument() async throws(ClientError) -> (ClusterStatus, [UInt8]) {
     try await perform(HTTPRequest(.get, "/v1/cluster"), .read) { reply throws(ReplyDecodingError) in
-      let status = try ReplyReader.document(reply.body) { scanner throws(JSONError) in
-        try ReplyReader.clusterStatus(&scanner)
+      let status = try JSONReplyParser.document(reply.body) { scanner throws(JSONError) in
+        try JSONReplyParser.clusterStatus(&scanner)
       }
       return (status, reply.body)
     }
@@ -83,9 +83,9 @@ extension KeyValueClient {
     var request = HTTPRequest(.get, "/v1/cluster/limits")
     request.takesTimeout = false
     return try await perform(request, .read) { reply throws(ReplyDecodingError) in
-      try ReplyReader.document(reply.body) { scanner throws(JSONError) in
+      try JSONReplyParser.document(reply.body) { scanner throws(JSONError) in
         var (key, value): (UInt64?, UInt64?) = (nil, nil)
-        try ReplyReader.members(&scanner) { name, scanner throws(JSONError) in
+        try JSONReplyParser.members(&scanner) { name, scanner throws(JSONError) in
           switch name {
           case "key_bytes": key = try scanner.readUInt64()
           case "value_bytes": value = try scanner.readUInt64()
@@ -94,7 +94,8 @@ extension KeyValueClient {
           return true
         }
         return (
-          try ReplyReader.required(key, "key_bytes"), try ReplyReader.required(value, "value_bytes")
+          try JSONReplyParser.required(key, "key_bytes"),
+          try JSONReplyParser.required(value, "value_bytes")
         )
       }
     }

@@ -5,12 +5,14 @@ package import RaftTypes
 
 // These calls are node-local: configure the client with only the endpoint of the target node.
 extension KeyValueClient {
-  /// Returns the recovery epochs, other than its own, that the node has detected.
-  package func epochReport() async throws(ClientError) -> EpochReport {
-    try await read(HTTPRequest(.get, "/v1/cluster/epochs"), ReplyReader.epochReport).0
+  /// Returns the recovery epochs, other than its own, that the node has detected. A recovery epoch
+  /// is the cluster's generation after a disaster recovery.
+  package func epochReport() async throws(ClientError) -> RecoveryEpochReport {
+    try await read(HTTPRequest(.get, "/v1/cluster/epochs"), JSONReplyParser.epochReport).0
   }
 
-  /// Makes the node permanently ignore the given recovery epoch. Idempotent.
+  /// Makes the node permanently ignore the given recovery epoch (a generation of the cluster after
+  /// a disaster recovery). Idempotent.
   package func dismiss(_ epoch: ClusterID) async throws(ClientError) {
     let request = HTTPRequest(post: "/v1/cluster/epochs/dismiss") { json in
       json.member("epoch", epoch.epoch)
@@ -33,7 +35,7 @@ extension KeyValueClient {
         return connection.send(HTTPRequest(.get, "/v1/status"), timeout: timeout)
       }.always { _ in connection.close() }
     }.map { (reply: HTTPReply) -> ClusterID? in
-      reply.status == 200 ? try? ReplyReader.document(reply.body, ReplyReader.cluster) : nil
+      reply.status == 200 ? try? JSONReplyParser.document(reply.body, JSONReplyParser.cluster) : nil
     }.recover { _ in nil }
   }
 }

@@ -13,23 +13,24 @@ package struct JoinResponse: Sendable {
 }
 
 extension KeyValueClient {
-  /// The settings that a joining node inherits, by their keys in node.yaml.
+  /// Returns the settings that a joining node inherits from the cluster, keyed by their names in
+  /// node.yaml.
   package func sharedSettings() async throws(ClientError) -> [String: String] {
     var request = HTTPRequest(.get, "/v1/cluster/settings")
     request.takesTimeout = false
     return try await read(request) { scanner throws(JSONError) in
       var settings: [String: String] = [:]
-      try ReplyReader.members(&scanner) { name, scanner throws(JSONError) in
+      try JSONReplyParser.members(&scanner) { name, scanner throws(JSONError) in
         guard name == "settings" else { return false }
         try scanner.beginArray()
         while try scanner.nextElement() {
           var fields: [String: String] = [:]
-          try ReplyReader.members(&scanner) { name, scanner throws(JSONError) in
+          try JSONReplyParser.members(&scanner) { name, scanner throws(JSONError) in
             guard name == "key" || name == "value" else { return false }
             fields[name] = try scanner.readString()
             return true
           }
-          settings[try ReplyReader.required(fields["key"], "key")] = fields["value"]
+          settings[try JSONReplyParser.required(fields["key"], "key")] = fields["value"]
         }
         return true
       }
@@ -58,10 +59,10 @@ extension KeyValueClient {
     request.takesTimeout = false
     return try await perform(request, .write(ifUnknown: .fail)) {
       reply throws(ReplyDecodingError) in
-      try ReplyReader.document(reply.body) { scanner throws(JSONError) in
+      try JSONReplyParser.document(reply.body) { scanner throws(JSONError) in
         var (node, membershipIndex): (UInt64?, UInt64?)
         var (certificate, key): (String?, String?)
-        try ReplyReader.members(&scanner) { name, scanner throws(JSONError) in
+        try JSONReplyParser.members(&scanner) { name, scanner throws(JSONError) in
           switch name {
           case "id": node = try scanner.readUInt64()
           case "since": membershipIndex = try scanner.readUInt64()
@@ -72,10 +73,10 @@ extension KeyValueClient {
           return true
         }
         return JoinResponse(
-          node: try ReplyReader.required(node, "id"),
-          membershipIndex: try ReplyReader.required(membershipIndex, "since"),
-          certificate: try ReplyReader.required(certificate, "certificate"),
-          key: try ReplyReader.required(key, "key"))
+          node: try JSONReplyParser.required(node, "id"),
+          membershipIndex: try JSONReplyParser.required(membershipIndex, "since"),
+          certificate: try JSONReplyParser.required(certificate, "certificate"),
+          key: try JSONReplyParser.required(key, "key"))
       }
     }
   }

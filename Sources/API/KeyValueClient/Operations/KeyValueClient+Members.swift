@@ -26,7 +26,8 @@ extension KeyValueClient {
     return try await addMember(endpoints, on: node.disk, as: targetRole)
   }
 
-  /// Adds a member by its endpoints and disk incarnation. Used by a node that adds itself.
+  /// Adds a member, given its endpoints and its disk incarnation (the unique ID of its data
+  /// directory). A joining node calls this to add itself.
   @discardableResult
   package func addMember(
     _ endpoints: MemberEndpoints, on disk: DiskIncarnation, as targetRole: MemberTargetRole
@@ -83,16 +84,16 @@ extension KeyValueClient {
   /// Returns the identity of the first node that responds.
   public func node() async throws(ClientError) -> NodeInfoResponse {
     try await perform(HTTPRequest(.get, "/v1/status"), .read) { reply throws(ReplyDecodingError) in
-      try ReplyReader.document(reply.body) { scanner throws(JSONError) in
-        try ReplyReader.nodeInfo(&scanner)
+      try JSONReplyParser.document(reply.body) { scanner throws(JSONError) in
+        try JSONReplyParser.nodeInfo(&scanner)
       }
     }
   }
 
   private func change(_ request: HTTPRequest) async throws(ClientError) -> MembershipResponse {
     try await perform(request, .write(ifUnknown: .fail)) { reply throws(ReplyDecodingError) in
-      try ReplyReader.document(reply.body) { scanner throws(JSONError) in
-        try ReplyReader.membership(&scanner)
+      try JSONReplyParser.document(reply.body) { scanner throws(JSONError) in
+        try JSONReplyParser.membership(&scanner)
       }
     }
   }
@@ -103,8 +104,8 @@ extension KeyValueClient {
   package func membersDocument() async throws(ClientError) -> (MembershipResponse, [UInt8]) {
     try await perform(HTTPRequest(.get, "/v1/cluster/members"), .read) {
       reply throws(ReplyDecodingError) in
-      let membership = try ReplyReader.document(reply.body) { scanner throws(JSONError) in
-        try ReplyReader.membership(&scanner)
+      let membership = try JSONReplyParser.document(reply.body) { scanner throws(JSONError) in
+        try JSONReplyParser.membership(&scanner)
       }
       return (membership, reply.body)
     }

@@ -48,8 +48,8 @@ extension KeyValueClient {
     }
     do throws(ReplyDecodingError) {
       return .node(
-        try ReplyReader.document(reply.body) { scanner throws(JSONError) in
-          try ReplyReader.nodeInfo(&scanner)
+        try JSONReplyParser.document(reply.body) { scanner throws(JSONError) in
+          try JSONReplyParser.nodeInfo(&scanner)
         })
     } catch {
       return .alive(error.description)

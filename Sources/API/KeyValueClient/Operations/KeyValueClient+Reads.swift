@@ -14,8 +14,8 @@ extension KeyValueClient {
     do {
       return try await perform(HTTPRequest(.get, target.text), .read) {
         reply throws(ReplyDecodingError) in
-        try ReplyReader.document(reply.body) { scanner throws(JSONError) in
-          try ReplyReader.keyValue(&scanner)
+        try JSONReplyParser.document(reply.body) { scanner throws(JSONError) in
+          try JSONReplyParser.keyValue(&scanner)
         }
       }
     } catch let error where error.code == .notFound {
@@ -39,8 +39,9 @@ extension KeyValueClient {
     try await page(query, from: nil, consistency).result
   }
 
-  /// - Parameter cursor: the previous page's cursor. The server resumes there without recounting
-  ///   the range, which would take a full scan per page.
+  /// - Parameter cursor: the cursor returned with the previous page. With a cursor, the server
+  ///   continues without counting the keys in the range again. Counting would take a full scan for
+  ///   every page.
   func page(
     _ query: RangeQuery, from cursor: Bytes?, _ consistency: Consistency
   ) async throws(ClientError) -> RangePage {
@@ -63,14 +64,14 @@ extension KeyValueClient {
     target.add(consistency)
     return try await perform(HTTPRequest(.get, target.text), .read) {
       reply throws(ReplyDecodingError) in
-      try ReplyReader.document(reply.body) { scanner throws(JSONError) in
-        try ReplyReader.page(&scanner)
+      try JSONReplyParser.document(reply.body) { scanner throws(JSONError) in
+        try JSONReplyParser.page(&scanner)
       }
     }
   }
 
-  /// Every key of a range, fetched page by page as it is iterated, all at the revision of the first
-  /// page.
+  /// Returns a sequence of all keys in a range. Pages are fetched on demand during iteration, and
+  /// all are read at the revision of the first page.
   public func range(
     _ query: RangeQuery, consistency: Consistency = .linearizable
   ) -> RangeSequence {
@@ -78,8 +79,8 @@ extension KeyValueClient {
   }
 }
 
-/// The key-value pairs of a range, as returned by `KeyValueClient.range`. Each iteration reads them
-/// again.
+/// The key-value pairs of a range, as returned by `KeyValueClient.range`. Every new iterator reads
+/// the range from the server again.
 public struct RangeSequence: AsyncSequence, Sendable {
   /// One key with its value and revisions.
   public typealias Element = KeyValue

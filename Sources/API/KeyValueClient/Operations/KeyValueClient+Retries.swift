@@ -78,8 +78,8 @@ extension KeyValueClient {
       // An attempt that outlasted the normal timeouts was blocked on a working node, for example
       // waiting for a lock. Do not count that time as an outage.
       if clock.now - startTime > configuration.deadline + Limits.watchIdleTimeout { outage.end() }
-      // With no time left for a reply, another attempt could only turn a definite rejection into an
-      // unknown outcome.
+      // Do not retry if too little time is left for a reply. The new attempt would time out, and
+      // the caller would get an unknown outcome instead of a definite rejection.
       guard clock.now + wait + Limits.minAttemptTime < deadline,
         !outage.record(failure, at: clock.now)
       else { throw retryPolicy.finalError(outage.cause(of: failure), isUnknown: isUnknown) }
@@ -109,7 +109,7 @@ extension KeyValueClient {
     _ request: HTTPRequest, _ parse: (inout JSONScanner) throws(JSONError) -> Value
   ) async throws(ClientError) -> (Value, [UInt8]) {
     try await perform(request, .read) { reply throws(ReplyDecodingError) in
-      (try ReplyReader.document(reply.body, parse), reply.body)
+      (try JSONReplyParser.document(reply.body, parse), reply.body)
     }
   }
 
@@ -118,8 +118,8 @@ extension KeyValueClient {
     try await perform(request, .write(ifUnknown: ifUnknown)) { _ in }
   }
 
-  /// Exchanges the password for a token in a background task, if one is due. Uses the node that has
-  /// just verified the password.
+  /// If it is time to log in, exchanges the password for a token in a background task. The login
+  /// request goes to the node that has just verified the password.
   private func logInIfDue(with credentials: ClientCredentials?, at endpoint: Endpoint) {
     guard let credentials, case .password(let user, let password) = credentials,
       !configuration.isExternalCluster, tokens.isLoginDue(with: credentials, at: .now)
@@ -128,7 +128,7 @@ extension KeyValueClient {
       let token = try? await attempt(
         .login(user: user, password: password), at: endpoint, until: .now + configuration.deadline
       ) { reply throws(ReplyDecodingError) in
-        try ReplyReader.document(reply.body, ReplyReader.token)
+        try JSONReplyParser.document(reply.body, JSONReplyParser.token)
       }
       if let token { tokens.store(token, for: credentials, at: .now) }
     }
@@ -148,12 +148,13 @@ extension KeyValueClient {
         .withAuthorization(tokens.authorization(for: configuration.effectiveCredentials))
       let status = try? await attempt(request, at: endpoint, until: deadline) {
         reply throws(ReplyDecodingError) in
-        try ReplyReader.document(reply.body) { scanner throws(JSONError) in
-          try ReplyReader.clusterStatus(&scanner)
+        try JSONReplyParser.document(reply.body) { scanner throws(JSONError) in
+          try JSONReplyParser.clusterStatus(&scanner)
         }
       }
       guard let status else { continue }
-      // A lagging node may report too low a feature level, which errs on the safe side.
+      // A lagging node may report an outdated, lower cluster feature level. That is safe, because
+      // the client then just does not rely on idempotency keys.
       guard status.level > .first else { return false }
       idempotencyKeys.markSupported()
       return true
@@ -257,8 +258,9 @@ extension HTTPRequest {
     return request
   }
 
-  /// Adds a server-side timeout shorter than the client's, because only the server's reply reveals
-  /// the request's outcome. The margin allows for the server's half-second timer granularity.
+  /// Adds a server-side timeout that is shorter than the client's, so that the server replies
+  /// before the client gives up. Without a reply, the client cannot know the request's outcome. The
+  /// gap between the two timeouts allows for the server's half-second timer granularity.
   func withServerTimeout(by timeout: Duration) -> HTTPRequest {
     guard takesTimeout else { return self }
     let milliseconds = max(1, timeout.nanoseconds / 1_000_000 * 3 / 5)
@@ -284,9 +286,9 @@ extension Connection {
 }
 
 extension RequestAttemptError {
-  /// Whether the write might succeed if resent without its idempotency key. A key is rejected if
-  /// the cluster's feature level is too low, the node runs the old release 67a7e5d, or the key
-  /// table is full.
+  /// Whether the write might succeed if resent without its idempotency key. The server rejects such
+  /// a key if the cluster's feature level is too low, if the node runs the old release built from
+  /// commit 67a7e5d, or if the cluster's table of idempotency keys is full.
   fileprivate var mayBeIdempotencyKeyRejection: Bool {
     guard isFromServer, error.outcome == .notApplied else { return false }
     return error.code == .internalError || error.cause == .idempotencyKey
@@ -308,8 +310,8 @@ extension RequestRetryPolicy {
     // `locked` is not retried, because the request has already waited as long as the caller
     // allowed.
     case .notApplied: error.retryable && error.code != .locked
-    // After an unknown outcome, resend reads, and writes for which the caller allowed it. Never
-    // resend after `tooLarge`, which would occur again.
+    // After an unknown outcome, a read is resent, but a write is resent only if the caller allowed
+    // that. Nothing is resent after a `tooLarge` error, because the same error would occur again.
     case .unknown:
       error.code != .tooLarge && self != .write(ifUnknown: .fail)
         && self != .deduplicatedWrite(ifUnknown: .fail)

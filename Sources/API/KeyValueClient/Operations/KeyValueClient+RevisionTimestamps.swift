@@ -18,9 +18,9 @@ extension KeyValueClient {
   private func moment(_ query: String) async throws(ClientError) -> RevisionTimestamp {
     let request = HTTPRequest(.get, "/v1/moment?\(query)")
     return try await perform(request, .read) { reply throws(ReplyDecodingError) in
-      try ReplyReader.document(reply.body) { scanner throws(JSONError) in
+      try JSONReplyParser.document(reply.body) { scanner throws(JSONError) in
         var (revision, time): (UInt64?, UInt64?) = (nil, nil)
-        try ReplyReader.members(&scanner) { name, scanner throws(JSONError) in
+        try JSONReplyParser.members(&scanner) { name, scanner throws(JSONError) in
           switch name {
           case "revision": revision = try scanner.readUInt64()
           case "time_ms": time = try scanner.readUInt64()
@@ -29,8 +29,8 @@ extension KeyValueClient {
           return true
         }
         return RevisionTimestamp(
-          revision: Revision(try ReplyReader.required(revision, "revision")),
-          time: LogTime(milliseconds: try ReplyReader.required(time, "time_ms")))
+          revision: Revision(try JSONReplyParser.required(revision, "revision")),
+          time: LogTime(milliseconds: try JSONReplyParser.required(time, "time_ms")))
       }
     }
   }

@@ -79,12 +79,12 @@ extension KeyValueClient {
   /// Returns the snapshot bytes in one JSON line of the stream, or nil if the line reports an
   /// error.
   private static func blob(in line: [UInt8]) throws(ReplyDecodingError) -> Bytes? {
-    try ReplyReader.document(line) { scanner throws(JSONError) -> Bytes? in
+    try JSONReplyParser.document(line) { scanner throws(JSONError) -> Bytes? in
       var blob: Bytes?
-      try ReplyReader.members(&scanner) { name, scanner throws(JSONError) in
+      try JSONReplyParser.members(&scanner) { name, scanner throws(JSONError) in
         guard name == "result" else { return false }
         blob = []
-        try ReplyReader.members(&scanner) { name, scanner throws(JSONError) in
+        try JSONReplyParser.members(&scanner) { name, scanner throws(JSONError) in
           guard name == "blob" else { return false }
           blob = try scanner.readBase64()
           return true

@@ -4,11 +4,11 @@ internal import JSONText
 internal import RaftTypes
 
 extension KeyValueClient {
-  /// Evaluates the comparisons, then runs the success or the failure steps, atomically at one
-  /// revision.
+  /// Evaluates the comparisons, then runs the operations of the success or the failure branch,
+  /// atomically at one revision.
   ///
-  /// A range step returns one page, and all range steps together at most 4 MiB, so check `more`,
-  /// even for a single key.
+  /// Each range read returns only one page, and all range reads together return at most 4 MiB. A
+  /// result may therefore be incomplete, so check `more`, even when reading a single key.
   ///
   /// - Parameter lock: a lock that must still be held; otherwise `lockLost` is thrown.
   @discardableResult
@@ -20,8 +20,8 @@ extension KeyValueClient {
     ).holding(lock)
     return try await perform(request, .deduplicatedWrite(ifUnknown: ifUnknown)) {
       reply throws(ReplyDecodingError) in
-      try ReplyReader.document(reply.body) { scanner throws(JSONError) in
-        try ReplyReader.transaction(&scanner)
+      try JSONReplyParser.document(reply.body) { scanner throws(JSONError) in
+        try JSONReplyParser.transaction(&scanner)
       }
     }
   }
@@ -33,8 +33,8 @@ extension KeyValueClient {
     let request = HTTPRequest(.post, "/v1/txn", body: document)
     return try await perform(request, .deduplicatedWrite(ifUnknown: .fail)) {
       reply throws(ReplyDecodingError) in
-      let response = try ReplyReader.document(reply.body) { scanner throws(JSONError) in
-        try ReplyReader.transaction(&scanner)
+      let response = try JSONReplyParser.document(reply.body) { scanner throws(JSONError) in
+        try JSONReplyParser.transaction(&scanner)
       }
       return (response.result.succeeded, reply.body)
     }

@@ -27,21 +27,21 @@ extension KeyValueClient {
     }
   }
 
-  /// Returns the VIP claims that the responding node has applied, together with the raw JSON
-  /// response.
+  /// Returns the history of claims (takeovers of the virtual IP) that the responding node has
+  /// applied, together with the raw JSON response.
   package func addressHistory() async throws(ClientError) -> ([VIPClaimHistory.Entry], [UInt8]) {
     let request = HTTPRequest(.get, "/v1/vip/history")
     return try await perform(request, .read) { reply throws(ReplyDecodingError) in
-      let claims = try ReplyReader.document(reply.body) { scanner throws(JSONError) in
-        try ReplyReader.addressClaims(&scanner)
+      let claims = try JSONReplyParser.document(reply.body) { scanner throws(JSONError) in
+        try JSONReplyParser.addressClaims(&scanner)
       }
       return (claims, reply.body)
     }
   }
 
   private static func address(_ reply: HTTPReply) throws(ReplyDecodingError) -> VIPReport {
-    try ReplyReader.document(reply.body) { scanner throws(JSONError) in
-      try ReplyReader.addressReport(&scanner)
+    try JSONReplyParser.document(reply.body) { scanner throws(JSONError) in
+      try JSONReplyParser.addressReport(&scanner)
     }
   }
 }

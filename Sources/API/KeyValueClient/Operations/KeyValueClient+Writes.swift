@@ -27,8 +27,8 @@ extension KeyValueClient {
     ).holding(lock)
     let retryPolicy = RequestRetryPolicy.deduplicatedWrite(ifUnknown: ifUnknown)
     return try await perform(request, retryPolicy) { reply throws(ReplyDecodingError) in
-      try ReplyReader.document(reply.body) { scanner throws(JSONError) in
-        try ReplyReader.put(&scanner)
+      try JSONReplyParser.document(reply.body) { scanner throws(JSONError) in
+        try JSONReplyParser.put(&scanner)
       }
     }
   }
@@ -87,8 +87,8 @@ extension KeyValueClient {
     let request = HTTPRequest(.delete, target.text).holding(lock)
     return try await perform(request, .deduplicatedWrite(ifUnknown: ifUnknown)) {
       reply throws(ReplyDecodingError) in
-      try ReplyReader.document(reply.body) { scanner throws(JSONError) in
-        try ReplyReader.delete(&scanner)
+      try JSONReplyParser.document(reply.body) { scanner throws(JSONError) in
+        try JSONReplyParser.delete(&scanner)
       }
     }
   }
@@ -109,8 +109,8 @@ extension KeyValueClient {
     let request = HTTPRequest(.post, target, body: writer.bytes[...]).holding(lock)
     return try await perform(request, .deduplicatedWrite(ifUnknown: ifUnknown)) {
       reply throws(ReplyDecodingError) in
-      try ReplyReader.document(reply.body) { scanner throws(JSONError) in
-        try ReplyReader.increment(&scanner)
+      try JSONReplyParser.document(reply.body) { scanner throws(JSONError) in
+        try JSONReplyParser.increment(&scanner)
       }
     }
   }

@@ -15,7 +15,7 @@ public struct MembershipResponse: Hashable, Sendable {
     /// The number of the leader's log entries that the member has not persisted yet; nil without a
     /// leader.
     public let lag: UInt64?
-    /// The voter that this member will replace once it has caught up.
+    /// The voter that this member will replace after catching up with the leader's log.
     public let replaces: NodeID?
   }
 
@@ -34,7 +34,7 @@ public struct MembershipResponse: Hashable, Sendable {
 /// A node's identity and local state, reported without contacting other nodes.
 public struct NodeInfoResponse: Hashable, Sendable {
   public let id: NodeID
-  /// The incarnation ID of the node's disk, which is registered when the node joins a cluster.
+  /// The unique ID of the node's data directory. The cluster records this ID when the node joins.
   public let disk: DiskIncarnation
   /// The node's cluster, or nil if its data directory is empty and it is waiting to join one.
   public let cluster: ClusterID?

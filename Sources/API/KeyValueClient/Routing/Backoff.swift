@@ -6,8 +6,9 @@ public struct Backoff: Hashable, Sendable {
   public var first: Duration
   public var most: Duration
 
-  /// The defaults reach the cap in five attempts. A half-second election therefore costs only a few
-  /// attempts, and its end is noticed within a quarter of a second.
+  /// With the defaults, the delay reaches its maximum in five attempts. A client therefore retries
+  /// only a few times during a half-second leader election, and tries again within a quarter of a
+  /// second after the election ends.
   public init(first: Duration = .milliseconds(10), most: Duration = .milliseconds(250)) {
     self.first = first
     self.most = most

@@ -24,9 +24,9 @@ struct EndpointRotation: Sendable {
     cursor = endpoints.firstIndex(of: current) ?? -1
   }
 
-  /// Returns whether a leader hint may be followed. A loopback address is followed only if it is a
-  /// configured endpoint: with port forwarding, the node's `127.0.0.1` is not the client's, where a
-  /// different cluster may be listening.
+  /// Returns whether a leader hint may be followed. A hint with a loopback address is followed only
+  /// if that address is a configured endpoint. The client may be reaching the node through port
+  /// forwarding, and a different cluster may be listening on the client's own `127.0.0.1`.
   private func isUsable(_ hint: Endpoint) -> Bool {
     !hint.isLocal || endpoints.contains(hint)
   }

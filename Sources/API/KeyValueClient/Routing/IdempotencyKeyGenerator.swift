@@ -9,7 +9,7 @@ internal import Synchronization
 final class IdempotencyKeyGenerator: Sendable {
   private struct State {
     var random = SeededRandom(seed: .random(in: .min ... .max))
-    /// The number of keys left in the token bucket.
+    /// How many more idempotency keys the token-bucket rate limiter currently allows.
     var available = Double(Limits.idempotencyKeyBurst)
     var lastRefill: ContinuousClock.Instant?
     /// No keys are generated before this time, because the cluster recently rejected one.

@@ -7,7 +7,8 @@ struct OutageTracker: Sendable {
   private let report: (@Sendable (ClientError?) -> Void)?
   private var start: ContinuousClock.Instant?
   private var tlsRejection: (first: ContinuousClock.Instant, latest: RequestAttemptError)?
-  /// The latest response from any node, if it reported that the whole cluster is unavailable.
+  /// The most recent server response, if that response reported that the whole cluster is
+  /// unavailable; otherwise nil.
   private var clusterFailure: RequestAttemptError?
   private var isReported = false
 

@@ -1,9 +1,9 @@
 internal import Synchronization
 
-/// Caches the endpoint that responded last, for all operations of a client.
+/// Caches the endpoint that responded last. All operations of a client share the cache.
 ///
-/// The entry expires, so that a client that fell back to a follower during an election returns to
-/// the virtual IP at the start of its list.
+/// A client may fall back to a follower during an election. The entry expires so that the client
+/// later returns to the virtual IP at the start of its endpoint list.
 final class PreferredEndpointCache: Sendable {
   private struct Entry {
     var endpoint: Endpoint
@@ -21,8 +21,8 @@ final class PreferredEndpointCache: Sendable {
     }
   }
 
-  /// Caches `endpoint`. An unexpired entry is not extended, because its expiry is what returns the
-  /// client to the first endpoint.
+  /// Caches `endpoint`. The lifetime of an unexpired entry is not extended, because a busy client
+  /// would then never return to its first configured endpoint.
   func recordSuccess(_ endpoint: Endpoint, at now: ContinuousClock.Instant) {
     entry.withLock { entry in
       if let held = entry, held.endpoint == endpoint, now < held.until { return }

@@ -2,7 +2,9 @@ public import ClientProtocol
 internal import JSONText
 public import RaftTypes
 
-// Each change returns once it is committed. Addresses move afterwards, as `serviceAddresses` shows.
+// Methods that change service addresses (floating IPs) return once the change is committed. The
+// addresses move between nodes afterwards; call `serviceAddresses` to see the progress.
+//
 // `ifUnknown: .sendAgain` is safe only if nobody else changes the same address or member.
 extension KeyValueClient {
   /// Every service address with its holder, and the health of each node.
@@ -33,7 +35,8 @@ extension KeyValueClient {
     try await send(HTTPRequest(.delete, Self.path(address: address)), ifUnknown: ifUnknown)
   }
 
-  /// Moves a service address to a node, as soon as that node can hold it.
+  /// Moves a service address (a floating IP) to `node`. The move happens as soon as that node is
+  /// able to serve the address.
   public func moveServiceAddress(
     _ address: String, to node: NodeID, ifUnknown: UnknownOutcome = .fail
   ) async throws(ClientError) {
@@ -49,7 +52,7 @@ extension KeyValueClient {
       HTTPRequest(.post, "/v1/cluster/members/\(id.number)/drain"), ifUnknown: ifUnknown)
   }
 
-  /// Lets a drained member lead and hold service addresses again.
+  /// Reverses `drainMember`: the member may again become leader and be assigned service addresses.
   public func undrainMember(
     _ id: NodeID, ifUnknown: UnknownOutcome = .fail
   ) async throws(ClientError) {
@@ -60,7 +63,7 @@ extension KeyValueClient {
   /// Returns the service addresses together with the raw JSON response.
   package func serviceAddressesDocument() async throws(ClientError) -> (ServiceAddressList, [UInt8])
   {
-    try await read(HTTPRequest(.get, "/v1/addresses"), ReplyReader.serviceAddresses)
+    try await read(HTTPRequest(.get, "/v1/addresses"), JSONReplyParser.serviceAddresses)
   }
 
   private static func path(address: String) -> String {

@@ -14,7 +14,8 @@ public struct ServiceAddressDefinition: Hashable, Sendable {
   private let fall: UInt64?
   private let hook: String?
   private let apart: String?
-  // These are strings in the API's format, so that the CLI can leave parsing to the server.
+  // The following settings are stored as strings in the HTTP API's format, so that the CLI can pass
+  // on its arguments and let the server parse them.
   package var policy: String?
   package var interval: String?
   package var timeout: String?

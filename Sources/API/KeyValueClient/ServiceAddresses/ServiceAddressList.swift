@@ -19,7 +19,8 @@ public struct ServiceAddressList: Hashable, Sendable {
     public internal(set) var apart: String?
     public internal(set) var failback: Duration?
 
-    /// The node that holds the address. This, `since` and `reason` are nil while it is unassigned.
+    /// The node to which the address is assigned. `holder`, `since` and `reason` are all nil while
+    /// the address is unassigned.
     public internal(set) var holder: NodeID?
     public internal(set) var since: LogTime?
     public internal(set) var reason: AssignmentReason?
@@ -42,7 +43,7 @@ public struct ServiceAddressList: Hashable, Sendable {
     public internal(set) var until = LogTime.zero
   }
 
-  /// A node that can hold addresses.
+  /// A node to which service addresses (floating IPs) can be assigned.
   public struct Node: Hashable, Sendable {
     public internal(set) var id = NodeID(0)
     public internal(set) var isDrained = false
@@ -63,7 +64,7 @@ public struct ServiceAddressList: Hashable, Sendable {
   public let addresses: [Address]
   public let nodes: [Node]
 
-  /// Whether the address has a holder that reports no problem with it.
+  /// Whether the address is assigned to a node and that node reports no problem with the address.
   package func isServing(_ address: Address) -> Bool {
     guard let holder = address.holder else { return false }
     let health = nodes.first { $0.id == holder }?.health.first { $0.address == address.address }

@@ -6,8 +6,8 @@ internal import NIOSSL
 
 extension SocketAddress {
   /// Returns a hint for the error message if `name` resolved to a loopback address. Installers
-  /// often map the host's own name to loopback in /etc/hosts, where a server bound to its network
-  /// address is not listening.
+  /// often map the host's own name to a loopback address in /etc/hosts. A server that listens only
+  /// on the host's network address is then unreachable by that name.
   fileprivate func loopbackHint(forHost name: String) -> String {
     guard let address = ipAddress, address.hasPrefix("127.") || address == "::1", name != address,
       !name.contains("localhost")

@@ -29,8 +29,8 @@ final class HTTPLineStream: Sendable {
     let loop = group.next()
     let headPromise = loop.makePromise(of: HTTPReply.self)
     do {
-      // Look up the handler on the event loop: a short reply could finish and remove it before this
-      // task resumes.
+      // Look up the channel handler on the event loop, not after the `await`. A short reply could
+      // complete, and the handler could be removed from the pipeline, before this task resumes.
       let stream = try await loop.flatSubmit {
         ClientBootstrap(group: loop)
           .connectTimeout(TimeAmount(connectTimeout))

@@ -14,8 +14,8 @@ final class HTTPLineStreamHandler: ChannelDuplexHandler {
   private let body: Bytes
   private let host: String
   private let authorization: String?
-  /// Completed with just the response head for status 200, and otherwise with the whole error
-  /// reply.
+  /// For status 200, this promise is fulfilled as soon as the response head arrives. For any other
+  /// status, it is fulfilled with the whole error reply, including the body.
   private let headPromise: EventLoopPromise<HTTPReply>
   private var rejection: HTTPReply?
   private var hasStarted = false
@@ -135,7 +135,8 @@ final class HTTPLineStreamHandler: ChannelDuplexHandler {
   }
 
   func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
-    // An idle timeout counts only while the socket is being read.
+    // Treat an idle event as a timeout only while waiting for the response head or for a line. At
+    // other times the socket is not being read, so no data is expected.
     if event is IdleStateHandler.IdleStateEvent, pendingRead != nil || !hasStarted {
       finish(.failure(HTTPTransportError.timedOut))
       context.close(promise: nil)

@@ -75,7 +75,7 @@ struct ResumableWatch: Sendable {
       guard let line = try await stream.next() else {
         throw .lost("the server closed the watch stream unexpectedly")
       }
-      do throws(ReplyDecodingError) { return try ReplyReader.watchMessage(line) } catch {
+      do throws(ReplyDecodingError) { return try JSONReplyParser.watchMessage(line) } catch {
         throw .lost("\(error)")
       }
     } catch {

@@ -1,8 +1,8 @@
 public import ClientProtocol
 internal import RaftTypes
 
-/// A stream of key changes, as returned by `KeyValueClient.watch`. Each iteration opens its own
-/// watch.
+/// A stream of key changes, as returned by `KeyValueClient.watch`. Every iterator opens its own
+/// watch on the server.
 public struct WatchSequence: AsyncSequence, Sendable {
   /// All events of one revision on the watched keys.
   public typealias Element = RevisionEvents

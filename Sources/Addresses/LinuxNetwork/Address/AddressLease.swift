@@ -1,11 +1,12 @@
 import Glibc
 package import NetworkTypes
 
-/// A virtual IP on an interface, with a lifetime that the kernel enforces as a coarse fallback for
-/// the fence.
+/// A virtual IP on an interface. The kernel removes the address when its lifetime ends, which is a
+/// less precise backup for the nftables rules of `AddressFence`.
 ///
-/// It is always a host address (/32 or /128): as an interface's primary /24, its expiry would also
-/// remove the node's own address (promote_secondaries). Not thread-safe.
+/// The address is always added as a /32 or /128. If it were added as a /24 and became the
+/// interface's primary address, its expiry would also remove the node's own address (see the
+/// promote_secondaries sysctl). Not thread-safe.
 package final class AddressLease {
   package let address: IPAddress
   package let interface: NetworkInterface
@@ -15,7 +16,7 @@ package final class AddressLease {
   private let group: SolicitedNodeGroup?
   private var isAdded = false
 
-  /// Does not add the address; `renew` does.
+  /// Creates the object without adding the address to the interface. Call `renew` to add it.
   package init(_ address: IPAddress, on interface: NetworkInterface) throws(NetworkError) {
     self.address = address
     self.interface = interface
@@ -62,8 +63,8 @@ package final class AddressLease {
   }
 
   /// Removes this address from any interface on which an earlier Quoin process left it, and returns
-  /// whether there was one. Call it before `AddressFence.removeLeftovers`, or the address would be
-  /// unfenced.
+  /// whether the address was found. Call this before `AddressFence.removeLeftovers`. Otherwise the
+  /// stale address would briefly have no nftables rules blocking its traffic.
   @discardableResult
   package static func removeLeftovers(of address: IPAddress) throws(NetworkError) -> Bool {
     let socket = try NetlinkSocket(.route)

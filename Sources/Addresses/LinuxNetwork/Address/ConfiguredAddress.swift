@@ -43,9 +43,10 @@ struct ConfiguredAddress: Equatable {
       && (isTagged || looksLikeLease || label?.hasSuffix(RTNetlinkMessages.labelSuffix) == true)
   }
 
-  /// Recognizes Quoin's IPv6 addresses on kernels before 5.18, which keep no tag (and IPv6 has no
-  /// label): deprecated from the start, no prefix route, no duplicate detection, and a lifetime of
-  /// at most a minute.
+  /// Guesses whether Quoin added an IPv6 address. Kernels before 5.18 do not store the IFA_PROTO
+  /// tag, and IPv6 addresses have no label, so the address's properties must be used instead.
+  /// Quoin's addresses are deprecated from the start, have no prefix route, skip duplicate address
+  /// detection, and have a lifetime of at most a minute.
   private static func looksLikeLease(_ flags: UInt32, lifetimes: ArraySlice<UInt8>?) -> Bool {
     let leaseFlags = RTNetlinkMessages.noDuplicateDetection | RTNetlinkMessages.noPrefixRoute
     guard flags & leaseFlags == leaseFlags, let lifetimes,

@@ -12,7 +12,8 @@ final class SolicitedNodeGroup {
   init(of address: IPAddress, on interface: NetworkInterface) throws(NetworkError) {
     descriptor = socket(AF_INET6, Int32(SOCK_DGRAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
     guard descriptor >= 0 else { throw .system("open a multicast socket", errno) }
-    // linux/in6.h, struct ipv6_mreq: the group, the interface; IPV6_ADD_MEMBERSHIP is 20.
+    // Build a `struct ipv6_mreq` (linux/in6.h): the multicast group address followed by the
+    // interface index. Socket option 20 is IPV6_ADD_MEMBERSHIP.
     let request = Self.group(of: address) + ByteOrder.host(interface.index)
     let code = setsockopt(
       descriptor, Int32(IPPROTO_IPV6), 20, request, socklen_t(request.count))

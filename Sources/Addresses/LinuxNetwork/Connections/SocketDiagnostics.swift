@@ -12,8 +12,8 @@ enum SocketDiagnostics {
     /// same ports.
     let identity: [UInt8]
 
-    /// Nil for a truncated reply or mixed address families. An IPv4 connection of an IPv6 socket
-    /// counts as IPv4.
+    /// Parses a sock_diag reply. Returns nil if the reply is truncated or its two addresses belong
+    /// to different families. An IPv4 connection on a dual-stack IPv6 socket is treated as IPv4.
     init?(_ reply: NetlinkReply) {
       let bytes = reply.payload
       let start = bytes.startIndex
@@ -44,13 +44,15 @@ enum SocketDiagnostics {
       byFamily, .dump, header: request(UInt8(family), states: connected, wildcard))
   }
 
-  /// Aborts one connection: its peer gets a reset, its owner ECONNABORTED.
+  /// Builds a SOCK_DESTROY request that aborts one connection. The remote peer receives a TCP
+  /// reset, and the local process that owns the socket gets ECONNABORTED.
   static func destroy(_ entry: SocketEntry) -> NetlinkMessage {
     NetlinkMessage(
       destroy, .acknowledge, header: request(entry.family, states: connected, entry.identity))
   }
 
-  /// Aborts a nonexistent connection. A kernel that supports SOCK_DESTROY returns ENOENT.
+  /// Builds a request that tests for SOCK_DESTROY support by aborting a connection that does not
+  /// exist. A kernel that supports the operation returns ENOENT.
   static func destroySupportProbe() -> NetlinkMessage {
     let emptyID = [UInt8](repeating: 0, count: 48)
     return NetlinkMessage(

@@ -12,9 +12,9 @@ package enum TCPConnections {
     return try entries(of: address, port: port, by: socket).prefix(Limits.maxFlows).map(\.flow)
   }
 
-  /// Resets all connections of `address` and returns their count. Clients receive the RST only
-  /// while the fence is open. Throws `unsupported` without INET_DIAG_DESTROY, in which case only
-  /// the sockets' owner can close them.
+  /// Resets all TCP connections of `address` and returns their count. Clients receive the RST only
+  /// if the `AddressFence` is not blocking the address. Throws `unsupported` if the kernel was
+  /// built without INET_DIAG_DESTROY; only the process that owns the sockets can then close them.
   @discardableResult
   package static func reset(to address: IPAddress) throws(NetworkError) -> Int {
     let socket = try NetlinkSocket(.socketDiagnostics)
@@ -30,9 +30,10 @@ package enum TCPConnections {
     return count
   }
 
-  /// Sends a tickle ACK to each client of the previous holder. The client responds, and this host
-  /// resets the unknown connection, so that even idle clients notice the failover. Needs
-  /// CAP_NET_RAW and an open fence. Unreachable clients are skipped.
+  /// Makes even idle clients notice a failover, by sending an unsolicited ACK (a "tickle ACK") on
+  /// each connection of the address's previous holder. The client responds, and this host answers
+  /// with a reset because it does not know the connection. Requires CAP_NET_RAW, and the
+  /// `AddressFence` must be letting traffic pass. Unreachable clients are skipped.
   package static func tickle(_ flows: [Flow]) throws(NetworkError) {
     for family in [IPAddress.Family.v4, .v6] {
       let flows = flows.filter { $0.local.family == family }

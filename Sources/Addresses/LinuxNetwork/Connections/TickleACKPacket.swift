@@ -29,7 +29,8 @@ enum TickleACKPacket {
 
   private static func segment(to flow: Flow) -> [UInt8] {
     var segment = ByteOrder.network(flow.localPort) + ByteOrder.network(flow.remotePort)
-    // Sequence and acknowledgement 0, five words of header, a window of 1, no urgent data.
+    // Append the rest of the TCP header: sequence and acknowledgement numbers of 0, a header length
+    // of five 32-bit words, the ACK flag, a window of 1, and a zeroed checksum and urgent pointer.
     segment += [UInt8](repeating: 0, count: 8) + [0x50, acknowledge, 0, 1, 0, 0, 0, 0]
     let sum = InternetChecksum.ofSegment(
       segment, protocolNumber: protocolNumber, source: flow.local.bytes,

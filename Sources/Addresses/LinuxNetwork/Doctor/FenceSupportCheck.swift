@@ -1,12 +1,15 @@
 import Determinism
 import NetworkTypes
 
-/// Tests kernel support for the fence by installing one for an unused address on loopback.
+/// Tests whether the kernel supports the nftables rules of `AddressFence`, by installing them for
+/// an unused address on the loopback interface.
 enum FenceSupportCheck {
   /// A documentation address (RFC 5737), which no host uses.
   private static let testAddress = IPAddress(bytes: [192, 0, 2, 1] as [UInt8])
 
-  static func run() -> (tier: HostReport.FencingSupport, finding: HostReport.CheckResult) {
+  static func run() -> (
+    tier: HostVIPDiagnostics.FencingSupport, finding: HostVIPDiagnostics.CheckResult
+  ) {
     do throws(NetworkError) {
       let (guardsEgress, margin) = try build()
       let cost = "blocks the VIP \(margin.milliseconds) ms before its lease expires"

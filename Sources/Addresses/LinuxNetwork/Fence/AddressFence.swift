@@ -2,18 +2,22 @@ package import Determinism
 import Glibc
 package import NetworkTypes
 
-/// Enforces an address lease in the kernel, with millisecond precision. While the fence is closed,
-/// no packet, ARP request or neighbor solicitation for the address enters through an Ethernet
-/// interface, and none from it leaves. Other traffic, such as that of a local client, is not
-/// blocked. Not thread-safe.
+/// A set of nftables rules that enforces an address lease in the kernel, with millisecond
+/// precision.
+///
+/// The fence is open while the lease is valid, and closed otherwise. On Ethernet interfaces, a
+/// closed fence drops IP packets, ARP requests and neighbor solicitations that arrive for the
+/// address or are sent from it. Other traffic, such as that of a local client, is not blocked. Not
+/// thread-safe.
 package final class AddressFence {
   package let address: IPAddress
   package let interface: NetworkInterface
-  /// All Ethernet interfaces that existed at initialization, because Linux answers ARP for any
-  /// local address on every interface. Bridge and bond ports are excluded, since they carry other
-  /// hosts' traffic.
+  /// The interfaces that the rules apply to: all Ethernet interfaces that existed at
+  /// initialization. One interface is not enough, because Linux answers ARP for any local address
+  /// on every interface. Bridge and bond ports are excluded, since they carry other hosts' traffic.
   package let guardedInterfaces: [String]
-  /// False before kernel 5.16, where outgoing traffic from the address is not blocked.
+  /// Whether the fence also blocks outgoing traffic from the address. False on kernels before 5.16,
+  /// which have no egress hook.
   package private(set) var guardsEgress: Bool
 
   private let rules: FenceRules
@@ -25,7 +29,7 @@ package final class AddressFence {
   private let tick: TimeSpan
   private let clocks: () -> FenceDeadlines.ClockReading
 
-  /// Does not install the fence; `install` does.
+  /// Creates the object without adding any nftables rules. Call `install` to add them.
   package convenience init(
     for address: IPAddress, on interface: NetworkInterface,
     by shared: NFTablesSocket = NFTablesSocket()
@@ -38,7 +42,8 @@ package final class AddressFence {
       by: shared, clocks: FenceDeadlines.ClockReading.now)
   }
 
-  /// Fences only the given interfaces. Tests inject `clocks` to simulate a pause between readings.
+  /// Creates a fence that applies only to the given interfaces. Tests inject `clocks` to simulate a
+  /// process pause between two clock readings.
   init(
     for address: IPAddress, on interface: NetworkInterface, andOn others: [String] = [],
     by shared: NFTablesSocket = NFTablesSocket(),
@@ -58,8 +63,8 @@ package final class AddressFence {
     tick = .nanoseconds(UInt64(resolution.tv_nsec))
   }
 
-  /// Installs the fence closed, atomically replacing one left by an earlier process. Call it before
-  /// adding the address.
+  /// Installs the nftables rules in the closed (blocking) state, atomically replacing any left by
+  /// an earlier process. Call this before adding the address.
   package func install() throws(NetworkError) {
     let operation = "install the nftables fence"
     do {
@@ -73,19 +78,21 @@ package final class AddressFence {
         installing: rules.install(withEgress: false), by: socket, operation)
       guardsEgress = false
     }
-    // Measure the call latency before the fence is first opened.
+    // Close the already closed fence several times to measure the latency of netlink calls, so that
+    // `margin` is known before the first `open`.
     for _ in 0..<Limits.calibrationCalls { try close() }
   }
 
   /// False once another program has removed the fence, or any of its rules.
   package var isIntact: Bool { table?.isIntact ?? false }
 
-  /// How much earlier than requested the fence closes. A timeout starts only when the message
-  /// reaches the kernel, may start one jiffy late, and may run one jiffy long.
+  /// The safety margin by which the fence is set to close before the requested deadline. It covers
+  /// the netlink call's latency plus two jiffies: an nftables timeout starts only when the message
+  /// reaches the kernel, may start one jiffy late, and may last one jiffy too long.
   package var margin: TimeSpan { tick * 2 + latency.allowance }
 
-  /// Opens the fence until `margin` before `deadline`. Returns false, leaving it closed, if the
-  /// deadline is too near or the call took too long.
+  /// Lets the address's traffic pass until `deadline` minus `margin`. Returns false and leaves the
+  /// traffic blocked if the deadline is too near or the netlink call took too long.
   package func open(until deadline: Instant) throws(NetworkError) -> Bool {
     for _ in 0..<Limits.openAttempts {
       guard let deadlines = FenceDeadlines(until: deadline, at: clocks(), margin: margin) else {

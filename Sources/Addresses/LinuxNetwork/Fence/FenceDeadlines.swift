@@ -1,10 +1,12 @@
 import Determinism
 import Glibc
 
-/// When the fence closes after a renewal, as both a relative timeout and a wall-clock deadline.
+/// The time at which an `AddressFence` starts blocking traffic unless it is renewed again,
+/// expressed both as a relative timeout and as a wall-clock deadline.
 struct FenceDeadlines: Equatable {
-  /// The wall clock is read before the boot clock, so a pause between the two can only make the
-  /// computed deadline earlier.
+  /// A reading of the wall clock and the boot clock. The wall clock is read first, so that a
+  /// process pause between the two readings can only make the computed deadline earlier, which is
+  /// safe.
   struct ClockReading {
     let wall: UInt64
     let boot: Instant

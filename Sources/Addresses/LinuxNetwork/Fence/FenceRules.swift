@@ -49,7 +49,8 @@ struct FenceRules {
     batch.addTable()
     batch.deleteTable()
     batch.addTable()
-    // nft(8)'s type numbers for `ipv4_addr` and `ipv6_addr`, used only to list the set.
+    // Key types 7 and 8 are nft(8)'s numbers for `ipv4_addr` and `ipv6_addr`. They only affect how
+    // nft(8) displays the set.
     switch address.family {
     case .v4: batch.addSet(Self.live, id: Self.liveID, keyType: 7, keyLength: 4)
     case .v6: batch.addSet(Self.live, id: Self.liveID, keyType: 8, keyLength: 16)
@@ -61,8 +62,9 @@ struct FenceRules {
     return batch
   }
 
-  /// Opens the fence until either deadline passes. The set is flushed because re-adding an element
-  /// does not renew its timeout.
+  /// Builds a batch that lets the address's traffic pass until the relative timeout or the
+  /// wall-clock deadline, whichever comes first. The batch first flushes the `live` set, because
+  /// adding an existing element again does not restart its timeout.
   func open(_ deadlines: FenceDeadlines) -> NFTablesBatch {
     var batch = NFTablesBatch(table)
     batch.flush(set: Self.live)
@@ -86,7 +88,8 @@ struct FenceRules {
     return batch
   }
 
-  /// Drops all packets in the deadline chain from `wall` (CLOCK_REALTIME nanoseconds) onward.
+  /// Adds a rule to the `deadline` chain that drops all packets once the time reaches `wall`
+  /// (CLOCK_REALTIME nanoseconds).
   private func setDeadline(_ wall: UInt64, in batch: inout NFTablesBatch) {
     batch.addRule(
       to: Self.deadline,
@@ -145,7 +148,7 @@ struct FenceRules {
     }
   }
 
-  /// Any IP packet with the address at this offset of its header.
+  /// Matches IP packets whose header contains the fenced address at byte `offset`.
   private func packet(offset: Int) -> PacketMatch {
     switch address.family {
     case .v4: match(.protocolNumber, [0x08, 0x00], [], .load(.network, offset: offset, count: 4))

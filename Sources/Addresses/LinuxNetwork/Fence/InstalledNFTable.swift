@@ -1,5 +1,5 @@
-/// An nf_tables table that this process has installed. Any privileged program can remove it, and a
-/// firewall reload (`nft flush ruleset`) does.
+/// An nf_tables table that this process has installed. Another privileged program can delete the
+/// table at any time, for example by running `nft flush ruleset` during a firewall reload.
 package struct InstalledNFTable {
   private let name: String
   private let family: UInt8

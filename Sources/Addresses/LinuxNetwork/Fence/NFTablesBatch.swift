@@ -24,8 +24,11 @@ struct NFTablesBatch {
       + [NetlinkMessage(17, [], header: header)]
   }
 
-  /// NFT_MSG_NEWTABLE. Without NLM_F_EXCL an existing table is unchanged. Never set the `owner`
-  /// flag: the table would vanish with its socket, and the fence would fail open.
+  /// Adds the table (NFT_MSG_NEWTABLE). NLM_F_EXCL is not set, so an existing table is left
+  /// unchanged.
+  ///
+  /// Never set the table's `owner` flag. The kernel would then delete the table when the netlink
+  /// socket closes, and nothing would block the address's traffic.
   mutating func addTable() {
     change(0, .create)
   }
@@ -35,7 +38,8 @@ struct NFTablesBatch {
     change(2, [])
   }
 
-  /// NFT_MSG_NEWSET: elements of `keyLength` bytes that may time out. `id` is unique in the batch.
+  /// Adds a set whose elements are `keyLength` bytes long and can have timeouts (NFT_MSG_NEWSET).
+  /// `id` must be unique within the batch.
   mutating func addSet(_ name: String, id: UInt32, keyType: UInt32, keyLength: Int) {
     change(9, .create) {
       $0.attribute(2, name)
@@ -150,7 +154,8 @@ struct NFTablesBatch {
     _ type: UInt16, _ flags: NetlinkMessage.Flags,
     _ attributes: (inout NetlinkMessage) -> Void = { _ in }
   ) {
-    // NFNL_SUBSYS_NFTABLES in the upper byte; struct nfgenmsg: family, version, resource 0.
+    // The upper byte of the message type is the subsystem, NFNL_SUBSYS_NFTABLES (10). The header is
+    // a `struct nfgenmsg`: the family, version 0 and resource ID 0.
     var message = NetlinkMessage(
       10 << 8 | type, flags.union(.acknowledge), header: [family, 0, 0, 0])
     message.attribute(1, table)  // NFTA_{TABLE_NAME, SET_TABLE, CHAIN_TABLE, RULE_TABLE, …}

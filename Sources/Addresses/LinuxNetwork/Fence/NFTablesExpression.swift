@@ -40,7 +40,9 @@ struct NFTablesExpression: Sendable {
     NFTablesExpression("meta", [(1, .bytes(register)), (2, number(meta.rawValue))])
   }
 
-  /// - Parameter after: the number of leading register bytes to preserve, a multiple of four.
+  /// Loads `count` bytes from a packet header into the register.
+  /// - Parameter after: the byte offset in the register at which to store them, a multiple of four.
+  ///   Earlier bytes are preserved.
   static func load(_ header: PayloadBase, offset: Int, count: Int, after: Int = 0)
     -> NFTablesExpression
   {
@@ -59,7 +61,8 @@ struct NFTablesExpression: Sendable {
       [(1, .bytes(register)), (2, number(comparison.rawValue)), (3, .nest([(1, .bytes(value))]))])
   }
 
-  /// Matches if the register is not in the set, which the same batch added as `id`.
+  /// Matches if the register's value is not in the named set. `id` is the ID with which that set
+  /// was added in the same batch.
   static func absent(from set: String, id: UInt32) -> NFTablesExpression {
     let inverted: UInt32 = 1  // NFT_LOOKUP_F_INV
     return NFTablesExpression(
@@ -102,7 +105,7 @@ struct NFTablesExpression: Sendable {
       "lookup", [(1, text(name)), (2, .bytes(register)), (3, .bytes(register)), (4, number(id))])
   }
 
-  /// DNAT to the address in the register and the port after it.
+  /// Applies DNAT. The register must contain the new destination address followed by the new port.
   static func translateDestination(family: UInt8, addressLength: Int) -> NFTablesExpression {
     NFTablesExpression(
       "nat",
@@ -123,7 +126,7 @@ struct NFTablesExpression: Sendable {
     bytes == 0 ? .bytes(register) : number(UInt32(8 + bytes / 4))
   }
 
-  /// Turns the eight bytes of the register from the host's order into the network's.
+  /// Converts the 64-bit value in the register from host to network byte order.
   static let hostToNetwork = NFTablesExpression(
     "byteorder",
     [

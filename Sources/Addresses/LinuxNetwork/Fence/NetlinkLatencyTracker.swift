@@ -1,11 +1,14 @@
 import Determinism
 
-/// Tracks the latency of recent netlink calls, which a lease renewal must allow for.
+/// Tracks the latency of recent netlink calls. A lease renewal shortens the timeout that it sends
+/// to the kernel by this latency, because the timeout starts only when the kernel processes the
+/// call.
 struct NetlinkLatencyTracker {
   private var recent: [TimeSpan] = []
   private var next = 0
-  /// The 99.9th percentile of the last 1,000 calls, the maximum if there are fewer, or zero if
-  /// there are none. Capped at `Limits.maxCallAllowance`.
+  /// The latency to assume for the next netlink call: the 99.9th percentile of the last 1,000
+  /// calls. With fewer samples it is their maximum, and with none it is zero. Capped at
+  /// `Limits.maxCallAllowance`.
   private(set) var allowance = TimeSpan.zero
 
   mutating func record(_ span: TimeSpan) {

@@ -11,7 +11,8 @@ struct LinkState: Equatable {
   let index: Int32
   let isUp: Bool
   let hasCarrier: Bool
-  /// Whether the interface is a port of a bridge or bond, which owns the addresses.
+  /// Whether the interface is a port of a bridge or bond. IP addresses then belong to the bridge or
+  /// bond, not to this interface.
   let isEnslaved: Bool
   /// Nil if the link is not Ethernet.
   let hardwareAddress: HardwareAddress?

@@ -1,7 +1,7 @@
 import Glibc
 
-/// A netlink(7) socket. The kernel processes requests inside sendto(2), so replies are ready when
-/// it returns and no method blocks.
+/// A netlink(7) socket. No method waits for a reply: the kernel processes a request during
+/// sendto(2), so the replies are already queued when that call returns.
 final class NetlinkSocket {
   /// linux/netlink.h: NETLINK_ROUTE, NETLINK_SOCK_DIAG, NETLINK_NETFILTER.
   enum Family: Int32 {

@@ -12,8 +12,9 @@ enum InternetChecksum {
     return ~UInt16(sum)
   }
 
-  /// The checksum of a TCP segment or ICMPv6 message. One pseudo header layout serves both RFC 9293
-  /// §3.1 and RFC 8200 §8.1, because zeros do not change the sum.
+  /// Computes the checksum of a TCP segment or ICMPv6 message, including the pseudo header. The
+  /// same code serves IPv4 (RFC 9293 §3.1) and IPv6 (RFC 8200 §8.1), because the different zero
+  /// padding of their pseudo headers does not change the sum.
   static func ofSegment(
     _ segment: [UInt8], protocolNumber: UInt8, source: [UInt8], destination: [UInt8]
   ) -> UInt16 {

@@ -54,7 +54,7 @@ package final class NeighborDiscoverySocket {
   deinit { closeDescriptor(descriptor) }
 
   /// Sends one round of gratuitous ARP or one neighbor advertisement; the caller schedules repeats.
-  /// Throws `refused` with ENOBUFS if the fence is closed.
+  /// Throws `refused` with ENOBUFS if the `AddressFence` is blocking the address's traffic.
   package func announce() throws(NetworkError) {
     switch address.family {
     case .v4:
@@ -67,8 +67,8 @@ package final class NeighborDiscoverySocket {
     }
   }
 
-  /// Probes for other users of the address; responses arrive as `claimed`. Works through a closed
-  /// fence.
+  /// Probes for other hosts that use the address. `receive()` reports their responses as `claimed`
+  /// events. Probing works even while the `AddressFence` blocks the address's traffic.
   package func probe() throws(NetworkError) {
     let hardware = interface.hardwareAddress
     switch address.family {

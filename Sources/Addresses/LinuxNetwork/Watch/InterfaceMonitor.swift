@@ -54,7 +54,8 @@ package final class InterfaceMonitor {
   /// never blocks.
   package var descriptor: Int32 { socket.descriptor }
 
-  /// The events since the last call, oldest first. Quoin's own renewals are omitted.
+  /// Returns the events since the last call, oldest first. Notifications caused by Quoin refreshing
+  /// the address's lifetime are omitted.
   package func events() throws(NetworkError) -> [NetworkEvent] {
     var events: [NetworkEvent] = []
     for _ in 0..<Limits.maxEventsPerRead {

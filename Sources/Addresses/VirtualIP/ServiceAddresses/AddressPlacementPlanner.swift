@@ -3,7 +3,7 @@ internal import Determinism
 internal import NetworkTypes
 internal import RaftTypes
 
-/// A node that could hold addresses now.
+/// A node to which service addresses (floating IPs) can currently be assigned.
 struct PlacementCandidate: Hashable, Sendable {
   let node: NodeID
   var isLeader = false
@@ -71,7 +71,8 @@ struct AddressPlacementPlanner {
     }
     guard let (next, reason) = successor(of: holder, entry) else {
       let state = state(of: holder, for: address)
-      // A host that cannot hold the address must not be listed as its holder.
+      // Unassign the address if its node is unable to serve it, so that the node is not listed as
+      // its holder. With the `follow` policy, also unassign it whenever the node is not healthy.
       return state == .unable || entry.service.policy == .follow && state != .healthy
         ? .unassign : .stay
     }
@@ -176,7 +177,8 @@ struct AddressPlacementPlanner {
     return [same, UInt64(service.nodes.firstIndex(of: node) ?? 0), all, node.number]
   }
 
-  /// Whether `next` ranks strictly better, ignoring tie-breakers.
+  /// Whether `next` is a strictly better node for the address than `holder`. Only the first two
+  /// criteria of `rank` count; the total address count and the node ID are ignored.
   private func isBetter(_ next: NodeID, than holder: NodeID, for service: ServiceAddress) -> Bool {
     rank(next, service).prefix(2).lexicographicallyPrecedes(rank(holder, service).prefix(2))
   }

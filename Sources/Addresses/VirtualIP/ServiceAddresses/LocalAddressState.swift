@@ -1,41 +1,45 @@
 package import Determinism
 
-/// An operation that the host must perform on one service address. Each `UInt64` is the number of
-/// the address assignment.
+/// An operation that the host must perform on one service address (a floating IP). The `UInt64` in
+/// each case identifies the assignment of the address to this node.
 package enum AddressLeaseAction: Hashable, Sendable {
   /// Claim the address until the deadline. The result is `claimed` or `refused`.
   case claim(UInt64, until: Instant)
   /// Extend the lease to the deadline. There is no response.
   case renew(UInt64, until: Instant)
-  /// Release the address, even if the claim is pending. `released` follows once the host no longer
-  /// serves it.
+  /// Release the address, even if the request to acquire it is still pending. The host reports
+  /// `released` once it no longer serves the address.
   case release(UInt64)
 }
 
-/// The assignment and claim state of one service address on this node.
+/// Tracks whether one service address (a floating IP) is assigned to this node, and whether the
+/// host has acquired it.
 ///
-/// Invariants: the address is held only under a sublease and only for this node's current
-/// assignment; after a release, nothing is claimed until the host confirms it.
+/// Invariants:
+/// - The address is held only under a lease from the leader, and only for this node's current
+///   assignment.
+/// - After a release, the address is not acquired again until the host has confirmed the release.
 struct LocalAddressState: Hashable, Sendable {
-  private enum Phase: Hashable, Sendable {
+  private enum ClaimPhase: Hashable, Sendable {
     case free
     case claiming(UInt64)
     case holding(UInt64)
     case releasing(UInt64)
   }
 
-  private var phase = Phase.free
-  /// This node's assignment number in the address table, if any.
+  private var phase = ClaimPhase.free
+  /// The ID under which the replicated address table assigns the address to this node, or nil if
+  /// the address is not assigned to this node.
   private(set) var number: UInt64?
   /// When this node's lease on the address, granted by the leader, expires.
   private var lease = Instant(nanoseconds: 0)
   /// The lease deadline last sent to the host.
   private var lastSentDeadline = Instant(nanoseconds: 0)
-  /// The earliest retry after a rejected claim.
+  /// The earliest time at which to try again after an attempt to acquire the address was rejected.
   private var retryAt = Instant(nanoseconds: 0)
-  /// If vipguard exited during this assignment, the time by which the kernel has expired the
-  /// address. The assignment is never claimed again, because vipguard may already have notified the
-  /// peers of its release.
+  /// The time by which the kernel will have expired the address. Set only if vipguard exited during
+  /// the current assignment. This node then never acquires the address again under the same
+  /// assignment, because vipguard may already have told the peers that the address was released.
   private var orphanedUntil: Instant?
   private var hasReportedEnd = false
   /// Ended assignments not yet collected by `takeEnded`.
@@ -84,8 +88,8 @@ struct LocalAddressState: Hashable, Sendable {
     if assignment != number { finish(assignment) }
   }
 
-  /// Handles vipguard's exit. The kernel expires the address at most `expiryMargin` after the
-  /// sublease.
+  /// Handles vipguard's exit. The kernel expires the address at most `expiryMargin` after the end
+  /// of the lease that the leader granted.
   mutating func guardGone(expiryMargin: TimeSpan) {
     guard phase != .free else { return }
     phase = .free
@@ -106,7 +110,8 @@ struct LocalAddressState: Hashable, Sendable {
         phase = .releasing(assignment)
         return .release(assignment)
       }
-      // Limit kernel updates by renewing only once the lease has grown by 1/16 of its duration.
+      // To limit kernel updates, renew only when the deadline has advanced by at least 1/16 of the
+      // lease duration.
       guard isHolding, lease >= lastSentDeadline + leaseDuration / 16 else { return nil }
       lastSentDeadline = lease
       return .renew(assignment, until: lease)

@@ -9,8 +9,8 @@ package struct ServiceAddressAction: Hashable, Sendable {
   package let action: AddressLeaseAction
 }
 
-/// An event for one service address on this host. Each `UInt64` is the number of the address
-/// assignment.
+/// An event for one service address (a floating IP) on this host. The `UInt64` values identify the
+/// assignment of the address to this node.
 package enum ServiceAddressEvent: Hashable, Sendable {
   case claimed(UInt64)
   /// The claim was rejected or the address was lost. No cleanup is needed.
@@ -23,11 +23,12 @@ package enum ServiceAddressEvent: Hashable, Sendable {
   case health(ServiceHealth?)
 }
 
-/// Holds the service addresses assigned to this node while the leader renews their subleases, and
-/// reports releases.
+/// Manages the service addresses (floating IPs) assigned to this node. The node sends periodic
+/// reports to the leader, whose responses renew a lease (the "sublease") on each address. The
+/// reports also list the addresses that the node has released.
 ///
-/// Invariant: an address is held for at most one sublease after sending the last report that the
-/// leader acknowledged.
+/// Invariant: an address is held for at most one sublease duration, measured from the send time of
+/// the last report that the leader acknowledged.
 package struct ServiceAddressHolder: Hashable, Sendable {
   private let node: NodeID
   private let runID: UInt64
@@ -36,12 +37,14 @@ package struct ServiceAddressHolder: Hashable, Sendable {
   /// The addresses in the replicated address table.
   private var known: [IPAddress] = []
   private var health = SortedMap<IPAddress, ServiceHealth>()
-  /// Ended assignments, kept until the address table reflects them.
+  /// The IDs of the address assignments that this node has given up. Each is kept until the
+  /// replicated address table shows that the assignment has ended.
   private var released: [UInt64] = []
   /// How long this host may keep serving an address after its lease has expired, if kvnode and
   /// vipguard crash or freeze.
   package var expiryMargin = TimeSpan.zero
-  /// When the in-flight report was sent.
+  /// When this node sent the report that the leader has not answered yet, or nil if no report is in
+  /// flight.
   private var reportSentAt: Instant?
   private var nextReportAt = Instant(nanoseconds: 0)
   /// When `reconcile` must run even without an event.
@@ -53,7 +56,8 @@ package struct ServiceAddressHolder: Hashable, Sendable {
     self.times = times
   }
 
-  /// - Parameter hasLeader: whether a leader is known to send reports to.
+  /// - Parameter hasLeader: whether this node knows the current leader. Without a leader, no report
+  ///   can be sent.
   package func nextDeadline(hasLeader: Bool) -> Instant {
     guard !states.isEmpty else { return .distantFuture }
     return min(reconcileAt, hasLeader && reportSentAt == nil ? nextReportAt : .distantFuture)
@@ -100,10 +104,13 @@ package struct ServiceAddressHolder: Hashable, Sendable {
     return report
   }
 
-  /// Makes a report due now, after a local change or a leader change.
+  /// Schedules this node's next report to the leader for now. Called when the local state or the
+  /// leader changes.
   package mutating func reportSoon(at now: Instant) { nextReportAt = min(nextReportAt, now) }
 
-  /// - Parameter allowed: the assignments that the leader renewed, or nil if the report failed.
+  /// Handles the leader's response to this node's report.
+  /// - Parameter allowed: the IDs of the address assignments whose leases the leader renewed, or
+  ///   nil if the report failed.
   package mutating func handleResponse(_ allowed: [UInt64]?, at now: Instant) {
     guard let reportSentAt else { return }
     self.reportSentAt = nil

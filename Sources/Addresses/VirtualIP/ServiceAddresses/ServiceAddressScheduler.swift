@@ -3,17 +3,18 @@ package import Determinism
 internal import NetworkTypes
 package import RaftTypes
 
-/// Assigns service addresses on the leader, based on the candidates' reports. An address is never
-/// reassigned while its previous holder may still serve it.
+/// Runs on the leader and assigns service addresses (floating IPs) to nodes, based on the nodes'
+/// periodic health reports. An address is never reassigned while its previous holder may still
+/// serve it.
 package struct ServiceAddressScheduler: Hashable, Sendable {
-  private struct ReceivedReport: Hashable, Sendable {
+  private struct CandidateHealthRecord: Hashable, Sendable {
     var report: CandidateReport
     var at: Instant
     var healthySince = SortedMap<IPAddress, Instant>()
   }
 
   /// The latest proposal for an address, and the deadline for its outcome.
-  private struct PendingProposal: Hashable, Sendable {
+  private struct PendingAssignment: Hashable, Sendable {
     let assignment: UInt64?
     let isRevoked: Bool
     /// The proposed holder.
@@ -21,9 +22,9 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     var until: Instant
   }
 
-  private var reports = SortedMap<UInt64, ReceivedReport>()
-  private var subleases = SubleaseTracker()
-  private var proposals = SortedMap<IPAddress, PendingProposal>()
+  private var reports = SortedMap<UInt64, CandidateHealthRecord>()
+  private var subleases = AddressLeaseExpiryTracker()
+  private var proposals = SortedMap<IPAddress, PendingAssignment>()
   /// When each unassigned address began waiting for the candidates' first health results.
   private var unassignedSince = SortedMap<IPAddress, Instant>()
   private var electedAt = Instant(nanoseconds: 0)
@@ -50,7 +51,8 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
 
   package mutating func stepDown() { nextDeadline = .distantFuture }
 
-  /// Handles a release notice from the vipguard of a node whose process has exited.
+  /// Records that `node` has released the address of assignment `number`. That node's vipguard
+  /// sends this notice when its kvnode process exits.
   package mutating func released(_ number: UInt64, by node: NodeID) {
     subleases.release(number)
     markUnreachable(node)
@@ -62,13 +64,14 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     hasChanges = true
   }
 
-  /// Handles a node's report, once a quorum has acknowledged a round sent after the report arrived.
-  /// - Returns: the numbers of the assignments that the node may keep.
+  /// Handles a node's report. Call this only after leadership has been confirmed: a quorum must
+  /// have acknowledged a heartbeat that was sent after the report arrived.
+  /// - Returns: the IDs of the address assignments that the node may keep.
   package mutating func handleReport(
     _ report: CandidateReport, from node: NodeID, _ entries: [ServiceAddressEntry], at now: Instant
   ) -> [UInt64] {
     for number in report.released { subleases.release(number) }
-    var received = ReceivedReport(report: report, at: now)
+    var received = CandidateHealthRecord(report: report, at: now)
     let before = reports[node.number]
     for (address, health) in report.health where health.state == .healthy {
       received.healthySince[address] = before?.healthySince[address] ?? now
@@ -126,9 +129,10 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     var next: ServiceAddressOperation.Assignment?
     switch decision {
     case .stay:
-      // The address should stay on its node, but if its assignment can no longer be renewed, the
-      // node needs a new one. This happens when a proposed revocation was lost, or when an earlier
-      // leader revoked the assignment for a reason that no longer applies.
+      // The address should stay on its current node. If the lease of the current assignment can no
+      // longer be renewed, the same node needs a new assignment. This happens when a proposal to
+      // revoke the assignment was lost, or when an earlier leader revoked it for a reason that no
+      // longer applies.
       guard let assignment = entry.hold,
         assignment.isRecalled || subleases.isClosed(assignment.number),
         let report = reports[assignment.node.number]?.report
@@ -174,8 +178,9 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
   /// Whether all candidates for an unassigned address have reported their health or timed out.
   private mutating func hasEnoughReports(_ entry: ServiceAddressEntry, at now: Instant) -> Bool {
     let service = entry.service
-    // Wait for configured nodes without a recent report too. Nodes send no reports until the first
-    // service address is defined, so such a node may well be alive.
+    // Also wait for nodes in the address's `nodes` list that have not reported recently. Such a
+    // node may well be alive, because nodes send no reports until the first service address is
+    // defined.
     let isReportMissing = service.nodes.contains { node in
       guard let last = reports[node.number] else { return true }
       return now >= last.at + times.reportTimeout
@@ -202,7 +207,7 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     let until = now + times.proposalTimeout
     let next: NodeID? =
       if case .pass(_, _, let assignment) = operation { assignment?.node } else { nil }
-    proposals[entry.service.address] = PendingProposal(
+    proposals[entry.service.address] = PendingAssignment(
       assignment: entry.hold?.number, isRevoked: entry.hold?.isRecalled ?? false, next: next,
       until: until)
     scheduleWakeup(at: until, after: now)
@@ -227,7 +232,8 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     }
   }
 
-  /// The live holders, overridden by pending proposals.
+  /// Returns the node that holds each address, omitting unreachable holders. If a proposal for an
+  /// address is pending, the proposed holder is used instead.
   private func holders(
     _ entries: [ServiceAddressEntry], at now: Instant
   ) -> SortedMap<IPAddress, NodeID> {
@@ -283,8 +289,9 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     }
   }
 
-  /// The status of all addresses and candidates, for operators.
-  /// - Parameter quorum: how many more voters may fail.
+  /// Returns the status of all service addresses and of the nodes that can hold them, for
+  /// operators.
+  /// - Parameter quorum: how many more voters can fail without the cluster losing its quorum.
   package func overview(
     _ entries: [ServiceAddressEntry], drained: [NodeID], leader: NodeID, quorum: UInt64,
     at now: Instant

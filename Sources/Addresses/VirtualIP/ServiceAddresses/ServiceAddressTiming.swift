@@ -2,8 +2,9 @@ package import Determinism
 
 /// Timeouts for service addresses, derived from the cluster's election timeouts.
 package struct ServiceAddressTiming: Hashable, Sendable {
-  /// How long a holder keeps its address after requesting a renewal. It outlasts two election
-  /// attempts, so that a leader change moves no address.
+  /// The duration of the lease that the leader grants on a service address, measured from when the
+  /// holder requested the renewal. The lease is longer than two election attempts, so that a leader
+  /// change does not move any address.
   package let sublease: TimeSpan
 
   /// How long a new leader collects reports before assigning addresses. Followers report as soon as
@@ -17,9 +18,10 @@ package struct ServiceAddressTiming: Hashable, Sendable {
 
   /// How often a node reports to the leader.
   package var interval: TimeSpan { sublease / 8 }
-  /// A node that has not reported for this long is not a candidate, and its addresses are
-  /// reassigned once their subleases expire.
+  /// A node that has not reported to the leader for this long gets no new addresses. Its current
+  /// addresses are reassigned once their leases expire.
   var reportTimeout: TimeSpan { sublease / 2 }
-  /// How long a proposal waits for its outcome before it is repeated.
+  /// How long the leader waits for the outcome of a proposed assignment change before proposing it
+  /// again.
   var proposalTimeout: TimeSpan { interval * 2 }
 }

@@ -1,10 +1,11 @@
 internal import Glibc
 internal import SystemPackage
 
-/// Where a command writes a file that the user has named.
+/// The destination of a command's output, as named by the user.
 ///
-/// Only a regular file may be replaced by renaming another over it. Symbolic links are followed,
-/// and `-`, open descriptors, FIFOs and devices are streams that are written in place.
+/// Symbolic links are followed. Only a regular file may be replaced by renaming a new file over it.
+/// Standard output (`-`), open descriptors, FIFOs and devices are treated as streams and written
+/// directly.
 package final class OutputDestination {
   /// The destination's name in messages.
   package let name: String
@@ -51,7 +52,8 @@ package final class OutputDestination {
     return path
   }
 
-  /// Appends to the stream. A broken pipe is an error, because the reader's copy is incomplete.
+  /// Appends to the stream. A broken pipe is reported as an error, because the reading process has
+  /// received only part of the output.
   package func write(_ bytes: [UInt8]) throws(CommandFailure) {
     do {
       try stream?.writeAll(bytes)
@@ -99,8 +101,9 @@ package final class OutputDestination {
         throw CommandFailure(
           "cannot write \(name): directory \(parent) does not exist", status: .usage)
       }
-      // /dev/stdout and /dev/fd/3 resolve here. The parent process expects the data in the open
-      // file, so that file must not be replaced by a rename.
+      // Paths such as /dev/stdout and /dev/fd/3 resolve to /proc/self/fd. Write to the descriptor
+      // instead of replacing the file by a rename, because the parent process expects the data in
+      // the file that it has already opened.
       if directory == canonical("/proc/self/fd"), let number = CInt(last) {
         return .descriptor(number)
       }

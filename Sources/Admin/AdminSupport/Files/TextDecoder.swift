@@ -50,8 +50,8 @@ package final class TextDecoder {
     guard rest.isEmpty else { throw InvalidByteError(at: taken) }
   }
 
-  /// Calls iconv once, with an output buffer of four bytes per input byte, the longest UTF-8
-  /// sequence.
+  /// Calls iconv once. The output buffer has four bytes per input byte, because a UTF-8 character
+  /// is at most four bytes long.
   private func convert(
     _ input: inout [UInt8], from: Int
   ) -> (text: [UInt8], taken: Int, errno: CInt) {

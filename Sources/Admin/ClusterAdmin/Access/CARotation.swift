@@ -44,8 +44,9 @@ package struct CARotation {
 
   // MARK: Planned rotation
 
-  /// Makes every member trust a new CA beside the current one.
-  /// - Parameter abandoning: replaces a rotation that was begun on another member.
+  /// Makes every member trust a new CA in addition to the current one.
+  /// - Parameter abandoning: whether to discard an unfinished rotation that was started on another
+  ///   member.
   package func begin(abandoning: Bool) async throws -> CACertificate {
     let pending = try certificateDirectory.rotation()
     guard pending?.isCompromised != true else {
@@ -75,8 +76,8 @@ package struct CARotation {
         "the CA rotation started on this machine was interrupted or abandoned, so clients do "
           + "not have the new CA; start again with kvctl ca rotate; nothing was changed")
     }
-    // Update the local node last. Update requests are signed with its current CA, which must remain
-    // one that every member trusts.
+    // Update the local node last. The update requests are signed with the local node's current CA,
+    // so that CA must not change until all other members have been updated.
     let members = try await members().sorted {
       $0.id.number != localNode.id && $1.id.number == localNode.id
     }
@@ -103,7 +104,7 @@ package struct CARotation {
     signingWith next: CertificateAuthority? = nil
   ) async throws {
     dialer.encrypt(try ClientCertificates(of: certificateDirectory, at: Date()))
-    let step = try CAUpdate(trusting: trusted, signingWith: next, by: current())
+    let step = try CARotationStep(trusting: trusted, signingWith: next, by: current())
     for member in members {
       guard let endpoint = Endpoint(member.clientAddress) else { continue }
       do throws(ClientError) {
@@ -121,8 +122,9 @@ package struct CARotation {
 
   // MARK: Compromised CA
 
-  /// Replaces the CA of this machine's nodes with a new one. Nothing is sent to any member.
-  /// - Returns: a token for each other member, with which it fetches the new CA.
+  /// Starts replacing a compromised CA by installing a new CA on this machine's nodes. The new CA
+  /// is not sent to any other member.
+  /// - Returns: one token per remaining member, which that member uses to fetch the new CA.
   package func beginCompromised() async throws -> [(node: NodeID, token: JoinToken)] {
     let members = try await members()
     let local = try LocalNode.all(in: directory).map(\.id)

@@ -30,9 +30,9 @@ package final class ClientCertificates: Sendable {
           + missing, status: .usage)
     }
     var first = base
-    first.authority = try ca.map(TextInput.contents) ?? base.authority
+    first.authority = try ca.map(TextFileReader.contents) ?? base.authority
     (first.certificate, first.key) = (
-      try certificate.map(TextInput.contents), try key.map(TextInput.contents)
+      try certificate.map(TextFileReader.contents), try key.map(TextFileReader.contents)
     )
     if let problem = TLSConnector.problem(with: first) {
       let files = [ca, certificate, key].compactMap { $0 }.joined(separator: ", ")
@@ -48,8 +48,9 @@ package final class ClientCertificates: Sendable {
     }
   }
 
-  /// Uses a node's certificate directory. Access to the CA's key implies full control, so this
-  /// connects as root, with a short-lived certificate that is never stored.
+  /// Uses the CA in a node's certificate directory to issue a short-lived client certificate for
+  /// the user root. The certificate is never stored. This grants no extra privilege, because anyone
+  /// who can read the CA's key already has full control of the cluster.
   package init(of directory: CertificateDirectory, at now: Date) throws {
     latest = Mutex(try Self.issue(from: directory, at: now))
     let issued = Mutex(now)
@@ -57,7 +58,8 @@ package final class ClientCertificates: Sendable {
       try issued.withLock { issued in
         // Use the absolute difference, because the clock may be set back.
         let isOld = abs(now.timeIntervalSince(issued)) >= Limits.certificateReuse
-        guard try isOld || TextInput.contents(of: directory.caFile) != previous.authority else {
+        guard try isOld || TextFileReader.contents(of: directory.caFile) != previous.authority
+        else {
           return previous
         }
         let renewed = try Self.issue(from: directory, at: now)
@@ -88,14 +90,14 @@ package final class ClientCertificates: Sendable {
 
   private static func reread(_ path: String?) throws(CommandFailure) -> String? {
     guard let path, InputFile.canBeReread(path) else { return nil }
-    return try TextInput.contents(of: path)
+    return try TextFileReader.contents(of: path)
   }
 
   private static func issue(from directory: CertificateDirectory, at now: Date) throws
     -> ClientEncryption
   {
     try root(
-      by: try? directory.ca(), trusting: TextInput.contents(of: directory.caFile), at: now)
+      by: try? directory.ca(), trusting: TextFileReader.contents(of: directory.caFile), at: now)
   }
 
   private static func root(

@@ -11,8 +11,9 @@ internal import Synchronization
 /// The TLS settings and default credentials of one command's connections. Nodes advertise their
 /// addresses without a scheme, so the dialer decides whether to use TLS.
 ///
-/// A command creates one dialer and passes it to every step. It is a class because certificates and
-/// credentials that one step selects must reach later steps, and clients that already exist.
+/// A command creates one dialer and uses it throughout. The dialer is a class so that a change of
+/// certificates or credentials applies to the rest of the command, including clients that were
+/// already created.
 package final class Dialer: Sendable {
   /// Nil if connections are plaintext.
   private let encryption = Mutex<ClientCertificates?>(nil)
@@ -61,8 +62,8 @@ package final class Dialer: Sendable {
     encrypt(try ClientCertificates(ca: ca, certificate: certificate, key: key))
   }
 
-  /// Uses a local node's certificates if one of the endpoints belongs to it, so that a user who can
-  /// read its data directory needs no options.
+  /// If one of the endpoints belongs to a node on this machine, uses that node's certificates. A
+  /// user who can read the node's data directory then needs no TLS command-line options.
   package func encrypt(asNodesAt endpoints: [Endpoint], _ sockets: [ListeningSocket]) {
     guard !isEncrypted else { return }
     let inodes = endpoints.flatMap { Self.sockets(sockets, at: $0) }.map(\.inode)
@@ -70,7 +71,7 @@ package final class Dialer: Sendable {
     encrypt(asRunningNodeIn: data)
   }
 
-  /// The sockets that a connection to `endpoint` reaches.
+  /// Returns the local listening sockets in `all` that could accept a connection to `endpoint`.
   static func sockets(_ all: [ListeningSocket], at endpoint: Endpoint) -> [ListeningSocket] {
     let candidates = all.filter { $0.port == endpoint.port }
     // Resolve a host name only if a socket listens on the port. Use the same resolver that kvnode

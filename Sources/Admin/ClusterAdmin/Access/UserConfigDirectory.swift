@@ -29,7 +29,7 @@ enum UserConfigDirectory {
 
   /// Nil if the file is missing or unreadable.
   static func read(_ file: String) -> String? {
-    let bytes = try? InputFile(file, monitor: SilentMonitor()).readAll(limit: 1 << 20)
+    let bytes = try? InputFile(file, monitor: NoOpProgressMonitor()).readAll(limit: 1 << 20)
     return bytes.map { String(decoding: $0, as: UTF8.self) }
   }
 

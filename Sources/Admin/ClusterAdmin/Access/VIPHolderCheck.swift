@@ -10,9 +10,9 @@ internal import WriteAheadLog
 /// Prevents kvctl on a member's machine from reaching a different cluster through the virtual IP
 /// (VIP).
 ///
-/// kvctl discovers its endpoints from this machine's listening sockets. A node listens on the VIP
-/// even while another host holds it, and after a disaster recovery that host may be in a different
-/// recovery epoch.
+/// kvctl discovers its endpoints from this machine's listening sockets. These include the VIP,
+/// because a node listens on the VIP even while another host holds it. After a disaster recovery,
+/// that other host may belong to a different generation of the cluster (recovery epoch).
 package struct VIPHolderCheck {
   /// The endpoints that lead to a node of this machine.
   package let nodes: [Endpoint]
@@ -84,8 +84,8 @@ package struct VIPHolderCheck {
     return endpoints.filter { !rejected.contains($0) }
   }
 
-  /// Reads the local node's cluster ID from disk, for a node that does not respond or listens for
-  /// clients on another port.
+  /// Reads the local node's cluster ID from disk. Used when the node cannot be asked, because it
+  /// does not respond or because it listens for clients on another port.
   private func clusterOnDisk(listeningAt vip: Endpoint) -> ClusterID? {
     let own = nodes.isEmpty ? [vip] : nodes
     let inodes = sockets.filter { socket in own.contains { socket.serves($0) } }.map(\.inode)

@@ -69,7 +69,8 @@ extension MachineSetup {
       existing?.id ?? ownID(in: membership) ?? next, through: cluster, as: targetRole)
   }
 
-  /// Stops the node and moves its data aside, unless it is a member of the cluster at `member`.
+  /// Stops the local node and renames its data directory, so that the machine can join with an
+  /// empty one. This is not done if the node already belongs to the cluster reachable at `member`.
   package func reset(toJoin member: Endpoint, with token: JoinToken?) async throws {
     guard let existing else { return }
     if try token == nil || existing.certificateDirectory.ca()?.fingerprint == token?.fingerprint {
@@ -99,7 +100,8 @@ extension MachineSetup {
           + (token == nil ? "" : ", and the token was not used"))
     }
     if !SystemdController.isPresent { try OfflineNodeOperations.checkIsIdle(existing.data) }
-    // Redeem the token first, so that an already used one fails before anything changes.
+    // Redeem the single-use join token first. If it has already been used, the command then fails
+    // before changing anything.
     var enrollment: NodeEnrollment?
     if let token {
       enrollment = try await NodeEnrollment.redeem(token, dialer: dialer)
@@ -113,11 +115,13 @@ extension MachineSetup {
     if let enrollment { try store(enrollment, as: enrollment.node) }
   }
 
-  /// Whether the server reports the recovery epoch as dismissed. Returns false if it cannot report
-  /// epochs, as in earlier releases, so that the local data is kept.
+  /// Whether the server reports that an operator has told it to ignore the given recovery epoch (a
+  /// generation of the cluster after a disaster recovery). Older servers cannot report this. The
+  /// result is then false, so that the local data is kept.
   private static func isDismissed(_ epoch: ClusterID, by client: KeyValueClient) async -> Bool {
     let report = try? await client.epochReport()
-    return report?.epochs.contains(EpochReport.DetectedEpoch(epoch, .dismissed)) == true
+    return report?.epochs.contains(RecoveryEpochReport.DetectedRecoveryEpoch(epoch, .dismissed))
+      == true
   }
 
   private func moveAside(_ existing: LocalNode) throws(CommandFailure) {
@@ -141,11 +145,11 @@ extension MachineSetup {
   private func moveBack(_ aside: String, to data: String, keeping others: [String])
     throws(CommandFailure)
   {
-    // Remove the directories created by this join attempt. Without an identity file, they contain
-    // at most certificates.
+    // Remove the directories created by this join attempt. Only directories without an identity
+    // file are removed, because they contain no data other than certificates.
     for path in try LocalCluster.dataDirectories(directory)
     where !others.contains(path) && access(path + "/identity", F_OK) != 0 {
-      try SetupTransaction.emptyNode(path)
+      try NodeSetupUndoLog.emptyNode(path)
       rmdir(path)
     }
     guard rename(aside, data) == 0 else {
@@ -169,7 +173,8 @@ extension MachineSetup {
   }
 
   private func store(_ enrollment: NodeEnrollment, as id: UInt64) throws {
-    // Data may have appeared while the token was being redeemed.
+    // Check again that no node directory contains data, because data may have been written while
+    // the join token was being redeemed.
     if let occupied = try directoryWithData() {
       throw CommandFailure(
         "\(occupied) contains data; move it away or choose another --data, and repeat the command")
@@ -211,11 +216,13 @@ extension MachineSetup {
     try await start(id, inherited: inherited(from: cluster, status, isVoter: goal == .voter))
     var waiter = MembershipChangeWaiter(node: node, goal: goal, monitor: monitor)
     do {
-      // Wait only for an empty node. A node with data responds only once it has a leader, and the
-      // leader may need the node's new address before it can connect.
+      // Wait for the node to respond only if its data directory is empty. A node with data responds
+      // only once it has a leader, and the leader may be unable to reach it until its new address
+      // has been registered.
       let found = existing == nil ? try await waitForResponse() : nil
-      // Wait until the membership lists the node's new disk. No request is needed, because the
-      // leader detects a replaced disk automatically.
+      // Make the waiter require that the membership lists the ID of the node's new data directory
+      // (its disk incarnation). No membership change needs to be requested, because the leader
+      // detects a replaced disk automatically.
       waiter.disk = found?.disk
       if member == nil { try transaction.checkIsNotInterrupted() }
       if let found, member == nil {
@@ -282,7 +289,7 @@ extension MachineSetup {
 
   private func inherited(
     from cluster: KeyValueClient, _ status: ClusterStatus, isVoter: Bool
-  ) async throws -> MachineConfiguration.SettingValues {
+  ) async throws -> NodeConfigFileEditor.SettingValues {
     // An already configured node inherits no settings, so that the operator's later edits are
     // preserved.
     guard existing == nil || configuration.original == nil else { return [] }

@@ -19,8 +19,9 @@ package struct MachineSetup {
     package var vip: String?
     package var backups: String?
     package var isWitness = false
-    /// The networks allowed for service addresses: a list or "none". If nil, the configured ones,
-    /// or else this host's subnet.
+    /// The networks in which service addresses (floating IPs) are allowed, as a comma-separated
+    /// list or "none". If nil, the networks already configured are used, or this host's subnet if
+    /// none are configured.
     package var networks: String?
     package var units: [String] = []
     package var enablesForwarding = false
@@ -35,18 +36,18 @@ package struct MachineSetup {
   package let existing: LocalNode?
   let client: HostPort
   let peer: HostPort
-  let configuration: MachineConfiguration
+  let configuration: NodeConfigFileEditor
   let hasOwnVIP: Bool
   let monitor: any ProgressMonitor
   let dialer: Dialer
-  let transaction: SetupTransaction
+  let transaction: NodeSetupUndoLog
   private let hosting: ServiceAddressHostSetup
-  private let chosen: MachineConfiguration.SettingValues
+  private let chosen: NodeConfigFileEditor.SettingValues
 
   /// Validates the options and the machine. Makes no changes, except to finish an interrupted
   /// cluster creation.
   package init(
-    client: HostPort, peer: HostPort, _ options: Options, in transaction: SetupTransaction,
+    client: HostPort, peer: HostPort, _ options: Options, in transaction: NodeSetupUndoLog,
     monitor: any ProgressMonitor, dialer: Dialer
   ) async throws(CommandFailure) {
     guard !SystemdController.isPresent || geteuid() == 0 else {
@@ -56,14 +57,14 @@ package struct MachineSetup {
     self.dialer = dialer
     self.transaction = transaction
     directory = try Self.checked(directory: options.data, "--data")
-    configuration = try MachineConfiguration(at: options.configuration)
+    configuration = try NodeConfigFileEditor(at: options.configuration)
     hasOwnVIP = options.vip != nil || options.isWitness
     hosting = ServiceAddressHostSetup(
       units: options.units, enablesForwarding: options.enablesForwarding,
       program: options.guardProgram, transaction: transaction)
     try await hosting.check()
     try AdvertisedAddress.check(client.host)
-    var chosen = try MachineConfiguration.virtualAddress(
+    var chosen = try NodeConfigFileEditor.virtualAddress(
       options.vip ?? "none", forHost: client.host)
     if let backups = options.backups {
       chosen.append((.backupTo, try Self.checked(directory: backups, "--backup")))
@@ -87,8 +88,8 @@ package struct MachineSetup {
     return file?.data.map { access($0 + "/identity", F_OK) == 0 } == true ? file : nil
   }
 
-  /// Waits up to 10 seconds for a node left running by an interrupted join to finish formatting its
-  /// data directory.
+  /// An interrupted join may have left a node running that is still formatting its data directory.
+  /// Waits up to 10 seconds for the formatting to finish.
   private static func awaitFormatting(in directory: String) async {
     for _ in 0..<100 {
       guard case .occupied? = try? ClusterCreation.inspect(directory),
@@ -159,15 +160,17 @@ package struct MachineSetup {
     let creation = ClusterCreation(
       directory: directory, nodes: [file(1)], ca: ca,
       authentication: ca == nil ? .disabled : .generatedPassword)
-    // Create the data first: with only a configuration, the node would wait to join a cluster.
+    // Create the data directory before writing the configuration. A node that starts with a
+    // configuration but no data would wait to join an existing cluster.
     let data = "\(directory)/n1"
     transaction.recordDirectory(data)
     if let restorer { try restorer.run(creation) } else { try creation.run() }
-    // Register the undo only after success, because a failed creation may have found another
-    // process's cluster here.
+    // Register the rollback action only after the cluster has been created. Creation may fail
+    // because another process has created a cluster in this directory, and a rollback must not
+    // delete that cluster.
     let password = RootPassword(in: directory).file
     transaction.onUndo {
-      try SetupTransaction.emptyNode(data)
+      try NodeSetupUndoLog.emptyNode(data)
       unlink(password)
     }
     try await start(1, isNewCluster: true)
@@ -227,7 +230,8 @@ package struct MachineSetup {
     (try? PosixFileSystem(root: directory).list(""))?.allSatisfy { $0 == "lost+found" } == true
   }
 
-  /// Creates a directory if needed and, if it is empty, makes the service's user its owner.
+  /// Creates the directory if needed. If the directory is empty, changes its owner to the user that
+  /// kvnode runs as.
   func prepare(_ path: String) throws(CommandFailure) {
     transaction.recordDirectory(path)
     let parents = sequence(first: FilePath(path)) {

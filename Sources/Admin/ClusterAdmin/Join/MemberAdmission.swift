@@ -27,7 +27,8 @@ package struct MemberAdmission {
     try await cluster.addMember(found, peerAddress: peer, clientAddress: client, as: targetRole)
   }
 
-  /// Queries the new node for its node ID and disk incarnation.
+  /// Queries the new node for its node ID and its disk incarnation (the unique ID of its data
+  /// directory).
   package func identify(
     within timeout: Duration, dialer: Dialer
   ) async throws(CommandFailure) -> NodeInfoResponse {

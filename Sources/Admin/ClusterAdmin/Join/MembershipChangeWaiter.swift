@@ -15,12 +15,15 @@ package struct MembershipChangeWaiter {
 
   let node: NodeID
   let goal: MemberStatus
-  /// The disk incarnation that the member must have, or nil to accept any.
+  /// The disk incarnation (unique data directory ID) that the membership must list for this member,
+  /// or nil to accept any.
   var disk: DiskIncarnation?
   private var firstLag: UInt64?
   private let monitor: any ProgressMonitor
 
-  package init(node: NodeID, goal: MemberStatus, monitor: any ProgressMonitor = SilentMonitor()) {
+  package init(
+    node: NodeID, goal: MemberStatus, monitor: any ProgressMonitor = NoOpProgressMonitor()
+  ) {
     self.monitor = monitor
     self.node = node
     self.goal = goal

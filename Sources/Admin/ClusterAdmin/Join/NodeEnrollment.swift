@@ -23,7 +23,8 @@ package struct NodeEnrollment {
     try CertificateDirectory(in: path).provision(with: ca, for: file, since: membershipIndex)
   }
 
-  /// Verifies the certificate of the node that issued the token, and only then sends it the secret.
+  /// Redeems a join token at the node that issued it. The token's secret is sent only after that
+  /// node's certificate has been verified.
   static func redeem(_ token: JoinToken, dialer: Dialer) async throws -> NodeEnrollment {
     guard var issuer = Endpoint(token.endpoint) else {
       throw CommandFailure(
@@ -75,10 +76,11 @@ extension NodeEnrollment {
     }
   }
 
-  /// Creates the new node's directory, with its configuration and certificates. A directory from
-  /// an earlier attempt with the same CA is reused, because a token works only once.
+  /// Creates the new node's directory, with its configuration and certificates. A directory from an
+  /// earlier attempt with the same CA is reused, because a join token works only once.
   ///
-  /// - Parameter host: this machine's address; nil for the one that leads to `issuer`.
+  /// - Parameter host: this machine's address. If nil, the source address of the route to `issuer`
+  ///   is used.
   package static func prepareNode(
     in directory: String, with token: JoinToken, from issuer: Endpoint, host: String?,
     ports: (client: UInt16, peer: UInt16), dialer: Dialer

@@ -6,14 +6,15 @@ internal import NodeConfig
 internal import PosixStorage
 internal import WriteAheadLog
 
-/// Writes the root-owned files that control what service addresses may do on a systemd host.
+/// Prepares a systemd host for service addresses (floating IPs). Writes the root-owned files that
+/// specify the allowed networks, IP forwarding, and the systemd units that the cluster may start.
 struct ServiceAddressHostSetup {
   /// The systemd units that the cluster is allowed to start on this host.
   let units: [String]
   let enablesForwarding: Bool
   /// The path of vipguard.
   let program: String
-  let transaction: SetupTransaction
+  let transaction: NodeSetupUndoLog
 
   private static let guardOptions = "/etc/quoin/vipguard.env"
   private static let systemd = "/etc/systemd/system"
@@ -34,7 +35,7 @@ struct ServiceAddressHostSetup {
   func apply(_ configuration: ConfigurationFile) async throws(CommandFailure) {
     let networks = configuration[.addressesNetworks]?.filter { !$0.isWhitespace }
     let options = Self.notice + (networks.map { "VIPGUARD_OPTIONS=--networks \($0)\n" } ?? "")
-    if (try? TextInput.contents(of: Self.guardOptions)) ?? Self.notice != options {
+    if (try? TextFileReader.contents(of: Self.guardOptions)) ?? Self.notice != options {
       transaction.onUndo {
         try await SystemdController.control("try-restart", SystemdController.guardUnit)
       }
@@ -84,8 +85,8 @@ struct ServiceAddressHostSetup {
       """,
       "\(unit).d/50-quoin.conf": "[Unit]\nConditionPathExists=\(permit)\nStartLimitIntervalSec=0",
     ]
-    // The node stops the systemd unit when it takes control of it, so record whether a rollback
-    // must restart the unit.
+    // Record whether the systemd unit is running, so that a rollback can restart it. kvnode will
+    // stop the unit on taking control of it.
     if !unit.hasSuffix("@.service") { try await transaction.recordRunning(unit) }
     try await transaction.changeUnitFiles { () throws(CommandFailure) in
       for (name, text) in files {
@@ -102,9 +103,9 @@ struct ServiceAddressHostSetup {
     try await SystemdController.control("start", socket)
   }
 
-  /// Enables IP forwarding and the `nf_conntrack_tcp_be_liberal` sysctl. Without the latter, a host
-  /// that regains an address drops packets of TCP connections whose sequence numbers have advanced
-  /// meanwhile.
+  /// Enables IP forwarding and the `nf_conntrack_tcp_be_liberal` sysctl. While a floating IP is on
+  /// another host, the sequence numbers of its TCP connections advance. Without that sysctl, this
+  /// host would drop the packets of those connections when the address moves back.
   private func enableForwarding(v6: Bool) throws(CommandFailure) {
     let keys =
       ["net/ipv4/ip_forward", "net/netfilter/nf_conntrack_tcp_be_liberal"]
@@ -137,7 +138,7 @@ struct ServiceAddressHostSetup {
 
   /// Nil if the kernel has no such setting.
   private static func sysctl(_ key: String) -> String? {
-    try? TextInput.contents(of: "/proc/sys/" + key)
+    try? TextFileReader.contents(of: "/proc/sys/" + key)
   }
 
   private static func setSysctl(_ key: String, to value: String) throws(CommandFailure) {

@@ -125,8 +125,8 @@ package struct ClusterLauncher {
     }
   }
 
-  /// Whether the responding process is the one that has locked the data directory of the node ID
-  /// that it reports.
+  /// Whether the response comes from a node of this local cluster. Looks up the data directory for
+  /// the reported node ID, and checks that the responding process holds that directory's lock.
   private func isOurs(_ response: NodeInfoResponse) throws(CommandFailure) -> Bool {
     guard let node = cluster.nodes.first(where: { NodeID($0.file.id) == response.id }),
       let process = try node.process()

@@ -14,8 +14,8 @@ package enum InstalledNode {
     (try? ConfigurationFile(path: configuration)).flatMap(BasicNodeConfiguration.init)
   }
 
-  /// Finds a replica in a container, whose configuration has no node ID and listens on all
-  /// addresses.
+  /// Finds the node when it runs as a container replica. The configuration of such a node has no
+  /// node ID and uses a wildcard listen address.
   static func findReplica() -> (data: String, client: HostPort)? {
     guard let file = try? ConfigurationFile(path: configuration), file[.nodeID] == nil,
       let data = file[.nodeData], let client = file[.listenClient].flatMap(HostPort.init(setting:))

@@ -11,8 +11,9 @@ package struct ListeningSocket: Equatable {
   /// All listening sockets in this network namespace. Empty if /proc is unreadable.
   package static func all() -> [ListeningSocket] {
     ["/proc/net/tcp", "/proc/net/tcp6"].flatMap { path in
-      // Stop after the listening sockets, which come first: a busy node has thousands of others.
-      ProcessFile.lines(path) { ListeningSocket(line: $0) != nil }.compactMap(Self.init(line:))
+      // Stop reading at the first socket that is not listening. The file lists listening sockets
+      // first, and a busy node has thousands of other sockets.
+      ProcFileReader.lines(path) { ListeningSocket(line: $0) != nil }.compactMap(Self.init(line:))
     }
   }
 

@@ -9,7 +9,8 @@ internal import PosixStorage
 package final class NodeProcess {
   let directory: String
   package let pid: Int32
-  /// The PID in the process's own namespace, as it reports it. Differs from `pid` in a container.
+  /// The PID in the process's own PID namespace, which is the one that kvnode reports in its
+  /// status. It differs from `pid` if kvnode runs in a container.
   let namespacePID: Int32
   private let descriptor: Int32
 
@@ -22,8 +23,8 @@ package final class NodeProcess {
 
   deinit { close(descriptor) }
 
-  /// Returns nil if the directory is not locked. Throws if the lock holder is not visible or cannot
-  /// be confirmed to be a kvnode.
+  /// Returns the kvnode process that has locked `directory`, or nil if the directory is not locked.
+  /// Throws if the locking process is not visible or cannot be confirmed to be a kvnode.
   static func running(on directory: String) throws(CommandFailure) -> NodeProcess? {
     while let holder = try LocalCluster.holder(of: directory) {
       guard case .owner(let pid, let namespacePID, let program) = holder,
@@ -37,7 +38,8 @@ package final class NodeProcess {
       }
       guard descriptor >= 0 else { continue }
       let process = NodeProcess(directory, pid: pid, namespacePID: namespacePID, descriptor)
-      // Check the holder again, now that the pidfd protects against PID reuse.
+      // Check that the same PID still holds the directory's lock. The PID could have been reused
+      // before the pidfd was opened.
       if try LocalCluster.holder(of: directory) == holder { return process }
     }
     return nil

@@ -19,8 +19,8 @@ package enum PortAvailabilityCheck {
     )
   }
 
-  /// Throws if another process listens at a stopped node's address, where the other members would
-  /// mistake it for that node.
+  /// Throws if another process listens at a stopped node's address, because the other members would
+  /// mistake that process for the node.
   static func beforeStart(_ cluster: LocalCluster, dialer: Dialer)
     async throws(CommandFailure)
   {

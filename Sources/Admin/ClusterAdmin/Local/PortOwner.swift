@@ -15,8 +15,9 @@ package struct PortOwner: Equatable {
     "process \(pid) (\(program))" + (directory.map { " on \($0)" } ?? "")
   }
 
-  /// Describes the process that listens at `endpoint`. Nil if the port is free, or if binding fails
-  /// for another reason, which kvnode will report.
+  /// Describes the process that listens at `endpoint`. Returns nil if the port is free. Also
+  /// returns nil if a test bind fails for a reason other than the port being in use; kvnode reports
+  /// such errors itself.
   static func describeListener(at endpoint: Endpoint, dialer: Dialer) async -> String? {
     guard
       let socketAddress = try? SocketAddress.makeAddressResolvingHost(
@@ -27,7 +28,8 @@ package struct PortOwner: Equatable {
         ?? false
     }
     if let owner = PortOwner(of: sockets.map(\.inode)) { return owner.description }
-    // The owner is not visible, so it runs in another container or as another user.
+    // The listening process was not found in /proc, so it runs in another container or as another
+    // user. Send it a status request to find out whether it is a kvnode.
     let client = dialer.client(endpoint, within: .milliseconds(500))
     guard let node = try? await client.node() else { return "another program" }
     let cluster = node.cluster.map { "cluster \($0)" } ?? "no cluster yet"
@@ -59,7 +61,7 @@ package struct PortOwner: Equatable {
   private init?(of inodes: [UInt64], program only: String? = nil) {
     let wanted = Set(inodes.map { "socket:[\($0)]" })
     for pid in Self.names(in: "/proc").compactMap({ Int32($0) }) {
-      if let only, ProcessFile.lines("/proc/\(pid)/comm").first.map(String.init) != only {
+      if let only, ProcFileReader.lines("/proc/\(pid)/comm").first.map(String.init) != only {
         continue
       }
       // Scan descriptors lazily in ascending order: kvnode opens its listeners and lock file first,
@@ -70,7 +72,7 @@ package struct PortOwner: Equatable {
       }
       guard files.contains(where: wanted.contains) else { continue }
       self.pid = pid
-      program = ProcessFile.lines("/proc/\(pid)/comm").first.map(String.init) ?? "?"
+      program = ProcFileReader.lines("/proc/\(pid)/comm").first.map(String.init) ?? "?"
       directory = files.first { $0.hasSuffix("/lock") }.map { String($0.dropLast(5)) }
       return
     }

@@ -19,7 +19,7 @@ enum SystemdController {
   /// Writes a systemd drop-in file that lets kvnode write to these directories and delays its start
   /// until they are mounted.
   static func allow(
-    _ directories: [String], in transaction: SetupTransaction
+    _ directories: [String], in transaction: NodeSetupUndoLog
   ) async throws(CommandFailure) {
     let paths = directories.filter { path in
       !usualDirectories.contains { path == $0 || path.hasPrefix($0 + "/") }
@@ -42,7 +42,7 @@ enum SystemdController {
   ///   - restarting: restart the node if it is already running.
   ///   - monitor: an interruption ends the wait, but does not cancel the start.
   static func start(
-    restarting: Bool, monitor: any ProgressMonitor = SilentMonitor()
+    restarting: Bool, monitor: any ProgressMonitor = NoOpProgressMonitor()
   ) async throws(CommandFailure) {
     let startTime = time(nil)
     do throws(CommandFailure) {
@@ -80,13 +80,13 @@ enum SystemdController {
   }
 
   static func control(_ arguments: String...) async throws(CommandFailure) {
-    try await control(arguments, monitor: SilentMonitor())
+    try await control(arguments, monitor: NoOpProgressMonitor())
   }
 
   /// Runs systemctl and returns its output. Throws if the command fails.
   @discardableResult
   private static func control(
-    _ arguments: [String], monitor: any ProgressMonitor = SilentMonitor()
+    _ arguments: [String], monitor: any ProgressMonitor = NoOpProgressMonitor()
   ) async throws(CommandFailure) -> String {
     let (succeeded, output) = try await run(["systemctl"] + arguments, monitor: monitor)
     guard !succeeded else { return output }
@@ -94,7 +94,7 @@ enum SystemdController {
   }
 
   private static func run(
-    _ arguments: [String], monitor: any ProgressMonitor = SilentMonitor()
+    _ arguments: [String], monitor: any ProgressMonitor = NoOpProgressMonitor()
   ) async throws(CommandFailure) -> (succeeded: Bool, output: String) {
     let log = "/run/kvctl-\(getpid()).log"
     defer { unlink(log) }
@@ -111,7 +111,7 @@ enum SystemdController {
       }
       try? await Task.sleep(for: .milliseconds(20))
     }
-    let lines = ((try? TextInput.contents(of: log)) ?? "").split(separator: "\n")
+    let lines = ((try? TextFileReader.contents(of: log)) ?? "").split(separator: "\n")
     return (process.exitStatus() == .exited(0), lines.joined(separator: " "))
   }
 }

@@ -22,7 +22,8 @@ package struct TLSRollout {
   }
 
   /// Issues certificates, and waits until the nodes accept both TLS and plaintext.
-  /// - Parameter token: fetches the CA from another machine; without it, a new CA is made.
+  /// - Parameter token: a token with which to fetch the CA from another machine. If nil, a new CA
+  ///   is created.
   package func begin(token: String?) async throws {
     try await issueCertificates(token: token)
     for node in nodes where try node.certificateDirectory.desiredModes() == .off {
@@ -31,8 +32,8 @@ package struct TLSRollout {
     try await wait { $0.modes.clients != .off && $0.modes.members != .off }
   }
 
-  /// Throws unless every member presents a CA that this machine trusts. Requiring TLS would
-  /// disconnect a member that does not.
+  /// Throws unless every member presents a CA that this machine trusts. Any other member would be
+  /// disconnected once TLS becomes mandatory.
   package func checkAreReady(_ members: [MembershipResponse.Member]) async throws {
     guard let directory = nodes.first?.certificateDirectory, directory.hasCA else {
       throw CommandFailure(
@@ -80,8 +81,8 @@ package struct TLSRollout {
       ca = try .generate()
     }
     for node in missing {
-      // Include only the client host in the certificate. The node later reissues the certificate
-      // with its other addresses.
+      // List only the host of the node's client address in the certificate. The node later reissues
+      // the certificate with its other addresses.
       try node.certificateDirectory.write(
         ca, for: .node(node.id, since: 0), hosts: node.client.map { [$0.host] } ?? [],
         at: Date())

@@ -17,15 +17,16 @@ package struct MemberLivenessSurvey: Sendable {
   /// The probes, in ascending order of member ID.
   let probes: [Probe]
 
-  /// The node information from each member that responded with it.
+  /// The identity and state reported by the members that answered the probe's status request.
   var nodes: [NodeInfoResponse] {
     probes.compactMap { if case .node(let node) = $0.liveness { node } else { nil } }
   }
 
-  /// The probes that neither identified a node nor showed that none is running.
+  /// The probes that could not determine whether a node is running at the member's address.
   var inconclusive: [Probe] { running { _ in false } }
 
-  /// The probes that found a node of a matching cluster, or are inconclusive.
+  /// Returns the probes of members that may still be running: either a node responded with a
+  /// cluster ID that satisfies `matches`, or the probe was inconclusive.
   func running(in matches: (ClusterID) -> Bool) -> [Probe] {
     probes.filter { probe in
       switch probe.liveness {

@@ -25,9 +25,10 @@ package enum OfflineNodeOperations {
     if let holder = try LocalCluster.holder(of: directory) {
       throw CommandFailure("\(directory) is in use by \(holder): stop it first")
     }
-    let change: EpochChange<PosixFileSystem>?
+    let change: RecoveryEpochMigration<PosixFileSystem>?
     do throws(LogError) {
-      change = try EpochChange.found(on: PosixFileSystem(root: directory, access: .readOnly))
+      change = try RecoveryEpochMigration.found(
+        on: PosixFileSystem(root: directory, access: .readOnly))
     } catch {
       throw CommandFailure("\(directory): \(error)")
     }
@@ -43,7 +44,7 @@ package enum OfflineNodeOperations {
   package static func relocate(
     _ directories: [String], to list: MemberList
   ) throws -> [MemberList.Member] {
-    let moved = MovedMembers(
+    let moved = MemberAddressOverrides(
       list.members.map {
         MemberEndpoints(
           id: NodeID($0.id), peerAddress: $0.peer.description,
@@ -66,7 +67,7 @@ package enum OfflineNodeOperations {
   private static func node(
     of directory: String, in list: MemberList
   ) throws(CommandFailure) -> MemberList.Member {
-    let id = try StagedRecovery.DataDirectoryState(reading: directory).node.number
+    let id = try RecoveryResumePlanner.DataDirectoryState(reading: directory).node.number
     guard let member = list.members.first(where: { $0.id == id }) else {
       throw CommandFailure(
         """

@@ -7,20 +7,22 @@ internal import PosixStorage
 internal import RaftTypes
 internal import WriteAheadLog
 
-/// Writes the recovered state into the surviving nodes' data directories, as the initial state of
-/// the next recovery epoch.
+/// Writes the recovered state into the surviving nodes' data directories. It becomes the initial
+/// state of the next recovery epoch (the cluster's generation after a disaster recovery).
 package struct RecoveryExecutor {
   package let plan: RecoveryPlan
   /// The initial state of the recovered nodes.
   package let state: Store
   /// The surviving replicas that become the voters of the recovered cluster.
   package let survivors: [SurvivingReplica]
-  /// The options for creating the new logs. Nodes later open them with their own options.
+  /// The options used only while creating the new Raft logs. Each node uses its own configured
+  /// options when it later opens its log.
   var options = LogOptions()
 
-  /// - Parameter kept: the IDs of the nodes to keep, or nil for all whose directories were given.
+  /// - Parameter kept: the IDs of the nodes that stay in the cluster. If nil, every node whose data
+  ///   directory was supplied stays.
   package init(
-    _ plan: RecoveryPlan, _ state: ReplayedState, keeping kept: [UInt64]?
+    _ plan: RecoveryPlan, _ state: RecoveredStoreState, keeping kept: [UInt64]?
   ) throws(CommandFailure) {
     self.plan = plan
     var store = state.store
@@ -39,8 +41,9 @@ package struct RecoveryExecutor {
     }
   }
 
-  /// Describes the new epoch's first snapshot. Voters get new disk incarnations, because votes and
-  /// acknowledgments from the old epoch no longer count.
+  /// Describes the first snapshot of the recovered cluster. Each voter gets a new disk incarnation
+  /// (the unique ID of its data directory), because votes and acknowledgments from before the
+  /// recovery no longer count.
   func descriptor() -> SnapshotDescriptor {
     var random = SystemRandomNumberGenerator()
     let members = survivors.compactMap { copy in
@@ -75,7 +78,7 @@ package struct RecoveryExecutor {
     let identity = DiskIdentity(
       cluster: descriptor.cluster, node: copy.node, incarnation: member.incarnation)
     do throws(LogError) {
-      let change = EpochChange(
+      let change = RecoveryEpochMigration(
         PosixFileSystem(root: copy.directory), epoch: descriptor.cluster.epoch)
       try state.format(try change.prepare(), identity, descriptor, options)
     } catch {
@@ -93,7 +96,8 @@ package struct RecoveryExecutor {
   /// Replaces a directory's active data with its staged data.
   package static func finish(_ directory: String) throws(CommandFailure) {
     do throws(LogError) {
-      guard let change = try EpochChange.found(on: PosixFileSystem(root: directory)) else {
+      guard let change = try RecoveryEpochMigration.found(on: PosixFileSystem(root: directory))
+      else {
         return
       }
       try change.complete()

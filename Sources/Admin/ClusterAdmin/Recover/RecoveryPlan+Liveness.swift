@@ -5,13 +5,14 @@ internal import RaftTypes
 internal import WriteAheadLog
 
 extension RecoveryPlan {
-  /// Probes the members, also at the addresses that `kvctl recover address` has recorded.
+  /// Checks which members are running. Probes both the addresses in the membership and any new
+  /// addresses recorded by `kvctl recover address`.
   func survey(dialer: Dialer) async throws(CommandFailure) -> MemberLivenessSurvey {
     var members = membership.members.values.map(\.place)
     for copy in copies {
       do throws(LogError) {
         let files = PosixFileSystem(root: copy.directory, access: .readOnly)
-        members += try MovedMembers.read(files)?.places ?? []
+        members += try MemberAddressOverrides.read(files)?.places ?? []
       } catch {
         throw CommandFailure("\(copy.directory): \(error)")
       }

@@ -44,8 +44,8 @@ package struct RecoveryPlan: Equatable {
   /// All entries up to this index are known to be committed, because some node's snapshot covers
   /// them.
   package let knownCommitted: LogIndex
-  /// The memberships in effect from `knownCommitted` through the last recovered entry, newest last.
-  /// Never empty.
+  /// The membership configurations in effect from log index `knownCommitted` through the last
+  /// recovered entry, newest last. Never empty.
   let configurations: [Membership]
 
   package var membership: Membership { configurations[configurations.count - 1] }
@@ -69,8 +69,9 @@ package struct RecoveryPlan: Equatable {
     }
   }
 
-  /// Whether acknowledged writes may be missing from all these disks, because the lost voters
-  /// formed a majority in a configuration that may have been in effect.
+  /// Whether acknowledged writes may be missing from all surviving disks. That is possible if the
+  /// lost voters formed a majority in any of `configurations`, because they could then commit
+  /// entries on their own.
   package var mayLoseMore: Bool {
     configurations.contains { membership in
       Self.voterSets(of: membership).allSatisfy { voterSet in
@@ -136,8 +137,8 @@ extension RecoveryPlan {
     }
   }
 
-  /// The indices of `copies`, most up-to-date log first. Ties go to the copy with fewer corrupt
-  /// entries.
+  /// Returns the indices of the surviving replicas in `copies`, sorted with the most up-to-date log
+  /// first. Among equally up-to-date logs, the one with fewer corrupt entries comes first.
   private static func ranked(_ copies: [SurvivingReplica]) throws(CommandFailure) -> [Int] {
     for (index, copy) in copies.enumerated() {
       for other in copies[..<index] { try checkCompatible(copy, with: other) }

@@ -30,15 +30,16 @@ package struct SurvivingReplica: Equatable {
     return entry
   }
 
-  /// Whether this is the disk of `member` and has every entry that it acknowledged. A disk that
-  /// lost only its hard state still qualifies.
+  /// Whether this disk belongs to `member` and still has every log entry that the member
+  /// acknowledged. A disk that lost only its Raft hard state (term and vote) still qualifies.
   func hasCompleteLog(for member: Member) -> Bool {
     let disk = contents.identity
     return disk.node == member.id && !contents.isLogCut
       && (disk.incarnation == member.incarnation || disk.origin == member.incarnation)
   }
 
-  /// Whether this disk can vote as `member`, which also requires its hard state.
+  /// Whether a node started on this disk can vote as `member`. That requires both the complete log
+  /// and the Raft hard state (term and vote).
   func canVote(for member: Member) -> Bool {
     hasCompleteLog(for: member) && contents.identity.incarnation == member.incarnation
       && contents.ballot != nil

@@ -1,12 +1,13 @@
 package import AdminSupport
 internal import Glibc
 
-/// Identifies one restore of a snapshot, such as `64b5f1a2-9c0d1e2f`: its creation time in seconds
-/// and a random nonce. All nodes of a restored cluster use the same ID.
+/// Identifies one restore of a snapshot, such as `64b5f1a2-9c0d1e2f`: the ID's creation time in
+/// seconds and a random nonce. All nodes of a restored cluster use the same ID.
 ///
-/// The ID expires after a day, because restoring with it reproduces a voter's disk identity.
-/// Reusing it later for a node that lost its disk would bring that voter back without the votes and
-/// entries it had acknowledged since (pitfall 3).
+/// The ID expires after a day to prevent reuse. Restoring again with the same ID gives a voter the
+/// same disk identity as before. If that were done for a node that later lost its disk, the cluster
+/// would accept it as the same voter although it has forgotten its votes and the entries it
+/// acknowledged (pitfall 3).
 package struct RestoreID: Hashable {
   let second: UInt32
   let nonce: UInt32

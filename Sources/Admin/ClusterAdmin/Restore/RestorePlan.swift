@@ -8,14 +8,15 @@ internal import WriteAheadLog
 /// snapshot, the member list and the restore ID, so every node computes the same plan
 /// independently.
 ///
-/// Any difference in these inputs yields different disk incarnations, so nodes that were not
-/// restored together reject each other.
+/// Any difference in these inputs yields different disk incarnations (the data directory IDs
+/// recorded in the membership), so nodes that were not restored together reject each other.
 package struct RestorePlan: Equatable {
   package let descriptor: SnapshotDescriptor
 
   /// How the restored cluster's ID is chosen.
   package enum ClusterIDPolicy: Equatable {
-    /// Keeps the snapshot's cluster ID but uses a later recovery epoch, by default the next one.
+    /// Keeps the snapshot's cluster ID but increases its recovery epoch (the cluster's generation
+    /// after a disaster recovery). If `epoch` is nil, the next epoch is used.
     case later(epoch: UInt64?)
     /// A new cluster ID.
     case new
@@ -61,8 +62,8 @@ package struct RestorePlan: Equatable {
         }), cluster: cluster, stateHash: snapshot.stateHash)
   }
 
-  /// Returns the descriptor with a different state hash, for the state after its revision has been
-  /// advanced.
+  /// Returns a copy of the snapshot descriptor with the given state hash. A restore needs this
+  /// after advancing the store's revision, which changes the hash.
   func descriptor(of stateHash: UInt64) -> SnapshotDescriptor {
     SnapshotDescriptor(
       position: descriptor.position, logTime: descriptor.logTime,

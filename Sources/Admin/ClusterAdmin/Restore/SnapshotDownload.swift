@@ -24,7 +24,8 @@ package struct SnapshotDownload {
   /// - Precondition: `sources` is not empty.
   package init(
     _ client: KeyValueClient, _ request: SnapshotRequest, from sources: [Endpoint],
-    to target: StagedSnapshotFile, timeout: Duration, monitor: any ProgressMonitor = SilentMonitor()
+    to target: StagedSnapshotFile, timeout: Duration,
+    monitor: any ProgressMonitor = NoOpProgressMonitor()
   ) {
     precondition(!sources.isEmpty, "SnapshotDownload: nobody to ask")
     self.client = client

@@ -3,10 +3,12 @@ internal import ClientProtocol
 package import KeyValueClient
 package import RaftTypes
 
-/// Which snapshot to download: one that contains every write from before the request.
+/// Selects the snapshot to download. In every case, the snapshot contains all writes made before it
+/// was requested.
 package enum SnapshotRequest: Equatable {
   case exactly(LogPosition)
-  /// The newest snapshot, which must include this entry. Used when its exact position is unknown.
+  /// The newest snapshot, which must cover at least log index `from`. Used when the snapshot's
+  /// exact log position is unknown.
   case newest(from: LogIndex)
   /// The nodes cannot write a snapshot to disk, so it is streamed from the memory of a node that
   /// has applied this entry.
@@ -53,9 +55,9 @@ package enum SnapshotRequest: Equatable {
         + "leader's log, or raise --timeout", status: .unavailable)
   }
 
-  /// Describes the disk failures that prevent a snapshot, or returns nil if there are none. A
-  /// snapshot requires a working disk on the leader and, to commit one log entry, on a majority of
-  /// voters.
+  /// Describes the disk failures that prevent a snapshot, or returns nil if there are none. The
+  /// leader needs a working disk to write the snapshot. A majority of voters also need working
+  /// disks, because taking a snapshot commits one log entry.
   private static func diskProblem(in status: ClusterStatus) -> String? {
     guard let leader = status.nodes.first(where: { $0.id == status.leader }), leader.reachable
     else { return nil }

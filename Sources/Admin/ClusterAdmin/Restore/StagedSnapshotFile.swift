@@ -25,12 +25,15 @@ package struct StagedSnapshotFile {
   /// The staging file's name in `files`.
   private let name: String
   private let file: PosixFile
-  /// The staging file's inode, to detect its replacement by a concurrent save to the same file.
+  /// The staging file's inode number. It is used to detect that another process, saving to the same
+  /// destination, has replaced the staging file.
   private let inode: UInt64?
   private let monitor: any ProgressMonitor
 
   /// Creates an empty staging file, to be filled by calls to `write`.
-  package init(_ destination: OutputDestination, monitor: any ProgressMonitor = SilentMonitor())
+  package init(
+    _ destination: OutputDestination, monitor: any ProgressMonitor = NoOpProgressMonitor()
+  )
     throws(CommandFailure)
   {
     try self.init(destination, monitor) { files, name in try files.create(name) }
@@ -39,7 +42,7 @@ package struct StagedSnapshotFile {
   /// Creates a staging file that contains a snapshot of `state`.
   package init(
     _ destination: OutputDestination, holding state: StoreView, _ descriptor: SnapshotDescriptor,
-    monitor: any ProgressMonitor = SilentMonitor()
+    monitor: any ProgressMonitor = NoOpProgressMonitor()
   ) throws(CommandFailure) {
     try self.init(destination, monitor) { files, name in
       var writer = try SnapshotWriter(files, descriptor, isAlone: true, name: name)
@@ -126,8 +129,9 @@ package struct StagedSnapshotFile {
   }
 
   private func stream(_ size: Int) throws(CommandFailure) {
-    // The reader may block forever. Unlink the open staging file first, so that a signal leaves
-    // nothing behind.
+    // Writing to the stream blocks forever if the receiving process stops reading. Unlink the
+    // still-open staging file first, so that no file is left behind if a signal then kills this
+    // process.
     cancel()
     monitor.stopPolling()
     for offset in stride(from: 0, to: size, by: Limits.copiedBytes) {

@@ -81,14 +81,14 @@ package struct ServiceAddressDocument: Equatable {
     }
   }
 
-  /// Names the service that overwriting this definition with `new` would destroy, such as "the
-  /// balancer shop". Returns nil if `new` only updates the same service, or if nothing would be
-  /// lost.
+  /// Checks whether replacing this definition with `new` would destroy an existing service, and
+  /// returns a description of that service, such as "the balancer shop". Returns nil if `new` only
+  /// updates the same service, or if nothing would be lost.
   package func serviceDestroyed(by new: ServiceAddressDocument) -> String? {
-    // The server itself rejects a definition that drops the `unit` or `group` field, with a more
-    // helpful error.
+    // Report nothing if `new` drops the `unit` or `group` field. The server rejects such a
+    // definition itself, with a more helpful error.
     guard ["unit", "group"].allSatisfy({ self[$0] == nil || new[$0] != nil }) else { return nil }
-    // The server names a service after its address by default.
+    // If the definition has no name, the server uses the IP address as the service's name.
     let name = self["name"] ?? self["address"] ?? ""
     let isRenamed = name != new["name"] ?? self["address"]
     let (isBalancer, becomesBalancer) = (self["port"] != nil, new["port"] != nil)

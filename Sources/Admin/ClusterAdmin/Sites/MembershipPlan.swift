@@ -21,9 +21,11 @@ package enum MembershipPlan {
     case done
   }
 
-  /// Returns the next step. Promotions precede demotions, and leadership is transferred before the
-  /// leader is demoted. Members in `down` are demoted or removed first, so that live voters always
-  /// form a majority.
+  /// Returns the next membership change to make. The order is:
+  /// - Promotions come before demotions.
+  /// - Leadership is transferred before the leader is demoted.
+  /// - Members in `down` are demoted or removed before live ones, so that live voters always form a
+  ///   majority.
   func step(in view: MembershipResponse, down: [NodeID] = []) -> Step {
     let leaving = view.members.filter { !retains($0.id) }
     let order = leaving.filter { down.contains($0.id) } + leaving.reversed()
@@ -83,8 +85,8 @@ package enum MembershipPlan {
   ) async throws {
     let status = try await KeyValueClient(configuration).status()
     try check(status)
-    // Prefer the retained nodes' own addresses: the VIP may move, and the given endpoints may be
-    // removed.
+    // Prefer to connect directly to the nodes that the plan keeps. While the plan runs, the VIP may
+    // move, and the nodes at the configured endpoints may be removed.
     var direct = configuration
     direct.endpoints =
       status.nodes.filter { $0.reachable && retains($0.id) }
@@ -130,12 +132,13 @@ package enum MembershipPlan {
       guard case .voters(let wanted) = self else { return nil }
       for target in [node] + wanted.filter({ $0 != node }) {
         do { return "leader is now \(try await cluster.transferLeadership(to: target))" } catch {
-          // The leader rejects a target that is unfit to lead, such as a drained one.
+          // Ignore `badRequest`. It means that `target` cannot take over leadership, for example
+          // because it is drained.
           guard error.code == .badRequest else { throw error }
         }
       }
-      // No transfer target was accepted, so demote the leader, which then transfers leadership to
-      // any remaining voter.
+      // Leadership could not be transferred to any of the desired voters. Demote the leader
+      // instead, which makes it hand leadership to any remaining voter.
       guard let leader = try await cluster.members().leader, !wanted.contains(leader) else {
         return nil
       }

@@ -9,8 +9,9 @@ internal import PosixStorage
 package import RaftTypes
 internal import WriteAheadLog
 
-/// Fails over to a standby site after the site with the voters is lost. This machine's node becomes
-/// the only voter of a new recovery epoch, and the other surviving nodes then join it.
+/// Fails over to a standby site after the site that hosted the voters is lost. This starts a new
+/// recovery epoch (the cluster's generation after a disaster recovery) with this machine's node as
+/// the only voter. The other surviving nodes then join the recovered cluster.
 package struct SitePromotion {
   /// The address and last log position of a running survivor.
   struct SurvivingNode: Equatable {
@@ -39,13 +40,15 @@ package struct SitePromotion {
     try checkIsLatest(plan.kept)
   }
 
-  /// Probes the members again, because the lost site may have returned while a prompt was waiting.
+  /// Probes the members again, because the lost site may have come back while kvctl was waiting for
+  /// the operator's confirmation.
   package func revalidate() async throws(CommandFailure) {
     let latest = try await plan.survey(dialer: dialer)
     _ = try Self.validate(survivors, latest, from: NodeID(node.id), plan)
   }
 
-  /// Checks that a promotion is safe, and returns the other survivors.
+  /// Checks that failing over to this site is safe, and returns the surviving nodes other than this
+  /// one.
   static func validate(
     _ survivors: [NodeID], _ survey: MemberLivenessSurvey, from own: NodeID, _ plan: RecoveryPlan
   ) throws(CommandFailure) -> [SurvivingNode] {
@@ -132,7 +135,8 @@ package struct SitePromotion {
     ] + survey.probes.filter { lost.contains($0.member.id) }.map { "            \($0)" }
   }
 
-  /// Rewrites this node's data so that it is the only voter of a new recovery epoch.
+  /// Rewrites this node's data so that the node is the only voter in a new recovery epoch (the
+  /// cluster's generation after a disaster recovery).
   /// - Returns: Instructions for the operator.
   package func run() async throws -> [String] {
     let isService = node.isInstalled && SystemdController.isPresent
@@ -167,6 +171,6 @@ package struct SitePromotion {
         """
       )
     }
-    try RecoveryExecutor(final, ReplayedState(final), keeping: nil).run()
+    try RecoveryExecutor(final, RecoveredStoreState(final), keeping: nil).run()
   }
 }

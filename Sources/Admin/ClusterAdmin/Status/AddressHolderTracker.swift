@@ -10,7 +10,7 @@ package import NetworkTypes
 /// the same probe.
 package struct AddressHolderTracker: Equatable {
   /// A change in who holds the address, reported as soon as it is detected.
-  package enum HolderEvent: Equatable {
+  package enum HolderChangeEvent: Equatable {
     /// A host was seen holding the IP address for the first time.
     case held(by: HardwareAddress, at: Instant)
     /// The holder changed. `silence` is the time from the old holder's last frame to the new
@@ -23,7 +23,8 @@ package struct AddressHolderTracker: Equatable {
     case noHolder(from: Instant, until: Instant)
   }
 
-  /// A MAC sequence A, B, A within this time is too fast for two moves, and indicates two holders.
+  /// If the IP address is seen at MAC address A, then B, then A again within this time, both hosts
+  /// are considered to hold it at once. The address cannot really move twice that quickly.
   let minHoldTime: TimeSpan
 
   package private(set) var queries = 0
@@ -36,12 +37,12 @@ package struct AddressHolderTracker: Equatable {
   /// The duration of each period in which no host held the IP address.
   package private(set) var absences: [TimeSpan] = []
   /// The most recently seen holder. `previous` is the one before it.
-  private var current: HolderSighting?
-  private var previous: HolderSighting?
+  private var current: LastSeenHolder?
+  private var previous: LastSeenHolder?
   private var responders: [HardwareAddress] = []
   private var unanswered = 0
 
-  private struct HolderSighting: Equatable {
+  private struct LastSeenHolder: Equatable {
     let holder: HardwareAddress
     var end: Instant
   }
@@ -54,23 +55,23 @@ package struct AddressHolderTracker: Equatable {
     responders.removeAll(keepingCapacity: true)
   }
 
-  /// Records a frame that claims the address.
+  /// Records an ARP or NDP frame in which `holder` states that it has the IP address.
   ///
   /// - Parameter isResponse: whether the frame responds to the latest probe, rather than being a
   ///   broadcast.
   mutating func recordClaim(
     _ holder: HardwareAddress, isResponse: Bool, at now: Instant
-  ) -> [HolderEvent] {
+  ) -> [HolderChangeEvent] {
     frames += 1
     let missed = unanswered
     unanswered = 0
     var other = isResponse ? responders.first { $0 != holder } : nil
     if isResponse, !responders.contains(holder) { responders.append(holder) }
     guard let last = current else {
-      current = HolderSighting(holder: holder, end: now)
+      current = LastSeenHolder(holder: holder, end: now)
       return [.held(by: holder, at: now)]
     }
-    var observations: [HolderEvent] = []
+    var observations: [HolderChangeEvent] = []
     if missed > 2 {
       absences.append(now.since(last.end))
       observations.append(.noHolder(from: last.end, until: now))
@@ -98,12 +99,12 @@ package struct AddressHolderTracker: Equatable {
         .moved(from: last.holder, to: holder, at: now, silence: now.since(last.end)))
     }
     previous = last
-    current = HolderSighting(holder: holder, end: now)
+    current = LastSeenHolder(holder: holder, end: now)
     return observations
   }
 
   /// Ends the observation, and reports any ongoing period without a holder.
-  mutating func end(at now: Instant) -> [HolderEvent] {
+  mutating func end(at now: Instant) -> [HolderChangeEvent] {
     guard unanswered > 2, let last = current else { return [] }
     absences.append(now.since(last.end))
     unanswered = 0

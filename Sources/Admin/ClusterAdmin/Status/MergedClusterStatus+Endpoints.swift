@@ -6,8 +6,9 @@ package import RaftTypes
 // `0.0.0.0:7379` or `127.0.0.1:7381` reaches a local process, and an address behind a forwarded
 // port is unreachable.
 extension MergedClusterStatus {
-  /// Returns an endpoint that reaches the node from here: its advertised address if that node
-  /// responds there, otherwise the endpoint at which it responded earlier.
+  /// Returns an endpoint at which this machine can reach node `id`. The node's advertised address
+  /// is used if the node responds there. Otherwise, the result is the endpoint at which the node
+  /// answered the earlier status request.
   package func endpoint(of id: NodeID, within timeout: Duration, dialer: Dialer) async -> Endpoint?
   {
     if let node = status.nodes.first(where: { $0.id == id }),
@@ -37,7 +38,8 @@ extension MergedClusterStatus {
 
   private func isSame(_ response: NodeInfoResponse, _ node: NodeStatus) -> Bool {
     response.id == node.id && response.cluster == status.cluster
-      // The reported PID of a node that its peers cannot reach may be stale.
+      // Skip the PID comparison if the node's peers cannot reach it, because the PID in the cluster
+      // status may then be out of date.
       && (response.pid == node.pid || !node.reachable)
   }
 }

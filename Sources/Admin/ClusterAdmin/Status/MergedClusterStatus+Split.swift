@@ -3,7 +3,8 @@ internal import KeyValueClient
 internal import RaftTypes
 
 extension MergedClusterStatus {
-  /// Throws unless all endpoints are in the same recovery epoch of the same cluster.
+  /// Throws unless all endpoints belong to the same cluster and the same recovery epoch (the
+  /// cluster's generation after a disaster recovery).
   static func checkIsOneCluster(
     _ found: [(endpoint: Endpoint, cluster: ClusterID)]
   ) throws(CommandFailure) {

@@ -23,11 +23,12 @@ package struct MergedClusterStatus {
   /// A warning for each endpoint that responded but whose cluster ID could not be determined.
   package private(set) var warnings: [String] = []
 
-  /// Merges the responses; nil if there are none. The response with a leader and the highest term
-  /// is authoritative. For nodes that it reports as unreachable, their own responses are used.
+  /// Merges the responses, or returns nil if there are none. The response that reports a leader and
+  /// has the highest term is authoritative. If it lists a node as unreachable, that node's own
+  /// response is used for the node's details.
   ///
-  /// - Parameter responses: in endpoint order, which breaks ties. A response that includes the VIP
-  ///   is preferred to a witness's.
+  /// - Parameter responses: the responses in endpoint order, which breaks ties. A response that
+  ///   includes the VIP settings is preferred to one from a witness node, which cannot report them.
   init?(_ responses: [EndpointStatus]) {
     guard
       let best = responses.indices.max(by: { Self.rank(responses, $0) < Self.rank(responses, $1) })
@@ -37,7 +38,8 @@ package struct MergedClusterStatus {
       let node = merged.nodes[index]
       var own = responses.lazy.filter { $0.endpoint.description == node.clientAddress }
         .compactMap { $0.status.nodes.first { $0.id == node.id && $0.reachable } }.first
-      // The member status always comes from the authoritative response.
+      // Even when a node's own response is used, take its membership status (such as voter or
+      // learner) from the authoritative response.
       own?.standing = node.standing
       if let own { merged.nodes[index] = own }
     }
@@ -112,7 +114,8 @@ extension MergedClusterStatus {
   }
 
   /// Throws if the endpoints belong to different clusters. Endpoints whose status request failed
-  /// are included, because after a split, authentication may fail or time out on one side.
+  /// are checked too: if a cluster has split into two, authentication may fail or time out in one
+  /// of them.
   /// - Returns: A warning for each responding endpoint whose cluster is unknown.
   private static func checkIdentities(
     _ endpoints: [Endpoint], _ results: [Result<EndpointStatus, ClientError>],

@@ -45,9 +45,9 @@ package struct BackedUpState: Sendable {
     knownMembers = descriptor.membership.members.values.map(\.place)
   }
 
-  /// The warning to print after a restore unless `backup.to` and `backup.command` are both set.
-  /// These settings were lost with the old machines, which would otherwise go unnoticed until the
-  /// next data loss.
+  /// Returns a warning to print after a restore, or nil if `backup.to` and `backup.command` are
+  /// both set. The old backup settings were lost with the old machines, and without a warning
+  /// nobody would notice until the next data loss.
   package static func offSiteWarning(directory: String?, command: String?) -> String? {
     guard directory == nil || command == nil else { return nil }
     let keys = directory == nil ? "backup.to and backup.command" : "backup.command"
@@ -55,15 +55,16 @@ package struct BackedUpState: Sendable {
       + "old nodes' settings: set \(keys) in a node's configuration (see BACKUPS.md)"
   }
 
-  /// The recovery epoch of the restored cluster. It is based on the current time in milliseconds,
-  /// so that it exceeds any epoch started after the backup was made.
+  /// The recovery epoch (the cluster's generation after a disaster recovery) for the restored
+  /// cluster. It is based on the current time in milliseconds, so that it also exceeds any epoch
+  /// that was started after the backup was made.
   package var nextEpoch: UInt64 {
     max(descriptor.cluster.epoch + 1, UInt64(Date().timeIntervalSince1970 * 1000))
   }
 
-  /// Formats the data directory of `node` with this state, starting a new recovery epoch. `node` is
-  /// the only voter until the other initial members have caught up, because a node without a log
-  /// cannot vote.
+  /// Initializes the data directory of `node` with this state, starting a new recovery epoch
+  /// (cluster generation). The other initial members have no log and so cannot vote; `node` is the
+  /// only voter until they have caught up.
   package func format(
     _ files: some FileSystem, as node: Member, among founders: Membership
   ) throws(LogError) {
@@ -81,7 +82,7 @@ package struct BackedUpState: Sendable {
 }
 
 extension Store {
-  /// Formats a directory whose first snapshot is this state.
+  /// Initializes a data directory and writes this state as its first snapshot.
   package func format(
     _ files: some FileSystem, _ identity: DiskIdentity, _ descriptor: SnapshotDescriptor,
     _ options: LogOptions = LogOptions()

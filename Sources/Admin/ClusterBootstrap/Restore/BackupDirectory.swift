@@ -52,8 +52,8 @@ package struct BackupDirectory {
         "\(end): \(missing). Add them, or accept the loss with --at '\(known.utc)' (with "
           + "--prefix, an earlier time); nothing was changed")
     }
-    // The last second of the backups may be incomplete, which is acceptable for inspection but not
-    // for overwriting keys.
+    // The backups may lack some writes from the last second that they cover. Restoring to that
+    // second is allowed for inspection, but not for overwriting live keys.
     guard !overwritesKeys, at.second == known.second else {
       let cause = missing ?? "\(directory) shows no evidence that later backups were made"
       let newest = missing == nil ? ", or leave out --at for the newest state" : ""
@@ -63,8 +63,8 @@ package struct BackupDirectory {
     return state
   }
 
-  /// Returns the last backed-up membership of each recovery epoch of `cluster`, regardless of the
-  /// time being restored.
+  /// Returns the last backed-up membership of each recovery epoch (the generation that a disaster
+  /// recovery starts) of `cluster`. The requested restore time does not affect the result.
   func newestMemberships(of cluster: ClusterID) throws -> [Membership] {
     try Reader(files).newestMemberships(of: cluster)
   }
@@ -140,8 +140,9 @@ package struct BackupDirectory {
     }
   }
 
-  /// Opens the backups. A running node backs up its log with a delay of several seconds, so for a
-  /// very recent restore time this waits for the node's next backup heartbeat.
+  /// Opens the backups. A running node backs up its log with a delay of several seconds. If the
+  /// restore time is very recent, this therefore waits until the node next writes a heartbeat to
+  /// the backup directory.
   private func open(_ cluster: BackupSelector?) async throws -> Reader {
     var reader = try Reader(files, only: cluster)
     guard let at else { return reader }

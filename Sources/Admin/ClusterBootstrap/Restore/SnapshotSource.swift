@@ -19,9 +19,9 @@ package struct SnapshotSource {
   package let size: Int
   private let monitor: any ProgressMonitor
 
-  /// Opens the file and reads its header. An unreadable or non-snapshot file throws with status
-  /// `usage`, and a corrupt header with status `failed`.
-  package init(_ path: String, monitor: any ProgressMonitor = SilentMonitor())
+  /// Opens the file and reads its header. The error has exit status `usage` if the file is
+  /// unreadable or is not a snapshot, and exit status `failed` if the header is corrupt.
+  package init(_ path: String, monitor: any ProgressMonitor = NoOpProgressMonitor())
     throws(CommandFailure)
   {
     self.monitor = monitor

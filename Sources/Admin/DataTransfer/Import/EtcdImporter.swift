@@ -14,11 +14,12 @@ package struct EtcdImporter: Sendable {
   /// All of etcd's changes up to this revision have been written.
   private var revision: UInt64 = 0
   private var replicatedChanges = 0
-  /// The number of lost lease copies at the start of the last complete reconciliation pass. If
-  /// `LeaseMirror.losses` is higher, their keys must be copied again.
+  /// The value of `LeaseMirror.losses` at the start of the last complete reconciliation pass. If
+  /// the counter has grown since, more copied leases were lost in the destination, and their keys
+  /// must be copied again.
   private var repairedLosses = 0
-  /// The number of destination keys absent from etcd at the last report, kept to avoid repeating
-  /// the same warning.
+  /// The last reported number of keys that exist in the destination but not in etcd. Used to avoid
+  /// repeating the same warning.
   private var reportedExtras = 0
 
   private var leases: LeaseMirror { writer.leases }
@@ -149,9 +150,9 @@ package struct EtcdImporter: Sendable {
 
   private mutating func reconcile(
     isVerifying: Bool, isInterruptible: Bool
-  ) async throws -> (pass: ReconciliationPass, isComplete: Bool) {
+  ) async throws -> (pass: EtcdKeyReconciler, isComplete: Bool) {
     let losses = await leases.losses
-    var pass = ReconciliationPass(
+    var pass = EtcdKeyReconciler(
       source, at: revision, to: writer, prunes: prunes, isVerifying: isVerifying, monitor: monitor)
     let isComplete = try await pass.run { [monitor] in isInterruptible && monitor.isInterrupted }
     if isComplete { repairedLosses = losses }
@@ -159,7 +160,7 @@ package struct EtcdImporter: Sendable {
   }
 
   private mutating func reportExtras(
-    of pass: ReconciliationPass, _ report: (String) throws -> Void
+    of pass: EtcdKeyReconciler, _ report: (String) throws -> Void
   ) throws {
     defer { reportedExtras = pass.extra.count }
     guard pass.extra.count > 0 else { return }
@@ -174,7 +175,7 @@ package struct EtcdImporter: Sendable {
 
   /// Throws if the pass skipped any oversized keys. This is checked only after the whole pass, so
   /// that one run reports all such keys.
-  private static func checkSizes(_ pass: ReconciliationPass) throws(CommandFailure) {
+  private static func checkSizes(_ pass: EtcdKeyReconciler) throws(CommandFailure) {
     guard pass.oversized > 0 else { return }
     throw CommandFailure(
       "the copy is incomplete: skipped \(NumberFormat.counted(pass.oversized, "key")) over the "
@@ -202,13 +203,14 @@ package struct EtcdImporter: Sendable {
     monitor.clear()
   }
 
-  /// Replicates changes until the user interrupts or a copied lease is lost. Repairing a lost lease
-  /// resets the keys to their state at `revision`, so the watch must then be reopened.
+  /// Replicates changes until the user interrupts or a copied lease is lost in the destination. The
+  /// repair after such a loss resets the destination's keys to their state at `revision`, so the
+  /// etcd watch must be reopened afterwards.
   private mutating func replicateUntilLeaseIsLost() async throws {
     var nextLeaseSync = ContinuousClock.now
     try await EtcdWatchBuffer.reading(source, after: revision) { buffer in
-      // Replicate for a minimum time before the next repair, so that frequent lease losses cannot
-      // starve replication.
+      // Keep replicating changes for a minimum time before stopping to repair lost leases, so that
+      // frequent lease losses cannot starve replication.
       let earliestRepair = ContinuousClock.now + Limits.leaseListInterval
       while !monitor.isInterrupted {
         if let batch = try await buffer.next() { try await apply(batch) }
@@ -272,8 +274,8 @@ package struct EtcdImporter: Sendable {
 
   // MARK: Verifying
 
-  /// Compares the destination with etcd and repairs it, until a pass finds no difference and loses
-  /// no lease.
+  /// Compares the destination with etcd and repairs any differences. Repeats until a pass finds no
+  /// difference and no copied lease is lost during that pass.
   /// - Parameter isFinal: whether etcd's clients are supposed to have stopped, in which case a
   ///   newer write in etcd is an error.
   private mutating func verify(isFinal: Bool, _ report: (String) throws -> Void) async throws {
@@ -308,8 +310,9 @@ package struct EtcdImporter: Sendable {
         + "cluster is healthy and that no other client writes to it, and repeat the import")
   }
 
-  /// Throws if etcd has changed since `revision`. Deletions caused by lease expiry are allowed:
-  /// stopped clients no longer renew their leases, and the copied leases will expire too.
+  /// Throws if etcd has changed since `revision`, other than by deleting the keys of expired
+  /// leases. Such deletions are expected, because stopped clients no longer renew their leases, and
+  /// the copied leases will expire too.
   private func checkNoLaterWrites() async throws {
     let newest = try await source.revision()
     let failure = CommandFailure(

@@ -2,12 +2,13 @@ internal import BinaryCodec
 internal import ClientProtocol
 internal import KeyValueClient
 
-/// Reads ahead in an etcd watch and batches its changes. etcd sends one response per revision, and
-/// one transaction per response could not keep up with concurrent writers.
+/// Reads ahead in an etcd watch and batches its changes. etcd sends one response per revision. If
+/// the import wrote each response in its own transaction, it could not keep up with etcd's
+/// concurrent writers.
 actor EtcdWatchBuffer {
   /// The key changes from one or more consecutive etcd watch responses.
   struct ChangeBatch {
-    var changes: [EtcdWatchStream.Change] = []
+    var changes: [EtcdWatchStream.KeyChangeEvent] = []
     /// With this batch, all changes up to this revision have been delivered.
     var revision: UInt64 = 0
   }

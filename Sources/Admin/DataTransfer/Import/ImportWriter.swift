@@ -8,7 +8,8 @@ internal import RaftTypes
 struct ImportWriter: Sendable {
   let client: KeyValueClient
   let leases: LeaseMirror
-  /// Whether the cluster's feature level allows preserving create revisions and versions.
+  /// Whether the destination cluster supports importing keys with their original create revisions
+  /// and versions. This depends on its feature level.
   let keepsOrigins: Bool
 
   /// Returns whether the destination's `existing` key already equals etcd's `item`, apart from its
@@ -26,7 +27,7 @@ struct ImportWriter: Sendable {
   /// puts whose lease has ended in etcd, because etcd has since deleted or overwritten those keys.
   /// - Returns: the keys that were skipped because their lease has ended.
   @discardableResult
-  func write(_ changes: [EtcdWatchStream.Change]) async throws -> [Bytes] {
+  func write(_ changes: [EtcdWatchStream.KeyChangeEvent]) async throws -> [Bytes] {
     var rest = changes.map(translate).filter { $0.sizeViolation() == nil }[...]
     var ended = try await leases.grantMissing(rest.compactMap(\.lease))
     var (skipped, failures) = ([Bytes](), 0)
@@ -61,7 +62,7 @@ struct ImportWriter: Sendable {
         + "cluster's latency with kvctl status, and repeat the import", status: .unavailable)
   }
 
-  private func translate(_ change: EtcdWatchStream.Change) -> WriteBatch.KeyWrite {
+  private func translate(_ change: EtcdWatchStream.KeyChangeEvent) -> WriteBatch.KeyWrite {
     switch change {
     case .delete(let key): WriteBatch.KeyWrite(key: key, value: nil)
     case .put(let item):
@@ -70,9 +71,9 @@ struct ImportWriter: Sendable {
     }
   }
 
-  private func origin(of item: EtcdClusterReader.KeyValuePair) -> KeyOrigin? {
+  private func origin(of item: EtcdClusterReader.KeyValuePair) -> ImportedKeyMetadata? {
     guard keepsOrigins, item.createRevision > 1, item.version > 0 else { return nil }
-    return KeyOrigin(createRevision: Revision(item.createRevision), version: item.version)
+    return ImportedKeyMetadata(createRevision: Revision(item.createRevision), version: item.version)
   }
 }
 

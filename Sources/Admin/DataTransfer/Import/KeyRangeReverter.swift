@@ -45,8 +45,8 @@ package struct KeyRangeReverter {
       if oldItem != nil { old = try await before() }
       if item != nil { new = try await current.next() }
       guard oldItem?.value != item?.value else { continue }
-      // Skip leased keys: a restored lock would never expire, and a current one would be taken from
-      // its holder.
+      // Skip keys that had or have a lease, such as locks. Restoring an old lock key would create a
+      // lock that never expires, and reverting a current one would take the lock from its holder.
       guard oldItem?.lease == nil, item?.lease == nil else {
         leased += 1
         continue
@@ -82,7 +82,8 @@ package struct KeyRangeReverter {
   private mutating func write() async throws {
     guard !batch.isEmpty else { return }
     let transaction = batch.transaction
-    // Not resent on an unknown outcome, because the comparisons would fail the second time.
+    // The transaction is not retried if its outcome is unknown. If the first attempt was applied,
+    // the retry would fail its revision comparisons.
     guard try await client.transact(transaction).result.succeeded else {
       throw CommandFailure(
         "another client is writing these keys: \(restored + deleted) keys were reverted; "

@@ -25,12 +25,12 @@ actor LeaseMirror {
   private let replacesConflicts: Bool
   private var copies: [LeaseID: MirroredLease] = [:]
   private var generations = 0
-  /// The number of lease copies that expired or were replaced. Each may have deleted keys that
-  /// still exist in the source.
+  /// The number of copied leases that expired or were replaced in the destination. Each such loss
+  /// may have deleted destination keys that still exist in the source.
   private(set) var losses = 0
 
-  /// - Parameter replacesConflicts: whether to revoke, instead of failing on, an unrelated
-  ///   destination lease that has the same ID as a source lease.
+  /// - Parameter replacesConflicts: what to do if an unrelated destination lease has the same ID as
+  ///   a source lease. If true, the destination lease is revoked; if false, the import fails.
   init(_ source: EtcdClusterReader, _ client: KeyValueClient, replacesConflicts: Bool) {
     self.source = source
     self.client = client
@@ -49,7 +49,7 @@ actor LeaseMirror {
     _ = try await ids.concurrentMap { try await self.refresh($0) }
   }
 
-  /// Grants the leases that have no copy yet.
+  /// Grants a destination lease for each of `ids` that has not been copied yet.
   /// - Returns: The leases that no longer exist in the source.
   func grantMissing(_ ids: some Sequence<LeaseID> & Sendable) async throws -> Set<LeaseID> {
     let missing = Array(Set(ids).filter { copies[$0] == nil })
@@ -62,9 +62,9 @@ actor LeaseMirror {
     let seconds = try await source.timeToLive(of: id.number).map { min($0, Limits.leaseSeconds) }
     if let copy = copies[id] {
       if copy.seconds == seconds { return true }
-      // The source lease has ended, or its ID was reused with another TTL. A TTL cannot be changed,
-      // so revoke the copy either way. Counting a reuse as a loss makes the import copy the lease's
-      // keys again.
+      // The source lease has ended, or its ID was reused with another TTL. A lease's TTL cannot be
+      // changed, so revoke the destination's lease in both cases. For a reused ID, also increment
+      // `losses`, which makes the import copy the lease's keys again.
       if seconds != nil { losses += 1 }
       try await revoke(id)
     }
@@ -117,8 +117,9 @@ actor LeaseMirror {
     guard lease.duration == .seconds(seconds) else { return false }
     for key in lease.keys.prefix(Limits.comparedLeaseKeys) {
       if try await source.item(key)?.lease == lease.id.number { return true }
-      // The source may have deleted the lease's keys since the earlier import. An imported key is
-      // still recognizable, because its create revision is far below its modification revision.
+      // The source may have deleted the lease's keys since the earlier import, so also check
+      // whether the key itself looks imported. An imported key keeps the source's create revision,
+      // which is at least `Limits.revisionGap` below its modification revision in the destination.
       if let item = try await client.get(key),
         item.modRevision.number >= item.createRevision.number + Limits.revisionGap
       {

@@ -11,7 +11,7 @@ struct WriteBatch {
     /// The new value, or nil to delete the key.
     let value: Bytes?
     var lease: LeaseID?
-    var origin: KeyOrigin?
+    var origin: ImportedKeyMetadata?
     /// The required modification revision: 0 if the key must not exist, or nil for an unconditional
     /// write.
     var expectedRevision: Revision?

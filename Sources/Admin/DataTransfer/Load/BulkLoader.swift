@@ -15,7 +15,7 @@ package struct BulkLoader: ~Copyable {
   }
 
   private let client: KeyValueClient
-  private var source: RecordSource
+  private var source: InputRecordStream
   private let inFlight: Int
   private let cluster: ClusterID
   private let statePath: String?
@@ -26,11 +26,13 @@ package struct BulkLoader: ~Copyable {
   private var bytes: UInt64 = 0
   private let skipped: Int
 
-  /// Skips the records that `state` marks as acknowledged.
+  /// Creates a loader. It skips the records that an earlier load already wrote according to the
+  /// checkpoint `state`.
   package init(
-    _ client: KeyValueClient, _ source: consuming RecordSource, inFlight: Int, cluster: ClusterID,
+    _ client: KeyValueClient, _ source: consuming InputRecordStream, inFlight: Int,
+    cluster: ClusterID,
     statePath: String?, resuming state: LoadCheckpoint?,
-    monitor: any ProgressMonitor = SilentMonitor()
+    monitor: any ProgressMonitor = NoOpProgressMonitor()
   ) throws(CommandFailure) {
     if let state {
       guard state.cluster == cluster else {

@@ -31,8 +31,8 @@ struct CSVRow {
     guard isInQuotes ? try readQuoted(&rest) : try readCell(&rest) else {
       return try continueCell(end)
     }
-    // The remainder starts with a separator, and each separator is followed by a possibly empty
-    // cell.
+    // At the start of each iteration, `rest` begins with a separator. Drop it and parse the cell
+    // that follows, which may be empty.
     while !rest.isEmpty {
       rest = rest.dropFirst()
       guard try readCell(&rest) else { return try continueCell(end) }

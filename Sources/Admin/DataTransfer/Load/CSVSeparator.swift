@@ -36,8 +36,8 @@ package struct CSVSeparator: Equatable, Sendable {
       ? CSVSeparator(byte: named) : nil
   }
 
-  /// Returns the separators that split each of the first rows into the same number of cells, at
-  /// least two.
+  /// Returns the common separators that fit the input. A separator fits if it splits all rows in
+  /// `start` into the same number of cells, and that number is at least two.
   ///
   /// - Parameter start: A prefix of the input, which may end mid-row.
   static func candidates(_ start: Bytes) -> [CSVSeparator] {

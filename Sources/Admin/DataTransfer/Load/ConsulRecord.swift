@@ -1,8 +1,8 @@
 internal import BinaryCodec
 internal import JSONText
 
-/// One object of `consul kv export`, or of Consul's `GET /v1/kv/?recurse`, which capitalizes the
-/// field names. Its value is in base64.
+/// One JSON object from `consul kv export` or from Consul's `GET /v1/kv/?recurse`. The HTTP API
+/// capitalizes the field names. In both formats, the value is base64-encoded.
 struct ConsulRecord {
   let key: Bytes
   let value: Bytes

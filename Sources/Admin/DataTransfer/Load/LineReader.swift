@@ -10,7 +10,7 @@ struct LineReader: ~Copyable {
   private static let lineFeed = UInt8(ascii: "\n")
   private static let carriageReturn = UInt8(ascii: "\r")
 
-  private var input: TextInput
+  private var input: TextFileReader
   private var buffer: Bytes = []
   private var isAtEnd = false
   /// Whether lines end in a bare CR, as on classic Mac OS. Nil until the first line ending is
@@ -23,7 +23,7 @@ struct LineReader: ~Copyable {
   /// The ending of the line that `next` last returned.
   private(set) var end = LineEnding.none
 
-  init(_ input: consuming TextInput) { self.input = input }
+  init(_ input: consuming TextFileReader) { self.input = input }
 
   var name: String { input.name }
   var size: Int? { input.size }

@@ -20,7 +20,7 @@ package struct LoadCheckpoint: Equatable {
   /// opened.
   package static func read(_ path: String) throws(CommandFailure) -> LoadCheckpoint? {
     guard try Paths.exists(path) else { return nil }
-    let text = try InputFile(path, monitor: SilentMonitor()).readAll(limit: 4096)
+    let text = try InputFile(path, monitor: NoOpProgressMonitor()).readAll(limit: 4096)
     guard let state = parse(text) else {
       throw CommandFailure(
         "\(path) is not a state file of kvctl load; specify a different file, or delete it")

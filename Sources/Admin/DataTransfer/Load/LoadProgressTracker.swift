@@ -8,7 +8,8 @@ internal import BinaryCodec
 struct LoadProgressTracker {
   /// All records before this position are acknowledged.
   private(set) var prefix: InputPosition
-  /// The end positions of acknowledged records after the first gap, by record number.
+  /// The records that were acknowledged while an earlier record is still unacknowledged. Maps each
+  /// record's number to its end position in the input.
   private var outOfOrder: [Int: InputPosition] = [:]
   private var inFlightKeys: Set<Bytes> = []
   /// The total size of the keys and values in flight.

@@ -5,8 +5,9 @@ package enum RecordFormat: String, CaseIterable, Sendable {
   case ndjson
   case consul
 
-  /// Infers the format from the file extension, or returns nil. Even `.tsv` and `.txt` give nil,
-  /// because spreadsheets write such files with CSV quoting, so the content must decide.
+  /// Infers the format from the file extension, or returns nil. It returns nil even for `.tsv` and
+  /// `.txt`: spreadsheets write such files with CSV quoting, so the format must be detected from
+  /// the content.
   init?(fileName: String) {
     let name = fileName.lowercased()
     if [".ndjson", ".jsonl", ".json"].contains(where: name.hasSuffix) {

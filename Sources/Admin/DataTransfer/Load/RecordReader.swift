@@ -10,7 +10,7 @@ protocol RecordReader {
     _ line: Bytes, end: LineReader.LineEnding
   ) throws(RecordParseError) -> (key: Bytes, value: Bytes)?
 
-  /// The number of lines read so far of an unfinished record.
+  /// The number of lines read so far that belong to a record that has not ended yet.
   var openLines: Int { get }
 
   /// A warning for the user about the records read so far.

@@ -20,8 +20,8 @@ struct TSVReader: RecordReader {
   let openLines = 0
   private let confidence: FormatConfidence
   private var skipsHeader: Bool
-  /// Whether an unclosed quote suggests a multiline CSV cell. Set only if the input can be read
-  /// again as CSV.
+  /// Whether to treat an unclosed quotation mark as a sign that the input is CSV with a multiline
+  /// cell. True only if the input can be rewound and parsed again as CSV.
   private let allowsMultilineCells: Bool
 
   init(_ confidence: FormatConfidence, hasHeader: Bool = false, allowsMultilineCells: Bool = false)
@@ -71,8 +71,8 @@ struct TSVReader: RecordReader {
     return isTable ? "; for CSV input, use --format csv" : ""
   }
 
-  /// Whether the line looks CSV-quoted: the key is quoted, or the value is quoted and would need
-  /// quoting.
+  /// Returns whether the line appears to use CSV quoting. It does if the key is quoted, or if the
+  /// value is quoted and contains a character that CSV writers put in quotes.
   private func looksLikeCSV(key: Bytes, value: Bytes, end: LineReader.LineEnding) -> Bool {
     if Self.isQuotedCell(key) { return true }
     guard value.first == Self.quote else { return false }
@@ -80,7 +80,8 @@ struct TSVReader: RecordReader {
       return allowsMultilineCells && value.dropFirst().indexOfByte(of: Self.quote) == nil
     }
     let content = value.dropFirst().dropLast()
-    // Excel also quotes cells that contain a comma, and it ends lines with CRLF.
+    // Excel also quotes cells that contain a comma. A comma therefore counts too, but only if the
+    // line ends with CRLF, as Excel's lines do.
     return content.indexOfByte(of: Self.quote) != nil || content.indexOfByte(of: Self.tab) != nil
       || end == .crlf && content.indexOfByte(of: UInt8(ascii: ",")) != nil
   }

@@ -54,7 +54,7 @@ struct CACommand: AsyncParsableCommand {
 
     func run() throws {
       let ca = try CARotation(
-        in: dataDirectory.memberDirectory, monitor: SilentMonitor(), dialer: Dialer()
+        in: dataDirectory.memberDirectory, monitor: NoOpProgressMonitor(), dialer: Dialer()
       )
       .current()
       guard file != "-" else {
@@ -105,7 +105,7 @@ struct CACommand: AsyncParsableCommand {
 
     func run() async throws {
       let rotation = try CARotation(
-        in: dataDirectory.memberDirectory, monitor: TerminalMonitor(), dialer: Dialer())
+        in: dataDirectory.memberDirectory, monitor: TerminalProgressMonitor(), dialer: Dialer())
       let finishCommand = "kvctl ca rotate --finish" + dataDirectory.option
       if finish { return try await complete(rotation) }
       guard compromised else {

@@ -17,9 +17,11 @@ struct ContextCommand: ParsableCommand {
 
     func run() throws {
       var table = Table([("CURRENT", .left), ("NAME", .left), ("ENDPOINTS", .left)])
-      for name in ClusterContext.names {
-        let urls = (try? ClusterContext(named: name).urls) ?? []
-        table.add([name == ClusterContext.current ? "*" : "", name, urls.joined(separator: ",")])
+      for name in SavedClusterContext.names {
+        let urls = (try? SavedClusterContext(named: name).urls) ?? []
+        table.add([
+          name == SavedClusterContext.current ? "*" : "", name, urls.joined(separator: ","),
+        ])
       }
       try Printer.print(table.lines)
     }
@@ -35,7 +37,7 @@ struct ContextCommand: ParsableCommand {
 
     @Argument(help: "Context name.") var name: String
 
-    func run() throws { try ClusterContext.use(ClusterContext(named: name).name) }
+    func run() throws { try SavedClusterContext.use(SavedClusterContext(named: name).name) }
   }
 
   struct Unset: ParsableCommand {
@@ -46,7 +48,7 @@ struct ContextCommand: ParsableCommand {
           kvctl context unset
         """)
 
-    func run() throws { try ClusterContext.use(nil) }
+    func run() throws { try SavedClusterContext.use(nil) }
   }
 
   struct Remove: ParsableCommand {
@@ -59,6 +61,6 @@ struct ContextCommand: ParsableCommand {
 
     @Argument(help: "Context name.") var name: String
 
-    func run() throws { try ClusterContext(named: name).remove() }
+    func run() throws { try SavedClusterContext(named: name).remove() }
   }
 }

@@ -12,7 +12,7 @@ enum CredentialResolver {
     _ user: String?, _ endpoints: [Endpoint]
   ) throws(CommandFailure) -> ClientCredentials? {
     guard let text = user ?? Environment.current["QUOIN_USER"] else {
-      return LoginFile.token(for: endpoints).map { .token($0) }
+      return LoginTokenFile.token(for: endpoints).map { .token($0) }
     }
     let (name, password) = try nameAndPassword(text)
     return .password(user: name, password: password)
@@ -24,8 +24,8 @@ enum CredentialResolver {
     return (String(text[..<colon]), String(text[text.index(after: colon)...]))
   }
 
-  /// Reloads the credentials if that needs no prompt, to pick up a new `kvctl login` or a changed
-  /// password file.
+  /// Reloads the credentials, to pick up a new `kvctl login` or a changed password file. Returns
+  /// nil if that would require prompting the user.
   static func reloaded(_ user: String?, _ endpoints: [Endpoint]) -> ClientCredentials? {
     let isNamed = (user ?? Environment.current["QUOIN_USER"]) != nil
     let hasFile = Environment.current["QUOIN_PASSWORD_FILE"].map(InputFile.canBeReread) ?? false

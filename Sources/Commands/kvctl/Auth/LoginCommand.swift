@@ -37,7 +37,8 @@ struct LoginCommand: AsyncParsableCommand {
   private var addressIndex: Int? {
     if let index = words.firstIndex(where: { $0.contains("://") }) { return index }
     if let index = words.firstIndex(where: Self.isAddress) { return index }
-    // A bare name is treated as a user name, unless the other arguments show that it is a host.
+    // The first argument could be a user name or a host name. Treat it as a host only if a
+    // fingerprint was given, or if it contains a dot and another argument follows.
     let isHost = fingerprint != nil || words.count > 1 && words[0].contains(".")
     return isHost ? words.indices.first : nil
   }
@@ -89,26 +90,26 @@ struct LoginCommand: AsyncParsableCommand {
       toward: usable, deadline: connection.timeout.duration, dialer: dialer)
     configuration.credentials = .password(user: name, password: password)
     let token = try await KeyValueClient(configuration).signIn(user: name, password: password)
-    try LoginFile.save(token, for: endpoints)
+    try LoginTokenFile.save(token, for: endpoints)
     guard let context else { return }
     try context.save()
     Terminal.write("logged in as \(name); the current context is \(context.name)\n", to: .error)
   }
 
-  private func newContext() async throws -> ClusterContext? {
+  private func newContext() async throws -> SavedClusterContext? {
     guard let endpoints = try ConnectionOptions.parseEndpoints(url), let first = endpoints.first
     else {
       return nil
     }
     let name = connection.access.context ?? first.host
-    var trust = ClusterContext.TrustAnchor.system
+    var trust = SavedClusterContext.TrustAnchor.system
     if let file = connection.access.authorityFile {
-      trust = .custom(try TextInput.contents(of: file))
+      trust = .custom(try TextFileReader.contents(of: file))
     } else if first.isSecure {
-      trust = try await ClusterContext.TrustAnchor(
+      trust = try await SavedClusterContext.TrustAnchor(
         at: first, fingerprint: fingerprint, confirm: confirm)
     }
-    return try ClusterContext(name: name, endpoints: endpoints, trust: trust)
+    return try SavedClusterContext(name: name, endpoints: endpoints, trust: trust)
   }
 
   private func confirm(_ fingerprint: String) throws {
@@ -137,10 +138,10 @@ struct LogoutCommand: AsyncParsableCommand {
   @OptionGroup var connection: ConnectionOptions
 
   func run() async throws {
-    try LoginFile.save(
+    try LoginTokenFile.save(
       nil, for: try connection.access.resolveEndpoints(connection.endpoints, dialer: Dialer()))
     guard let context = try connection.access.savedContext(explicitEndpoints: connection.endpoints),
-      context.name == ClusterContext.current
+      context.name == SavedClusterContext.current
     else { return }
     Terminal.write(
       "logged out; the current context is still \(context.name); to deselect it, run kvctl "

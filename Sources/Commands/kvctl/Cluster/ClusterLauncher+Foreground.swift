@@ -5,7 +5,7 @@ internal import NodeConfig
 
 extension ClusterLauncher {
   init(_ cluster: LocalCluster, kvnode: String, dialer: Dialer) {
-    self.init(cluster, kvnode: kvnode, monitor: TerminalMonitor(), dialer: dialer)
+    self.init(cluster, kvnode: kvnode, monitor: TerminalProgressMonitor(), dialer: dialer)
   }
 
   /// Starts the nodes, and enables TLS on the dialer if the nodes are configured for it.

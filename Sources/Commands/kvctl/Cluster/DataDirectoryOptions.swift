@@ -9,8 +9,9 @@ struct DataDirectoryOptions: ParsableArguments {
 
   static let defaultData = "quoin-data"
 
-  /// The directory for commands that act on a member. Falls back to the installed node's if the
-  /// default directory does not exist.
+  /// The data directory for commands that act on one member. If `--data` has its default value and
+  /// that directory does not exist, this falls back to the data directory of the node installed on
+  /// this machine.
   var memberDirectory: String {
     guard data == Self.defaultData, FileKind.of(data) == .missing else { return data }
     return InstalledNode.directory ?? data

@@ -76,7 +76,7 @@ struct BenchCommand: AsyncParsableCommand {
     _ = try await connection.client(dialer: dialer).status()
     var plan = BenchmarkPlan(
       endpoints: endpoints, timeout: connection.timeout.duration, encryption: dialer.transport,
-      monitor: TerminalMonitor())
+      monitor: TerminalProgressMonitor())
     plan.authorization = dialer.credentials.current?.authorization
     plan.length = count.map { .requests($0) } ?? .time(.seconds(seconds ?? 10))
     (plan.work, plan.rate, plan.dropsLateRequests) = (kind, rate, drop)

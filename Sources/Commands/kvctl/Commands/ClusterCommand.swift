@@ -30,7 +30,7 @@ struct ClusterCommand: AsyncParsableCommand {
     var directory: String
 
     func run() throws {
-      let secret = ClusterSecret(directory)
+      let secret = ClusterSecretDirectory(directory)
       let state = try secret.create() ? "created" : "kept"
       try Printer.print("\(state) the secret; the root password is in \(secret.passwordFile)")
     }

@@ -40,7 +40,7 @@ struct ClusterSecureCommand: AsyncParsableCommand {
         status: .usage)
     }
     let finalModes = TLSModes(clients: keepPlainClients ? .both : .on, members: .on)
-    let rollout = TLSRollout(nodes, monitor: TerminalMonitor(), dialer: dialer)
+    let rollout = TLSRollout(nodes, monitor: TerminalProgressMonitor(), dialer: dialer)
     let members: [MembershipResponse.Member]
     do { members = try await self.members(nodes, dialer: dialer) } catch let error as ClientError
       where error.code == .unauthenticated && !finish && !dialer.isEncrypted

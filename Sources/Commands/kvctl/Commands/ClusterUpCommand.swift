@@ -60,8 +60,8 @@ struct ClusterUpCommand: AsyncParsableCommand {
     let directory = try Paths.absolute(dataDirectory.data)
     if fresh {
       _ = try await ClusterShutdown(of: LocalCluster.dataDirectories(directory)).finish()
-      // Check the addresses before deleting, so that the old data survives if the new cluster
-      // cannot start.
+      // Check that the new cluster's ports are available before deleting the old cluster's
+      // directory, so that the old data survives if the new cluster cannot start.
       try await PortAvailabilityCheck.beforeCreation(layout.files, dialer: dialer)
       try DirectoryRemoval.remove(directory)
     }

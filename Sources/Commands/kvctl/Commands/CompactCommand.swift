@@ -46,8 +46,8 @@ struct CompactCommand: AsyncParsableCommand {
         ? #"{"oldest":\#(oldest.number)}"# : "history begins at revision \(oldest.number)")
   }
 
-  /// Returns the oldest retained revision, which is later than requested if the history was already
-  /// shorter.
+  /// Compacts the history to the last `count` revisions and returns the oldest revision that
+  /// remains. That revision is newer than requested if the history was already shorter.
   private static func compact(
     _ client: KeyValueClient, keeping count: UInt64
   ) async throws(ClientError) -> Revision {

@@ -29,9 +29,10 @@ struct ExportCommand: AsyncParsableCommand {
       range: try bounds.range(prefix: prefix) ?? .all,
       revision: try await read.wantedRevision(client))
     var printer = Printer()
-    let monitor = TerminalMonitor()
+    let monitor = TerminalProgressMonitor()
     defer { monitor.clear() }
-    // On a terminal, the records themselves show the progress.
+    // Show no progress indicator if the records are printed to a terminal, where the user already
+    // sees them arrive.
     let showsProgress = !Terminal.Stream.output.isTerminal
     var count = 0
     let leased = try await KeyExporter.run(

@@ -44,7 +44,8 @@ struct HistoryCommand: AsyncParsableCommand {
         status: .negative)
     }
     while true {
-      // A cluster that has not been upgraded records no revision timestamps.
+      // Ignore a failed timestamp lookup, because a cluster that has not been upgraded does not
+      // record the times of revisions.
       let time = try? await client.moment(of: version.modRevision).time
       versions.append((version, time))
       guard versions.count < limit, version.modRevision > version.createRevision,

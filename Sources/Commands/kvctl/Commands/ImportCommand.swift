@@ -87,9 +87,9 @@ struct ImportCommand: AsyncParsableCommand {
     var source = endpoint
     if etcdCacert != nil || etcdCert != nil { source.isSecure = true }
     let encryption = ClientEncryption(
-      authority: try etcdCacert.map(TextInput.contents),
-      certificate: try etcdCert.map(TextInput.contents),
-      key: try etcdKey.map(TextInput.contents))
+      authority: try etcdCacert.map(TextFileReader.contents),
+      certificate: try etcdCert.map(TextFileReader.contents),
+      key: try etcdKey.map(TextFileReader.contents))
     let login = try etcdUser.map { text in
       // Do not read the etcd password from $QUOIN_PASSWORD_FILE, which holds the password for the
       // destination Quoin cluster.
@@ -101,7 +101,7 @@ struct ImportCommand: AsyncParsableCommand {
     }
     var importer = try await EtcdImporter(
       from: source, encryption: encryption, login: login, to: client, prunes: prune,
-      monitor: TerminalMonitor())
+      monitor: TerminalProgressMonitor())
     InterruptSignal.watch()
     try await importer.run(following: follow) { line in
       try Printer.print(line)

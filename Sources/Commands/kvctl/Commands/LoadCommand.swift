@@ -59,7 +59,7 @@ struct LoadCommand: AsyncParsableCommand {
     help: ArgumentHelp(
       "Comma-separated client endpoints. Default: see kvctl get --help.", valueName: "host:port,…"))
   var endpoints: String?
-  @OptionGroup var access: AccessOptions
+  @OptionGroup var access: TLSAndAuthOptions
   @Option(help: ArgumentHelp("Timeout for each record, including retries.", valueName: "time"))
   var timeout = DurationArgument(.seconds(60))
   @OptionGroup var output: OutputOptions
@@ -85,8 +85,8 @@ struct LoadCommand: AsyncParsableCommand {
     let resuming: LoadCheckpoint? = try state.flatMap { path throws(CommandFailure) in
       try LoadCheckpoint.read(path)
     }
-    var source = RecordSource(
-      try TextInput(file, encoding: encoding),
+    var source = InputRecordStream(
+      try TextFileReader(file, encoding: encoding),
       RecordParsingOptions(
         format: format, separator: separator, hasHeader: header, expectsJSON: expectsJSON))
     InterruptSignal.watch()
@@ -100,7 +100,7 @@ struct LoadCommand: AsyncParsableCommand {
     let start = ContinuousClock.now
     var loader = try BulkLoader(
       client, source, inFlight: inFlight, cluster: try await client.status().cluster,
-      statePath: state, resuming: resuming, monitor: TerminalMonitor())
+      statePath: state, resuming: resuming, monitor: TerminalProgressMonitor())
     let result = try await loader.run()
     try print(result, seconds: (ContinuousClock.now - start) / .seconds(1))
   }

@@ -31,7 +31,7 @@ struct LockCommand: AsyncParsableCommand {
   @OptionGroup var holding: LockOptions
   @Option(help: "Number of concurrent holders (a semaphore). All clients must use the same number.")
   var slots = 1
-  @OptionGroup var stop: CommandStopOptions
+  @OptionGroup var stop: ChildTerminationOptions
   @OptionGroup var connection: ConnectionOptions
   @Argument(parsing: .postTerminator, help: "Command to run, after --.")
   var command: [String] = []
@@ -68,7 +68,7 @@ struct ElectCommand: AsyncParsableCommand {
   @Argument(help: "Value to publish as leader, such as this host's address.")
   var value: String
   @OptionGroup var holding: LockOptions
-  @OptionGroup var stop: CommandStopOptions
+  @OptionGroup var stop: ChildTerminationOptions
   @OptionGroup var connection: ConnectionOptions
   @Argument(parsing: .postTerminator, help: "Command to run, after --.")
   var command: [String] = []
@@ -99,6 +99,7 @@ struct LockOptions: ParsableArguments {
     guard ttl.duration >= .seconds(1) else { throw ValidationError("--ttl must be at least 1s.") }
   }
 
-  /// The time to wait for the lock. One year represents no limit.
+  /// The maximum time to wait for the lock. Without `--wait`, it is one year, which is effectively
+  /// unlimited.
   var timeout: Duration { wait?.duration ?? .seconds(365 * 86_400) }
 }

@@ -102,8 +102,8 @@ struct MemberCommand: AsyncParsableCommand {
       var configuration = try connection.configuration(dialer: Dialer())
       let remaining = try await KeyValueClient(configuration).removeMember(NodeID(id.number))
         .members
-      // Poll the remaining members first. The removed node may be the only configured endpoint, and
-      // it may never see its removal commit.
+      // Put the remaining members first in the list of endpoints to poll. The removed node may be
+      // the only configured endpoint, and it may never learn that its removal was committed.
       let isSecure = configuration.endpoints.contains(where: \.isSecure)
       let others = remaining.filter { $0.id.number != id.number }.compactMap { member in
         var endpoint = Endpoint(member.clientAddress)

@@ -25,11 +25,11 @@ struct MemberTrimCommand: AsyncParsableCommand {
   func run() async throws {
     let dialer = Dialer()
     if let secret {
-      try dialer.encrypt(ClientCertificates(rootOf: ClusterSecret(secret).loadCA()))
+      try dialer.encrypt(ClientCertificates(rootOf: ClusterSecretDirectory(secret).loadCA()))
     }
     InterruptSignal.watch()
     try await MembershipPlan.trim(above: NodeID(last.number))
-      .run(connection.configuration(dialer: dialer), monitor: TerminalMonitor()) {
+      .run(connection.configuration(dialer: dialer), monitor: TerminalProgressMonitor()) {
         try Printer.print($0)
       }
     try Printer.print("no member has an ID above \(last.number)")

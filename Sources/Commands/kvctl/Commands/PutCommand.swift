@@ -6,7 +6,7 @@ internal import JSONText
 internal import KeyValueClient
 
 /// The source of a value: an argument, standard input or a file.
-struct ValueOptions: ParsableArguments {
+struct ValueSourceOptions: ParsableArguments {
   @Argument(help: "Value, stored verbatim, or - to read standard input.")
   var value: String?
 
@@ -51,7 +51,7 @@ struct PutCommand: AsyncParsableCommand {
 
   @Argument(help: "Key (accepts escapes such as \\xHH).")
   var key: KeyArgument
-  @OptionGroup var value: ValueOptions
+  @OptionGroup var value: ValueSourceOptions
   @Option(help: "Delete the key after this time unless it is written again: 30s, 5m, 1h.")
   var ttl: DurationArgument?
   @Option(help: "Attach the key to the lease with this ID.")
@@ -92,7 +92,7 @@ struct CasCommand: AsyncParsableCommand {
 
   @Argument(help: "Key (accepts escapes such as \\xHH).")
   var key: KeyArgument
-  @OptionGroup var value: ValueOptions
+  @OptionGroup var value: ValueSourceOptions
   @Option(help: "Require this modification revision, as shown by get -o json.")
   var revision: UInt64?
   @Flag(help: "Require that the key does not exist.")

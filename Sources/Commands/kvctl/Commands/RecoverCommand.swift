@@ -26,7 +26,7 @@ struct RecoverCommand: ParsableCommand {
     var directories: [String]
 
     func warnIfSuperseded() {
-      for warning in directories.compactMap(EpochDismissal.warningBeforeRecovery) {
+      for warning in directories.compactMap(RecoveryEpochDismissal.warningBeforeRecovery) {
         Terminal.printError(warning)
       }
     }
@@ -56,7 +56,7 @@ struct RecoverCommand: ParsableCommand {
     func run() throws {
       for directory in subject.directories { try OfflineNodeOperations.checkIsIdle(directory) }
       let plan = try RecoveryPlan(subject.directories.map(SurvivingReplica.init(reading:)))
-      let state = try ReplayedState(plan)
+      let state = try RecoveredStoreState(plan)
       subject.warnIfSuperseded()
       try Printer.print(as: output.format, json: plan.document(state), plan.lines(state))
     }
@@ -94,24 +94,26 @@ struct RecoverCommand: ParsableCommand {
       let kept = try NodeIDListParser.parse(keepNode, option: "--keep-node")
       let locks = try subject.directories.map(OfflineNodeOperations.lock)
       defer { withExtendedLifetime(locks) {} }
-      let states = try subject.directories.map(StagedRecovery.DataDirectoryState.init(reading:))
+      let states = try subject.directories.map(
+        RecoveryResumePlanner.DataDirectoryState.init(reading:))
       var printer = Printer()
-      switch try StagedRecovery.decide(states) {
+      switch try RecoveryResumePlanner.decide(states) {
       case .finish(let directories):
         try directories.forEach(RecoveryExecutor.finish)
         try printer.line("completed an interrupted recovery in \(directories.count) directories")
       case .restart:
         let plan = try RecoveryPlan(subject.directories.map(SurvivingReplica.init(reading:)))
-        let state = try ReplayedState(plan)
+        let state = try RecoveredStoreState(plan)
         let executor = try RecoveryExecutor(plan, state, keeping: kept)
         for line in plan.lines(state, withNext: false) { try printer.line(line) }
         try printer.flush()
         subject.warnIfSuperseded()
         try checkRecoveryIsNeeded(plan)
         if !yes { try Terminal.confirm(epoch: plan.nextCluster.epoch) }
-        // Probe after the prompt, because a member may start while the prompt is open.
+        // Check that the members are stopped only after the confirmation prompt, because a member
+        // may start while the prompt is waiting.
         try await plan.requireStoppedMembers(
-          ignoresRunning: ignoreRunning, monitor: TerminalMonitor(), dialer: Dialer())
+          ignoresRunning: ignoreRunning, monitor: TerminalProgressMonitor(), dialer: Dialer())
         try executor.run()
         let voters = executor.survivors.map { "\($0.node.number)" }.joined(separator: ", ")
         try printer.line("created recovery epoch \(plan.nextCluster.epoch) with voters \(voters)")
@@ -138,7 +140,8 @@ struct RecoverCommand: ParsableCommand {
 }
 
 extension Terminal {
-  /// Prompts the operator to confirm starting a new recovery epoch, and throws if they do not.
+  /// Asks the operator to confirm the start of a new recovery epoch (the cluster's generation after
+  /// a disaster recovery). Throws if the operator does not confirm.
   static func confirm(epoch: UInt64, _ prompt: String? = nil) throws(CommandFailure) {
     guard isInteractive else {
       throw CommandFailure(

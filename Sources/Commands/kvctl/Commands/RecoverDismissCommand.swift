@@ -32,8 +32,8 @@ struct RecoverDismissCommand: AsyncParsableCommand {
 
   func run() async throws {
     let dialer = Dialer()
-    let dismissal = EpochDismissal(epoch: epoch, id: id)
-    let outcome: EpochDismissal.MemberResults
+    let dismissal = RecoveryEpochDismissal(epoch: epoch, id: id)
+    let outcome: RecoveryEpochDismissal.PerMemberOutcomes
     if data.isEmpty {
       outcome = try await dismissal.run(
         at: connection.resolved(dialer: dialer), timeout: connection.timeout.duration,

@@ -90,7 +90,8 @@ struct RestoreCommand: AsyncParsableCommand {
   {
     let state = try await completeState()
     let target = try StagedSnapshotFile(
-      destination, holding: state.store.view(), state.descriptor, monitor: TerminalMonitor())
+      destination, holding: state.store.view(), state.descriptor, monitor: TerminalProgressMonitor()
+    )
     return (target, summary(of: state.store))
   }
 
@@ -100,8 +101,10 @@ struct RestoreCommand: AsyncParsableCommand {
   }
 
   private func completeState() async throws -> BackupDirectory.State {
-    try await BackupDirectory(directory, at: at?.time, cluster: cluster, monitor: TerminalMonitor())
-      .state(overwritesKeys: prefix != nil)
+    try await BackupDirectory(
+      directory, at: at?.time, cluster: cluster, monitor: TerminalProgressMonitor()
+    )
+    .state(overwritesKeys: prefix != nil)
   }
 
   private func restoreKeys(_ range: KeyRange, from store: Store, dialer: Dialer) async throws

@@ -145,7 +145,7 @@ struct SetupCommand: AsyncParsableCommand {
       guard let host else {
         throw CommandFailure("a new cluster needs --host, this machine's address", status: .usage)
       }
-      let lines = try await SetupTransaction.run(monitor: TerminalMonitor()) {
+      let lines = try await NodeSetupUndoLog.run(monitor: TerminalProgressMonitor()) {
         try await create(on: host, $0, dialer: dialer)
       }
       return try Printer.print(lines)
@@ -159,7 +159,7 @@ struct SetupCommand: AsyncParsableCommand {
     let own = if let host { host } else { try await AdvertisedAddress.toward(member) }
     let targetRole: MemberTargetRole = learner ? .learner : .voter
     InterruptSignal.watch(includingHangup: true)
-    let joined = try await SetupTransaction.run(monitor: TerminalMonitor()) { transaction in
+    let joined = try await NodeSetupUndoLog.run(monitor: TerminalProgressMonitor()) { transaction in
       if reset {
         try await self.setup(on: own, transaction, dialer: dialer).reset(
           toJoin: member, with: token)
@@ -179,7 +179,7 @@ struct SetupCommand: AsyncParsableCommand {
     }
   }
 
-  private func setup(on host: String, _ transaction: SetupTransaction, dialer: Dialer) async throws
+  private func setup(on host: String, _ transaction: NodeSetupUndoLog, dialer: Dialer) async throws
     -> MachineSetup
   {
     var options = MachineSetup.Options()
@@ -191,13 +191,13 @@ struct SetupCommand: AsyncParsableCommand {
     if !unit.isEmpty { options.guardProgram = try ProgramLocator.find("vipguard") }
     return try await MachineSetup(
       client: HostPort(host: host, port: clientPort), peer: HostPort(host: host, port: peerPort),
-      options, in: transaction, monitor: TerminalMonitor(), dialer: dialer)
+      options, in: transaction, monitor: TerminalProgressMonitor(), dialer: dialer)
   }
 
   /// Creates or restores a cluster with this machine as node 1, or updates an existing node's
   /// settings.
   /// - Returns: The lines to print.
-  private func create(on host: String, _ transaction: SetupTransaction, dialer: Dialer) async throws
+  private func create(on host: String, _ transaction: NodeSetupUndoLog, dialer: Dialer) async throws
     -> [String]
   {
     let setup = try await setup(on: host, transaction, dialer: dialer)
@@ -246,20 +246,20 @@ struct SetupCommand: AsyncParsableCommand {
   private func makeRestorer(on host: String, dialer: Dialer) async throws -> SnapshotRestorer? {
     guard let restore else { return nil }
     let source = try await BackedUpState(
-      from: restore, at: at?.time, cluster: cluster, monitor: TerminalMonitor())
+      from: restore, at: at?.time, cluster: cluster, monitor: TerminalProgressMonitor())
     let advice =
       "restoring beside a running member would split the cluster: stop the old nodes, or pass "
       + "--ignore-running if this is a drill or that is not a member"
     try await MemberLivenessSurvey(probing: source.knownMembers, dialer: dialer).requireStopped(
       in: { $0.number == source.descriptor.cluster.number }, advice: ignoreRunning ? nil : advice,
-      monitor: TerminalMonitor())
+      monitor: TerminalProgressMonitor())
     return try SnapshotRestorer(
       source, peer: Endpoint(host: host, port: peerPort),
       client: Endpoint(host: host, port: clientPort))
   }
 
   private static func loadCA(in file: String) throws -> CertificateAuthority {
-    let text = try TextInput.contents(of: file)
+    let text = try TextFileReader.contents(of: file)
     do {
       let ca = try CertificateAuthority(certificate: text, key: text)
       try ca.checkCanIssue(at: Date())

@@ -43,7 +43,7 @@ struct SiteCommand: AsyncParsableCommand {
       }
       InterruptSignal.watch()
       try await MembershipPlan.voters(nodes)
-        .run(connection.configuration(dialer: Dialer()), monitor: TerminalMonitor()) {
+        .run(connection.configuration(dialer: Dialer()), monitor: TerminalProgressMonitor()) {
           try Printer.print($0)
         }
       try Printer.print("the voters are " + nodes.map { "\($0)" }.joined(separator: ", "))

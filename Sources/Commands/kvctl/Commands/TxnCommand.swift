@@ -20,7 +20,7 @@ struct TxnCommand: AsyncParsableCommand {
   @OptionGroup var connection: ConnectionOptions
 
   func run() async throws {
-    var input = try TextInput(file)
+    var input = try TextFileReader(file)
     let document = try input.readAll(limit: Limits.inputBytes)
     let response = try await connection.client(dialer: Dialer()).transact(document: document)
     try Printer.print(as: .json, json: response.document, [])

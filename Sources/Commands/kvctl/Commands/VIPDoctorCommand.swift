@@ -28,7 +28,7 @@ struct VIPDoctorCommand: AsyncParsableCommand {
 
   func run() async throws {
     let address = try await VIPObserveCommand.resolve(address, by: connection, dialer: Dialer())
-    let report = HostReport(for: address, on: interface)
+    let report = HostVIPDiagnostics(for: address, on: interface)
     try Printer.print(as: output.format, json: report.json, report.lines)
     guard report.tier != .none else {
       throw CommandFailure(

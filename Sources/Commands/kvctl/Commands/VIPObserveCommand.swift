@@ -39,11 +39,11 @@ struct VIPObserveCommand: AsyncParsableCommand {
   func run() async throws {
     let address = try await Self.resolve(address, by: connection, dialer: Dialer())
     InterruptSignal.watch()
-    var observer = try AddressObserver(address, on: interface)
+    var observer = try IPAddressHolderProber(address, on: interface)
     var printer = Printer()
     let start = BootClock.now()
     let end = seconds.map { start + .seconds($0) } ?? .distantFuture
-    try observer.run(until: end, TerminalMonitor()) { observation in
+    try observer.run(until: end, TerminalProgressMonitor()) { observation in
       switch output.format {
       case .json: try printer.line(observation.json)
       case .simple, .table: try printer.line(observation.line(since: start))

@@ -16,7 +16,7 @@ struct WalCommand: ParsableCommand {
     var directory: String
 
     /// Passes every inspected record to `visit`. Warns if the directory is in use.
-    func inspect(_ visit: (LogFinding) -> Void) throws(CommandFailure) {
+    func inspect(_ visit: (LogInspectionResult) -> Void) throws(CommandFailure) {
       if let holder = try LocalCluster.holder(of: directory) {
         Terminal.printError(
           "\(directory) is in use by \(holder); a write in progress may be reported as torn")

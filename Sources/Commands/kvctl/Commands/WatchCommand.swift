@@ -30,7 +30,7 @@ struct WatchCommand: AsyncParsableCommand {
   var prefix = false
   @Option(help: "Start at this revision, which can be in the past. Default: only new events.")
   var from: UInt64?
-  @OptionGroup var stop: CommandStopOptions
+  @OptionGroup var stop: ChildTerminationOptions
   @OptionGroup var connection: ConnectionOptions
   @OptionGroup var output: OutputOptions
   @Argument(parsing: .postTerminator, help: "Command to run for each event, after --.")
@@ -49,7 +49,7 @@ struct WatchCommand: AsyncParsableCommand {
       range, from: from.map { Revision($0) })
     guard command.isEmpty else {
       let handler = WatchCommandRunner(
-        command, gracePeriod: stop.killAfter.duration, TerminalMonitor()
+        command, gracePeriod: stop.killAfter.duration, TerminalProgressMonitor()
       ) {
         Environment.current.forHandler(of: $0)
       }

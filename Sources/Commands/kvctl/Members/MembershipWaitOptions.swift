@@ -17,7 +17,8 @@ struct MembershipWaitOptions: ParsableArguments {
   ) async throws {
     if !noWait {
       InterruptSignal.watch()
-      var waiter = MembershipChangeWaiter(node: node, goal: goal, monitor: TerminalMonitor())
+      var waiter = MembershipChangeWaiter(
+        node: node, goal: goal, monitor: TerminalProgressMonitor())
       try await waiter.wait(client, until: .now + patience.duration)
     }
     if format == .json {

@@ -26,7 +26,7 @@ struct ConnectionOptions: ParsableArguments {
     help: ArgumentHelp("Request timeout, including retries: 500ms, 5s, 1m.", valueName: "time"))
   var timeout: DurationArgument = DurationArgument(.seconds(5))
 
-  @OptionGroup var access: AccessOptions
+  @OptionGroup var access: TLSAndAuthOptions
 
   func resolved(dialer: Dialer) throws(CommandFailure) -> [Endpoint] {
     try access.resolve(endpoints, dialer: dialer)
@@ -85,7 +85,8 @@ struct ConnectionOptions: ParsableArguments {
       }
     }
     guard !isLocal else { return Endpoint.localCluster }
-    // Accept only 127.0.0.1 from the IPv4 loopback range. The others are VIPs of local clusters.
+    // Ignore IPv4 loopback addresses other than 127.0.0.1, because clusters on this machine use
+    // them as virtual IPs.
     let first = IPAddress("127.0.0.1")
     let addresses = sockets.filter { $0.port == 7379 }.map(\.address).filter {
       !$0.isLoopback || $0 == first || $0.family == .v6
@@ -154,7 +155,7 @@ struct OutputOptions: ParsableArguments {
   var format: OutputFormat = .simple
 }
 
-/// A key as given on the command line, its escapes resolved.
+/// A key given on the command line, with its escape sequences decoded.
 struct KeyArgument: ExpressibleByArgument, CustomStringConvertible, Sendable {
   let bytes: Bytes
 

@@ -1,10 +1,11 @@
 internal import Glibc
 
-/// The environment variables that kvctl reads. An empty one counts as unset.
+/// The environment variables that kvctl reads. An empty variable counts as unset.
 ///
-/// `QUOIN_KEY` has two meanings: the TLS key file for kvctl, and the changed key for the command of
-/// `kvctl watch`. So that this command can call kvctl, the watch repeats the changed key in
-/// `QUOIN_WATCH_KEY`, and passes its own key file on as `QUOIN_CERT_KEY`.
+/// `QUOIN_KEY` has two meanings. kvctl reads it as the path of the TLS key file, but `kvctl watch`
+/// sets it to the name of the changed key when it runs a user's command. That command may itself
+/// call kvctl, so the watch also sets `QUOIN_WATCH_KEY` to the changed key and `QUOIN_CERT_KEY` to
+/// the TLS key file. If `QUOIN_KEY` equals `QUOIN_WATCH_KEY`, kvctl uses `QUOIN_CERT_KEY` instead.
 struct Environment: Sendable {
   static let current = Environment { name in getenv(name).map { String(cString: $0) } }
 

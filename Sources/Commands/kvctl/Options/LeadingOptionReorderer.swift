@@ -3,8 +3,9 @@ internal import ArgumentParser
 /// Supports options before the subcommand, as in `kvctl --endpoints 10.0.0.1:7379 status`.
 ///
 /// The parser accepts an option only after the command that declares it, so leading options are
-/// moved to just after the last subcommand name. They then mean the same in either position,
-/// unsupported ones are reported, and a later repetition overrides them.
+/// moved to just after the last subcommand name. As a result, an option means the same in either
+/// position, and the parser reports options that the subcommand does not support. If an option
+/// appears in both positions, the later one wins.
 enum LeadingOptionReorderer {
   /// Returns the arguments with any leading options moved after the subcommand names.
   /// - Parameter arguments: The command line, excluding the program name.
@@ -24,9 +25,9 @@ enum LeadingOptionReorderer {
     return Array(arguments[start..<end] + arguments[..<start] + arguments[end...])
   }
 
-  /// Returns the index of the first argument that names a subcommand. An alias that could be an
-  /// option's value is skipped if a full subcommand name follows, as `list` is in `kvctl --user
-  /// list get greeting`.
+  /// Returns the index of the first argument that names a subcommand. An option's value may happen
+  /// to equal a subcommand alias, like `list` in `kvctl --user list get greeting`. Such an argument
+  /// is skipped if a full subcommand name follows it.
   private static func commandIndex(
     in arguments: [String], of root: any ParsableCommand.Type
   ) -> Int? {

@@ -18,7 +18,8 @@ enum PutArgumentSanitizer {
     guard let command = arguments.first, ["put", "cas"].contains(command) else { return arguments }
     var options: [String] = []
     var positionals: [String] = []
-    /// A single-argument option after the key, which could have been meant as the value.
+    /// An option that follows the key and occupies one argument, such as `--file=/etc/hosts`. The
+    /// user may have meant it as the value to store.
     var ambiguous: String?
     var hasFile = false
     var rest = arguments.dropFirst()

@@ -14,11 +14,11 @@ enum ExitHandler {
   static let hint = Mutex<String?>(nil)
 
   /// The saved context whose CA this command trusts, if any.
-  static let context = Mutex<ClusterContext?>(nil)
+  static let context = Mutex<SavedClusterContext?>(nil)
 
   /// If a saved context is in use, replaces the generic untrusted-certificate advice in `message`
   /// with the `kvctl login` command that updates the context's CA.
-  static func advice(_ message: String, in context: ClusterContext?) -> String {
+  static func advice(_ message: String, in context: SavedClusterContext?) -> String {
     guard let context, let url = context.urls.first else { return message }
     return message.replacing(
       TLSConnector.untrustedAdvice,
@@ -47,7 +47,8 @@ enum ExitHandler {
       printError("\(failure); check that the cluster is running (kvctl status)")
       exit(Status.unavailable.rawValue)
     case let outputError as OutputError:
-      // A reader that closes the pipe is not an error.
+      // Exit successfully if the process reading kvctl's output closed the pipe, as in `kvctl ls |
+      // head`.
       guard outputError.code != EPIPE else { exit(Status.done.rawValue) }
       Terminal.printError(
         "cannot write the output, so it is incomplete: "
@@ -58,8 +59,9 @@ enum ExitHandler {
     }
   }
 
-  /// ArgumentParser throws to request help or a completion script, which exit successfully. Its
-  /// other errors are usage errors.
+  /// Exits after an error from ArgumentParser. The parser also throws when the user asks for help
+  /// or a completion script; kvctl then exits successfully. All other parser errors are usage
+  /// errors.
   private static func terminate(parserError error: any Error) -> Never {
     if Kvctl.exitCode(for: error) == .success {
       Terminal.write(Kvctl.fullMessage(for: error) + "\n", to: .output)

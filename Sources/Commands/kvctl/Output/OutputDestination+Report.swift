@@ -1,5 +1,6 @@
 extension OutputDestination {
-  /// Prints lines about the result, to standard error if standard output carries the data.
+  /// Prints status messages about the result. They go to standard error if the data itself is
+  /// written to standard output.
   func report(_ lines: [String]) throws(OutputError) {
     let text = lines.map { $0 + "\n" }.joined()
     guard

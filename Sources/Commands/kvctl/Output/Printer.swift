@@ -47,13 +47,15 @@ struct Printer {
     try endLine()
   }
 
-  /// Replaces a terminal's screen with `lines`. Elsewhere, prints them and an empty line.
+  /// Replaces the screen's contents with `lines`. If standard output is not a terminal, prints the
+  /// lines followed by an empty line.
   mutating func screen(_ lines: [String]) throws(OutputError) {
     guard isTerminal else {
       for text in lines + [""] { try line(text) }
       return
     }
-    // Overwriting and then erasing the remainder avoids the flicker of erasing first.
+    // Move the cursor to the top, overwrite the old text and then erase what is left of it.
+    // Clearing the screen first would cause flicker.
     pending += "\u{1b}[H".utf8
     for text in lines { pending += Terminal.rendered(text) + "\u{1b}[K\n".utf8 }
     pending += "\u{1b}[J".utf8

@@ -7,8 +7,8 @@ internal import LineOutput
 struct Table {
   enum Alignment { case left, right }
 
-  /// The maximum width of a text column that is never wrapped or moved below its row. It fits an
-  /// IPv4 address and port.
+  /// Text columns up to this width are never wrapped or moved below their row. The width is enough
+  /// for an IPv4 address and port.
   private static let narrow = 21
 
   private var alignments: [Alignment]

@@ -23,8 +23,9 @@ enum Terminal {
     case yellow = "33"
   }
 
-  /// A placeholder for ESC in styled text until it is written. It is random so that data cannot
-  /// forge it.
+  /// The placeholder that `styled` inserts instead of ESC, and that is turned into ESC on output.
+  /// It contains a random number, so that untrusted text cannot imitate it to inject escape
+  /// sequences.
   private static let styleMarker = "\u{1b}\(UInt64.random(in: 1 << 63 ... .max))"
 
   /// Escapes `text` and marks it with an ANSI style that is applied when it is printed. Styles do

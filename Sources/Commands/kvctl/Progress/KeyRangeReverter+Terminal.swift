@@ -3,15 +3,16 @@ internal import ClientProtocol
 internal import DataTransfer
 internal import KeyValueClient
 
-extension RecordSource {
-  init(_ input: consuming TextInput, _ options: RecordParsingOptions = RecordParsingOptions()) {
-    self.init(input, options, monitor: TerminalMonitor())
+extension InputRecordStream {
+  init(_ input: consuming TextFileReader, _ options: RecordParsingOptions = RecordParsingOptions())
+  {
+    self.init(input, options, monitor: TerminalProgressMonitor())
   }
 }
 
 extension KeyRangeReverter {
   init(_ client: KeyValueClient, isDryRun: Bool) {
-    self.init(client, isDryRun: isDryRun, monitor: TerminalMonitor())
+    self.init(client, isDryRun: isDryRun, monitor: TerminalProgressMonitor())
   }
 
   /// Reverts the keys in `range`. In a dry run, prints the changes instead.

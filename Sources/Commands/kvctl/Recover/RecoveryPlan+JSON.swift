@@ -7,7 +7,7 @@ internal import WriteAheadLog
 
 extension RecoveryPlan {
   /// The plan as one JSON object.
-  func document(_ state: ReplayedState) -> [UInt8] {
+  func document(_ state: RecoveredStoreState) -> [UInt8] {
     var json = JSONWriter()
     json.beginObject()
     json.member("cluster", String(cluster.number, radix: 16))

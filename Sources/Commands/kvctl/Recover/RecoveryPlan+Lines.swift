@@ -10,7 +10,7 @@ extension RecoveryPlan {
   /// The plan as human-readable lines.
   ///
   /// - Parameter withNext: whether to include the recommended next steps.
-  func lines(_ state: ReplayedState, withNext: Bool = true) -> [String] {
+  func lines(_ state: RecoveredStoreState, withNext: Bool = true) -> [String] {
     let joint = membership.isJoint ? ", membership change in progress" : ""
     var lines = [
       "cluster \(String(cluster.number, radix: 16)), recovery epoch \(cluster.epoch); voters "

@@ -74,15 +74,16 @@ struct AddressSetCommand: AsyncParsableCommand {
 }
 
 extension ServiceAddressDocument {
-  /// Stores the definition and reports the settings that it replaces. On a terminal it prompts
-  /// first; otherwise it rejects a definition that would destroy another service.
+  /// Stores this service address definition and reports any existing settings that it replaces. On
+  /// a terminal, the user is asked to confirm first. Without a terminal, a definition that would
+  /// destroy another service is rejected.
   func add(_ connection: ConnectionOptions, isConfirmed: Bool, dialer: Dialer) async throws {
     let client = try connection.client(dialer: dialer)
     let address = try Self.address(self["address"] ?? "")
     var old: ServiceAddressDocument?
     var destroyed: String?
-    // Wait while a conflicting address is listed as moving: a deleted address stays in that state
-    // until its node has released it.
+    // A deleted address stays listed as moving until its node has released it. If a conflicting
+    // address is in that state, wait, because the conflict may be about to disappear.
     _ = try await ServiceAddressPoller(client, connection.timeout).until { list in
       let entry = list.addresses.first { $0.address == address }
       old = entry.flatMap { try? ServiceAddressDocument($0) }

@@ -101,8 +101,8 @@ struct AddressCommand: AsyncParsableCommand {
             + "or a node without addresses.networks, holds no address")
       }
       guard found?.hook != nil || found?.definition["unit"] != nil else { return }
-      // Check again after a second: the hook or systemd unit starts only after the move, and if it
-      // fails, the address moves away again.
+      // Check after a second that the address is still on the new node. Its hook or systemd unit
+      // starts only after the move, and a failure to start makes the address move away again.
       try await Task.sleep(for: .seconds(1))
       guard hasMoved(try await client.serviceAddresses()) else {
         throw CommandFailure(

@@ -83,8 +83,8 @@ struct EndpointsCommand: AsyncParsableCommand {
     }
     var lastPrinted: [String]?
     while true {
-      // Ignore errors, such as during an election: the last printed list remains the best
-      // available.
+      // Ignore a failed request, which can happen during an election. The last printed address list
+      // is then still the newest information available.
       if let found = try? await addresses(client), found != lastPrinted {
         lastPrinted = found
         try printer.line(found.joined(separator: " "))

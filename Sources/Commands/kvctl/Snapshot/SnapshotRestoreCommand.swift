@@ -78,7 +78,7 @@ struct SnapshotRestoreCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
-    let source = try SnapshotSource(file, monitor: TerminalMonitor())
+    let source = try SnapshotSource(file, monitor: TerminalProgressMonitor())
     let list = try MemberList(members)
     let id = try RestoreID.validOrNew(restoreId)
     let plan = try RestorePlan(
@@ -108,8 +108,9 @@ struct SnapshotRestoreCommand: AsyncParsableCommand {
     try printer.line(
       "revision   new writes continue after revision \(restorer.state.revision.number)")
     try printer.flush()
-    // Warn only when restoring the first member. Later, that restored member may already be running
-    // and would cause a false warning.
+    // Warn about running members only when restoring the first member. When the others are
+    // restored, the first one may already be running and would be mistaken for a member of the
+    // original cluster.
     if restoreId == nil {
       if !newCluster { try await warnOfRunningMembers(of: source.descriptor, dialer: Dialer()) }
       if let warning = BackedUpState.offSiteWarning(directory: nil, command: nil) {
@@ -127,7 +128,7 @@ struct SnapshotRestoreCommand: AsyncParsableCommand {
   /// command starts no node and replaces no data.
   private func warnOfRunningMembers(of snapshot: SnapshotDescriptor, dialer: Dialer) async throws {
     try await MemberLivenessSurvey(probing: snapshot.membership, dialer: dialer).requireStopped(
-      in: { $0.number == snapshot.cluster.number }, advice: nil, monitor: TerminalMonitor())
+      in: { $0.number == snapshot.cluster.number }, advice: nil, monitor: TerminalProgressMonitor())
   }
 
   private func command(for other: UInt64, _ id: RestoreID, _ list: MemberList) -> String {

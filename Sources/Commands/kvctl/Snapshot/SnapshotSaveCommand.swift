@@ -26,7 +26,7 @@ struct SnapshotSaveCommand: AsyncParsableCommand {
     help: ArgumentHelp(
       "Comma-separated client endpoints. Default: see kvctl get --help.", valueName: "host:port,…"))
   var endpoints: String?
-  @OptionGroup var access: AccessOptions
+  @OptionGroup var access: TLSAndAuthOptions
   @Option(
     help: ArgumentHelp(
       "Timeout for taking the snapshot, and for a stalled download.", valueName: "time"))
@@ -36,13 +36,14 @@ struct SnapshotSaveCommand: AsyncParsableCommand {
   func run() async throws {
     let dialer = Dialer()
     let endpoints = try access.resolve(endpoints, dialer: dialer)
-    // Check the destination first, so that an unwritable file does not waste a snapshot.
+    // Check the destination first, so that the cluster does not take a snapshot that cannot be
+    // saved.
     let destination = try file.map { path throws(CommandFailure) in try OutputDestination(path) }
-    // Install the handlers only now: opening a FIFO blocks until it has a reader, and Ctrl-C must
-    // interrupt that.
+    // Install the signal handlers only after opening the destination. Opening a FIFO blocks until
+    // it has a reader, and Ctrl-C must still terminate kvctl during that wait.
     InterruptSignal.watch()
     let target = try destination.map { output throws(CommandFailure) in
-      try StagedSnapshotFile(output, monitor: TerminalMonitor())
+      try StagedSnapshotFile(output, monitor: TerminalProgressMonitor())
     }
     do {
       try await save(to: target, from: endpoints, dialer: dialer)
@@ -62,7 +63,7 @@ struct SnapshotSaveCommand: AsyncParsableCommand {
       ClientConfiguration(
         toward: endpoints, deadline: replyTimeout, replyTimeout: replyTimeout, dialer: dialer))
     let (request, bytes) = try await SnapshotRequest.prepare(
-      by: client, within: timeout.duration, monitor: TerminalMonitor())
+      by: client, within: timeout.duration, monitor: TerminalProgressMonitor())
     guard let target else { return try printResult(request, bytes) }
     // Any reachable node can serve the download, because every node writes the same snapshot.
     let probeTimeout = min(timeout.duration, .milliseconds(1500))
@@ -73,7 +74,7 @@ struct SnapshotSaveCommand: AsyncParsableCommand {
     let start = ContinuousClock.now
     var download = SnapshotDownload(
       client, request, from: sources, to: target, timeout: min(timeout.duration, .seconds(60)),
-      monitor: TerminalMonitor())
+      monitor: TerminalProgressMonitor())
     try await download.run()
     let saved = try target.finish()
     let seconds = (ContinuousClock.now - start) / .seconds(1)

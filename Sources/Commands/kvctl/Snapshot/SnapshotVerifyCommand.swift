@@ -24,7 +24,7 @@ struct SnapshotVerifyCommand: ParsableCommand {
   @OptionGroup var output: OutputOptions
 
   func run() throws {
-    let source = try SnapshotSource(file, monitor: TerminalMonitor())
+    let source = try SnapshotSource(file, monitor: TerminalProgressMonitor())
     let store: Store
     do throws(LogError) {
       try source.check()

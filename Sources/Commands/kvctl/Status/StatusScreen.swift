@@ -42,9 +42,9 @@ struct StatusScreen {
     return Terminal.styled(tolerance, style) + "   \(quorum)"
   }
 
-  /// A note that voters are lagging, shown if the cluster tolerates fewer failures than the number
-  /// of reachable voters suggests. Omitted during joint consensus, which can also lower the
-  /// tolerance.
+  /// A note that some voters are lagging. It is shown if the cluster's fault tolerance is lower
+  /// than expected for its number of reachable voters. It is omitted during joint consensus,
+  /// because the membership change itself can lower the fault tolerance.
   private var laggingNote: String {
     guard status.leader != nil, !voters.contains(where: { $0.standing == .leaving }) else {
       return ""

@@ -3,7 +3,7 @@ internal import Determinism
 internal import JSONText
 internal import NetworkTypes
 
-extension AddressHolderTracker.HolderEvent {
+extension AddressHolderTracker.HolderChangeEvent {
   /// A human-readable line, with times relative to `start`.
   func line(since start: Instant) -> String {
     func at(_ instant: Instant) -> String { "+" + Self.seconds(instant.since(start)) }
@@ -62,7 +62,8 @@ extension AddressHolderTracker {
   /// Upper bounds of the histogram's rows, in milliseconds.
   static let bucketBounds: [UInt64] = [20, 30, 50, 100, 200, 300, 400, 500, 700, 1000, 2000, 5000]
 
-  /// The number of periods without a holder in each duration bucket. The last bucket is unbounded.
+  /// A histogram of the periods during which no node held the address, bucketed by duration. The
+  /// last bucket has no upper bound.
   var histogram: [Int] {
     var rows = [Int](repeating: 0, count: Self.bucketBounds.count + 1)
     for absence in absences {

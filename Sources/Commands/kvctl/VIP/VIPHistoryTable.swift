@@ -3,26 +3,27 @@ internal import RaftTypes
 
 /// The successive holders of the virtual IP, and how each assignment ended.
 struct VIPHistoryTable {
-  /// One node's claim of the VIP.
+  /// One assignment of the virtual IP to a node, recorded in the Raft log as a claim.
   struct Row: Equatable {
     enum EndReason: Equatable {
       case stillHeld
-      /// The holder released the VIP before the next claim.
+      /// The node released the virtual IP before it was next assigned.
       case released
       /// No release was recorded: the process or host failed, or was partitioned.
       case holderLost
-      /// A later claim replaced this one before the node acquired the VIP.
+      /// The virtual IP was reassigned before this node had acquired it.
       case neverHeld
     }
 
     let term: Term
     let node: NodeID
     let since: LogTime
-    /// The time of the release, or else of the next claim. Nil while the VIP is still held.
+    /// The time at which the node released the virtual IP or, if no release was recorded, the time
+    /// of the next assignment. Nil while the node still holds the virtual IP.
     let until: LogTime?
     let endReason: EndReason
-    /// Milliseconds from the previous holder's end, as recorded in the log, until this node
-    /// acquired the VIP.
+    /// The time in milliseconds between the end of the previous holder's assignment, as recorded in
+    /// the log, and this node's acquisition of the virtual IP.
     let gap: UInt64?
   }
 

@@ -16,7 +16,7 @@ struct LogSummary: Equatable {
   /// One line for each problem found in the directory.
   private(set) var problems: [String] = []
 
-  mutating func count(_ finding: LogFinding) {
+  mutating func count(_ finding: LogInspectionResult) {
     if finding.isTrouble { problems.append(contentsOf: finding.dump(as: .simple).prefix(1)) }
     switch finding {
     case .identity(let found): identity = "\(found)"

@@ -14,8 +14,9 @@ struct RepeatedLogFilter {
 
   private var entries: [String: MessageCount] = [:]
 
-  /// - Returns: nil if the message is to be dropped; otherwise how many copies of it were dropped
-  ///   since the last one that was logged.
+  /// Decides whether to log `message`.
+  /// - Returns: nil if the message should be dropped. Otherwise, the number of times that it was
+  ///   dropped since it was last logged.
   mutating func admit(_ message: String, at now: ContinuousClock.Instant) -> Int? {
     if var entry = entries[message], now - entry.since < Self.window {
       entry.count += 1

@@ -5,11 +5,11 @@ internal import RaftTypes
 // kernel closes a dead process's connections immediately, so followers need not wait for an
 // election timeout.
 //
-// This relaxes the rule that a new leader is elected only after a majority has had no leader
-// contact for an election timeout. Log safety does not need that rule, but leases do. A leader
-// therefore tracks its voters' last contact with an earlier leader
-// (`LeaderState.lastLeaderContact`) and uses its own lease only after all earlier leases have
-// expired. Nodes with lease reads enabled do not use this path.
+// Normally, a new leader is elected only after a majority has had no leader contact for an election
+// timeout. An early election relaxes that rule. Log safety does not depend on it, but leader leases
+// do. A new leader therefore records when its voters last had contact with an earlier leader
+// (`LeaderState.lastLeaderContact`), and uses its own lease only after all earlier leaders' leases
+// have expired. Nodes with lease reads enabled never start an early election.
 extension RaftNode {
   /// Schedules an early election if the closed connection was the leader's. Called after all
   /// messages on that connection were delivered.

@@ -1,8 +1,8 @@
 internal import RaftTypes
 
-/// Tracks how much of the log is on disk. Writes complete in order, so one completion covers all
-/// earlier writes. Entries replaced by a later write no longer count toward writes still in flight
-/// (pitfall 13).
+/// Tracks how much of the log is on disk. Writes complete in order, so the completion of one write
+/// implies that all earlier writes are complete. If entries are replaced while their write is in
+/// flight, the completion of that write does not make their indexes count as stored (pitfall 13).
 struct DurabilityTracker: Hashable, Sendable {
   private struct PendingWrite: Hashable, Sendable {
     let sequence: UInt64
@@ -10,11 +10,11 @@ struct DurabilityTracker: Hashable, Sendable {
     let position: LogPosition?
     /// The last stored index once this write completes.
     var end: LogIndex
-    /// The corrupt slots that this write repairs.
+    /// The indexes of the corrupt entries that this write repairs.
     var filled: [LogIndex]
   }
 
-  /// All slots up to this index are on disk, though some bodies may be corrupt.
+  /// All entries up to this index are on disk, though some of their payloads may be corrupt.
   private(set) var stored: LogIndex
   // Log writes that storage has not completed yet, oldest first.
   private var pendingWrites: [PendingWrite] = []
@@ -24,7 +24,7 @@ struct DurabilityTracker: Hashable, Sendable {
 
   var isWriting: Bool { !pendingWrites.isEmpty }
 
-  /// The first slot with a repair write in flight.
+  /// The lowest index of a corrupt entry whose repair is still being written to disk.
   var firstPendingRepair: LogIndex? {
     pendingWrites.reduce(nil) { first, write in
       guard let filling = write.filled.first else { return first }
@@ -46,7 +46,8 @@ struct DurabilityTracker: Hashable, Sendable {
         PendingWrite(
           sequence: write.sequence, position: nil, end: stored, filled: entries.map(\.index)))
     case .reset(let snapshot):
-      // The snapshot itself is durable, so the log is stored up to it even before the reset is.
+      // The snapshot is already durable, so everything up to its index counts as stored, even
+      // before the write that resets the log completes.
       stored = snapshot.position.index
       pendingWrites = [
         PendingWrite(sequence: write.sequence, position: nil, end: stored, filled: [])
@@ -55,8 +56,8 @@ struct DurabilityTracker: Hashable, Sendable {
     return write
   }
 
-  /// Marks all writes up to the completed one as durable. Ignores the completion if its position
-  /// does not match the append with that sequence number.
+  /// Marks the completed write and all earlier writes as durable. The completion is ignored if its
+  /// log position differs from that of the pending append with the same sequence number.
   mutating func complete(_ completion: LogCompletion) {
     var done = 0
     while done < pendingWrites.count, pendingWrites[done].sequence <= completion.sequence {
@@ -82,7 +83,7 @@ struct DurabilityTracker: Hashable, Sendable {
     }
   }
 
-  /// Counts all slots up to `index` as stored, because a durable snapshot covers them.
+  /// Counts all entries up to `index` as stored, because a durable snapshot covers them.
   mutating func compact(through index: LogIndex) {
     stored = max(stored, index)
     for offset in pendingWrites.indices { pendingWrites[offset].filled.removeAll { $0 <= index } }

@@ -1,6 +1,7 @@
 public import RaftTypes
 
-/// One slot of the log in a running node.
+/// What a running node keeps in memory for one log index: the whole entry, or only its term and
+/// index if the entry's body is evicted or corrupt.
 public enum InMemoryLogSlot: Hashable, Sendable {
   case entry(Entry)
   /// The body was evicted from memory. A `LogReadRequest` reads it back.

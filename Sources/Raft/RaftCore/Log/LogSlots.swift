@@ -1,11 +1,13 @@
 internal import Determinism
 internal import RaftTypes
 
-/// The in-memory log slots with running totals of their size (`Entry.weight`). A snapshot may drop
-/// half a million slots, so neither summing nor freeing them may take long in one step.
+/// The in-memory log, with one slot per log index and running totals of the entries' sizes
+/// (`Entry.weight`). A snapshot may drop half a million slots at once, and the node must not stall
+/// to sum their sizes or free their memory.
 ///
-/// Invariants: each `total` is the cumulative size up to and including that slot. The first
-/// `evictedCount` slots have no bodies, unless they were repaired later.
+/// Invariants: each slot's `total` is the cumulative size up to and including that slot. The first
+/// `evictedCount` slots have no entry body in memory, unless a corrupt entry among them was
+/// repaired later.
 struct LogSlots: Sendable {
   private struct SlotWithCumulativeSize: Sendable {
     var slot: InMemoryLogSlot
@@ -19,11 +21,12 @@ struct LogSlots: Sendable {
   }
 
   private var slots = ChunkedQueue<SlotWithCumulativeSize>()
-  /// Cumulative sizes of all dropped slots and of all slots ever appended.
+  /// `droppedWeight` is the total size of all entries removed from the front of the log.
+  /// `appendedWeight` is the total size of all entries ever appended.
   private var droppedWeight = 0
   private var appendedWeight = 0
-  /// The number of slots with evicted bodies, and the cumulative size of all evicted or dropped
-  /// bodies.
+  /// `evictedCount` is the number of entries whose bodies were evicted from memory. `evictedWeight`
+  /// is the total size of all bodies that were evicted or removed from the front of the log.
   private(set) var evictedCount = 0
   private var evictedWeight = 0
 
@@ -37,7 +40,8 @@ struct LogSlots: Sendable {
   var weight: Int { appendedWeight - droppedWeight }
   /// The size of the bodies held in memory, in bytes.
   var residentWeight: Int { appendedWeight - evictedWeight }
-  /// The number of dropped slots whose memory has not been freed yet.
+  /// The number of entries that were removed from the front of the log but whose memory has not
+  /// been freed yet.
   var unfreedCount: Int { slots.waiting }
 
   subscript(offset: Int) -> InMemoryLogSlot { slots[offset].slot }
@@ -54,7 +58,8 @@ struct LogSlots: Sendable {
     slots.append(SlotWithCumulativeSize(slot: slot, total: appendedWeight))
   }
 
-  /// Restores the body of a corrupt slot. Takes linear time, because all later totals change.
+  /// Replaces the corrupt entry at `offset` with the intact `entry`. Takes linear time, because the
+  /// running size totals of all later entries change.
   mutating func fill(_ entry: Entry, at offset: Int) {
     let addedWeight = entry.weight - Self.weight(slots[offset].slot)
     slots[offset].slot = .entry(entry)
@@ -80,8 +85,8 @@ struct LogSlots: Sendable {
     evictedWeight = min(evictedWeight, appendedWeight)
   }
 
-  /// Evicts up to `maxCount` of the oldest bodies before `end`, until at most `keep` bytes remain
-  /// in memory.
+  /// Evicts entry bodies from memory, oldest first, until at most `keep` bytes remain. Stops early
+  /// at offset `end` or after `maxCount` entries.
   mutating func evict(before end: Int, keep: Int, maxCount: Int) {
     let stop = min(end, evictedCount + maxCount)
     while evictedCount < stop, residentWeight > keep {
@@ -90,7 +95,7 @@ struct LogSlots: Sendable {
     }
   }
 
-  /// Frees the memory of some dropped slots.
+  /// Frees the memory of at most `count` entries that `removeFirst` removed earlier.
   mutating func freeDropped(_ count: Int) { slots.letGo(count) }
 
   /// The smallest offset such that the slots from there to `end` total at most `keep` bytes.
@@ -108,7 +113,7 @@ struct LogSlots: Sendable {
   }
 }
 
-// Dropped slots do not affect equality.
+// Equality ignores entries that were already removed from the front of the log.
 extension LogSlots: Hashable {
   static func == (a: LogSlots, b: LogSlots) -> Bool {
     a.count == b.count && (0..<a.count).allSatisfy { a[$0] == b[$0] }

@@ -1,13 +1,15 @@
 internal import Determinism
 public import RaftTypes
 
-/// The in-memory Raft log. Holds the position of every entry since the last compaction, the bodies
-/// of recent entries, and the durable index.
+/// The in-memory Raft log. It has one slot per log index since the last compaction. Every slot
+/// holds its entry's term and index, and recent slots also hold the entry's body. The log also
+/// tracks the highest durable index.
 ///
 /// Invariants: slots are consecutive from `base.index + 1`; their terms never decrease; `durable`
-/// lies between `base.index` and `last.index`, and before the first corrupt slot.
+/// lies between `base.index` and `last.index`, and before the first corrupt entry.
 public struct RaftLog: Hashable, Sendable {
-  /// The position just before the first slot: nothing at or before it is kept.
+  /// The position just before the first entry in the log. All entries up to and including this
+  /// position have been compacted.
   public private(set) var base: LogPosition
   /// Slots from `base.index + 1` on.
   private var slots: LogSlots
@@ -34,7 +36,8 @@ public struct RaftLog: Hashable, Sendable {
     updateDurableIndex()
   }
 
-  /// The last position, including corrupt slots. Elections compare this position (§5.4.1).
+  /// The position of the last entry, even if that entry is corrupt. Elections compare this position
+  /// (§5.4.1).
   public var last: LogPosition { slots.last?.position ?? base }
 
   /// The position of the last durable entry.
@@ -63,8 +66,9 @@ public struct RaftLog: Hashable, Sendable {
     slots.weight(of: offset(of: index)..<offset(of: index) + 1)
   }
 
-  /// Returns entries from `first` to `through`, up to `limit` bytes but at least one. Stops at a
-  /// slot whose body is not in memory. `first` must be after the base.
+  /// Returns the entries from `first` to `through`, up to a total of `limit` bytes. The first entry
+  /// is returned even if it exceeds the limit. The result ends before any entry whose body is not
+  /// in memory. `first` must be after `base`.
   public func entries(from first: LogIndex, through: LogIndex, limit: Int) -> [Entry] {
     precondition(first > base.index, "RaftLog: \(first) was compacted (base \(base))")
     let end = min(through, last.index)
@@ -80,8 +84,9 @@ public struct RaftLog: Hashable, Sendable {
     return taken
   }
 
-  /// Returns the positions of consecutive entries from `first` that were evicted from memory: as
-  /// many as fit in one disk read, but at least one. Empty if `first` was not evicted.
+  /// Returns the positions to read from disk: the consecutive evicted entries starting at `first`,
+  /// as many as fit in one read but at least one. Returns an empty array if the entry at `first`
+  /// was not evicted from memory.
   func onDisk(from first: LogIndex, _ limits: Limits) -> [LogPosition] {
     var positions: [LogPosition] = []
     var weight = 0
@@ -95,11 +100,13 @@ public struct RaftLog: Hashable, Sendable {
     return positions
   }
 
-  /// Bodies up to this index were evicted from memory, unless they were repaired later.
+  /// The bodies of all entries up to this index were evicted from memory. The exception is a
+  /// corrupt entry that was repaired afterwards, which is in memory again.
   var evictedThrough: LogIndex { base.index + slots.evictedCount }
 
-  /// Evicts a bounded number of the oldest bodies, up to `index`, until `keep` bytes remain. Only
-  /// durable bodies are evicted, so they can be read back.
+  /// Evicts entry bodies up to `index` from memory, oldest first, until `keep` bytes remain. One
+  /// call evicts only a limited number. Only durable entries are evicted, so they can be read back
+  /// from disk.
   mutating func evict(through index: LogIndex, keep: Int) {
     let end = min(index, durable)
     guard end > base.index else { return }
@@ -128,9 +135,9 @@ public struct RaftLog: Hashable, Sendable {
     return append(entries)
   }
 
-  /// Discards a corrupt, uncommitted entry at `index` and all later entries from memory. The
-  /// records stay on disk until they are overwritten, so an earlier restart finds the corruption
-  /// again.
+  /// Discards the corrupt, uncommitted entry at `index` and all later entries from memory. Their
+  /// records stay on disk until new entries overwrite them. If the node restarts before then, it
+  /// finds the corruption again.
   mutating func abandon(from index: LogIndex) {
     slots.truncate(to: offset(of: index))
     faulty.removeAll { $0 >= index }
@@ -138,7 +145,8 @@ public struct RaftLog: Hashable, Sendable {
     updateDurableIndex()
   }
 
-  /// Repairs corrupt slots with the given entries.
+  /// Replaces corrupt entries with these intact copies, and returns the write that makes the repair
+  /// durable.
   public mutating func fill(_ entries: [Entry]) -> LogWrite {
     for entry in entries {
       let slotOffset = offset(of: entry.index)
@@ -180,8 +188,8 @@ public struct RaftLog: Hashable, Sendable {
     updateDurableIndex()
   }
 
-  /// Frees the memory of a bounded number of dropped entries; to free all at once would take too
-  /// long.
+  /// Frees the memory of a limited number of compacted entries. Freeing them all at once would
+  /// stall the node.
   mutating func freeDropped() { slots.freeDropped(Limits.freedEachStep) }
 
   /// The number of dropped entries whose memory has not been freed yet.

@@ -1,9 +1,10 @@
 internal import Determinism
 internal import RaftTypes
 
-/// Decides when a learner has caught up enough to be promoted. Replication is measured in rounds,
-/// each ending at the leader's last index as of the start of the round. A round shorter than an
-/// election timeout shows that the learner would not delay commits (dissertation §4.2.1).
+/// Decides when a learner has caught up enough to be promoted. Replication is measured in rounds. A
+/// round ends when the learner has all entries that the leader had when the round began. If a round
+/// takes less than an election timeout, the learner is fast enough not to delay commits
+/// (dissertation §4.2.1).
 struct LearnerCatchUpTracker: Hashable, Sendable {
   enum Status: Hashable, Sendable { case inProgress, caughtUp, failed }
 
@@ -17,8 +18,8 @@ struct LearnerCatchUpTracker: Hashable, Sendable {
 
   /// The number of rounds after which a slow learner's catch-up fails (dissertation §4.2.1).
   private static let roundLimit = 10
-  /// Election timeouts without progress after which catch-up fails. Long enough for a restart,
-  /// short enough to report a mistyped address promptly.
+  /// A learner's catch-up fails after this many election timeouts without progress. That is long
+  /// enough for the learner to restart, and short enough to report a mistyped address promptly.
   private static let stallElectionTimeouts: UInt64 = 20
 
   init(target: LogIndex, at now: Instant) {

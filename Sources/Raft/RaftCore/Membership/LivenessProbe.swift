@@ -4,10 +4,11 @@ internal import RaftTypes
 /// Checks which members can acknowledge entries, before the leader appends a configuration that
 /// depends on them.
 ///
-/// A configuration takes effect when it is appended (§6), and only its own quorum can undo it.
-/// Recent contact is not enough, because a member may have just failed. To pass, a member must
-/// acknowledge a heartbeat sent since the probe began. It must also store all entries committed by
-/// then, which rules out a full or hung disk.
+/// A configuration takes effect as soon as it is appended (§6), and undoing it requires a quorum of
+/// that new configuration. Recent contact with a member is not enough evidence, because the member
+/// may have just failed. To pass, a member must acknowledge a heartbeat sent since the probe began.
+/// It must also have stored all entries that were committed when the probe began, which rules out a
+/// full or hung disk.
 struct LivenessProbe: Hashable, Sendable {
   let round: UInt64
   let commit: LogIndex
@@ -35,8 +36,9 @@ extension RaftNode {
   /// checked first.
   func needsProbe(_ next: Membership) -> Bool {
     if next.voters != membership?.voters { return true }
-    // Skip the probe if the voters that keep their address are too few for a quorum. The probe
-    // could never pass, and the operator is assumed to expect the outage.
+    // Changing voters' addresses needs a probe only if the other voters form a quorum. Voters with
+    // a new address never count as live, so the probe could otherwise never pass. In that case the
+    // operator is assumed to expect the outage.
     let moved = movedVoters(in: next)
     return !moved.isEmpty && next.voters.count - moved.count >= Quorum.size(of: next.voters.count)
   }
@@ -56,7 +58,8 @@ extension RaftNode {
 
   private func hasPassed(_ member: NodeID, _ probe: LivenessProbe) -> Bool {
     guard member != id else { return log.durable >= probe.commit }
-    // A member with a different disk incarnation is not the voter that the configuration lists.
+    // A member whose disk was replaced cannot pass, because the configuration identifies a voter by
+    // both its node ID and its disk.
     guard changedDisks[member] == nil, let progress = role.leadership?.progress[member] else {
       return false
     }

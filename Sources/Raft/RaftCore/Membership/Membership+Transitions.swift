@@ -4,7 +4,8 @@ internal import RaftTypes
 // Pure functions that compute the next configuration (§6; dissertation §4.3). Every change of
 // voters passes through a joint configuration, in which `outgoing` holds the previous voters.
 extension Membership {
-  /// Returns the first configuration on the way to the requested change.
+  /// Returns the first configuration to append for `change`. Some changes need further
+  /// configurations to complete.
   func applying(by change: MembershipChange) throws(MembershipRejection) -> Membership {
     switch change {
     case .add(let member): return try adding(member.with(.trial(replacing: nil)))
@@ -46,9 +47,9 @@ extension Membership {
     return Membership(members: next, voters: incoming, outgoing: voters)
   }
 
-  /// Handles a member that came back with a new disk and so lost its votes and log. It is first
-  /// demoted, and then its new disk is registered as a learner's (pitfall 3). Returns nil if no
-  /// step is needed or possible.
+  /// Returns the next configuration for a member that came back with a new disk and so lost its
+  /// votes and log (pitfall 3). One configuration change demotes the member to learner, and a later
+  /// one registers its new disk. Returns nil if no change is needed or possible.
   func replacingDisk(_ id: NodeID, on disk: DiskIncarnation) -> Membership? {
     guard let member = members[id], member.incarnation != disk else { return nil }
     return isVoter(id) ? try? removingVoter(member.with(.promotion)) : updating(member.on(disk))

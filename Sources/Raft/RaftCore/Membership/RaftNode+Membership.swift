@@ -1,9 +1,9 @@
 internal import Determinism
 internal import RaftTypes
 
-// Configuration changes (§6; dissertation §4). Each step is committed before the next, and the
-// leader takes the follow-up steps automatically. A step that changes the voters waits for a
-// `LivenessProbe`.
+// Membership changes (§6; dissertation §4). One change may need several successive configurations.
+// The leader appends each one automatically once the previous one is committed. A configuration
+// that changes the voters must first pass a `LivenessProbe`.
 extension RaftNode {
   mutating func change(_ change: MembershipChange, _ requestID: RequestID) {
     do throws(MembershipRejection) {
@@ -41,8 +41,9 @@ extension RaftNode {
       RejectedMembershipChange(ticket: pending.requestID, reason: reason))
   }
 
-  /// Records the disk incarnation from a peer's handshake if it differs from the configuration.
-  /// Only the leader does this; rejected connections are retried, so a future leader sees it too.
+  /// Records the disk ID (incarnation) from a peer's handshake if it differs from the one in the
+  /// configuration. Only the leader records it. A future leader also learns of the new disk,
+  /// because the peer keeps retrying its rejected connections.
   mutating func recordPeerDisk(_ peer: NodeID, on disk: DiskIncarnation) {
     guard isLeader else { return }
     let isKnown = membership?.members[peer]?.incarnation == disk
@@ -72,12 +73,13 @@ extension RaftNode {
         if mayStep(to: next, for: peer) { reconfigure(next) }
         return
       }
-      // The disk is now registered or the member was removed. Drop the record so that it cannot
-      // trigger a change later.
+      // The peer's new disk is now in the configuration, or the peer is no longer a member. Remove
+      // its `changedDisks` entry, so that it cannot trigger a membership change later.
       changedDisks[peer] = nil
     }
     for member in membership.pendingVoters {
-      // A learner that has caught up is not re-evaluated while its promotion probe runs.
+      // If a liveness probe for this learner's promotion is already running, the learner has caught
+      // up, so do not evaluate its progress again.
       let next =
         probe(for: member.id) == nil
         ? evaluateCatchUp(member, in: membership) : membership.promoting(member.id)
@@ -85,8 +87,9 @@ extension RaftNode {
     }
   }
 
-  /// Returns whether the leader may append the automatic follow-up configuration `next` now. Starts
-  /// a liveness probe if one is needed; the caller retries later.
+  /// Returns whether the leader may now append `next`, a configuration that continues a membership
+  /// change automatically. If a liveness probe must pass first, this starts the probe, and the
+  /// caller tries again later.
   private mutating func mayStep(to next: Membership, for member: NodeID) -> Bool {
     guard needsProbe(next) else { return true }
     if let probe = probe(for: member) { return hasLiveQuorum(next, by: probe) }

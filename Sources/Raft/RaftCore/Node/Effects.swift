@@ -1,11 +1,13 @@
 internal import Determinism
 public import RaftTypes
 
-/// A change of the log that storage must make, in order.
+/// A change to the log that the storage layer must persist. Writes must be performed in order of
+/// `sequence`.
 public struct LogWrite: Hashable, Sendable {
   /// The operation that storage must perform on the log.
   public enum Change: Hashable, Sendable {
-    /// Entries in order; they replace everything from the first one's index on.
+    /// Appends these consecutive entries. Any stored entries at or after the index of the first one
+    /// are replaced.
     case append([Entry])
     /// Intact copies of entries that storage reported as corrupt. The rest of the log is unchanged.
     case fill([Entry])
@@ -127,7 +129,8 @@ public struct RejectedMembershipChange: Hashable, Sendable {
   }
 }
 
-/// A difference between this node's state hash and the quorum's at a snapshot mark.
+/// Reports that this node's state hash differs from the one that a quorum computed at the same
+/// `snapshotMark` log entry (the entry at which all nodes take a snapshot).
 public struct StateHashMismatch: Hashable, Sendable {
   public let found: StateChecksum
   public let agreed: StateChecksum
@@ -151,18 +154,18 @@ public struct RolledBackDisk: Hashable, Sendable {
   }
 }
 
-/// The actions that the caller must perform after a step, in this order: `relinquish`, `ballot`,
-/// `logWrites`, `messages`, `afterBallot`, `install`, `appended`, `committed`, `refusedProposals`,
-/// `quarantine`, `refusedChanges`, `readsReady`, then the remaining `RareEffects` in declaration
-/// order.
+/// The actions that the caller must perform after `RaftNode.step` returns, in this order:
+/// `relinquish`, `ballot`, `logWrites`, `messages`, `afterBallot`, `install`, `appended`,
+/// `committed`, `refusedProposals`, `quarantine`, `refusedChanges`, `readsReady`, then the
+/// remaining `RareEffects` in declaration order.
 @dynamicMemberLookup
 public struct Effects: Hashable, Sendable {
   /// Release the lease and the virtual IP before any other effect. Otherwise two nodes could hold
   /// them at once.
   public var relinquish = false
 
-  /// The hard state to persist before sending `afterBallot`. Otherwise the node could vote twice in
-  /// one term (pitfall 2).
+  /// The hard state (term and vote) to persist. It must be durable before the messages in
+  /// `afterBallot` are sent, or the node could vote twice in one term (pitfall 2).
   public var ballot: HardState?
 
   /// Log writes to persist in order. Report each completion with `Input.logDurable`. Entries are
@@ -185,8 +188,8 @@ public struct Effects: Hashable, Sendable {
   /// The number of `readsReady` confirmed by the leader lease.
   public var leaseReads = 0
 
-  /// Infrequent effects, or nil if there are none. Boxed so that a typical step does not pay to
-  /// create, move and release each field.
+  /// Infrequent effects, or nil if there are none. They are boxed so that a typical call to
+  /// `RaftNode.step` avoids the cost of creating, moving and releasing their fields.
   public private(set) var seldom: CopyOnWriteBox<RareEffects>?
 
   public init() {}
@@ -235,15 +238,17 @@ extension Effects {
     /// Requests a new snapshot soon, because a follower's state machine is lost or has diverged and
     /// the leader's latest snapshot may be too old for it.
     public var stateWanted = false
-    /// Requests a snapshot immediately, because a follower cannot catch up without one. The leader
-    /// cannot wait for a `snapshotMark` entry, since committing it may require that follower.
+    /// Asks the caller to take a snapshot immediately, because a follower cannot catch up without
+    /// one. Snapshots are normally triggered by a `snapshotMark` log entry, but the leader may be
+    /// unable to commit such an entry without that follower.
     public var snapshotWanted = false
     public var transfer: TransferOutcome?
     /// The log index at which the voters' state hashes differ and no quorum agrees. The correct
     /// state is unknown, so the cluster must stop.
     public var divergence: LogIndex?
-    /// The disk has lost acknowledged entries. The node must exit and restart with a new disk
-    /// incarnation, as after losing its hard state. It grants no votes in the meantime.
+    /// Set if the disk has lost entries that this node acknowledged. The node must exit and restart
+    /// with a new disk ID (incarnation), as it does after losing its hard state. It grants no votes
+    /// in the meantime.
     public var oldCopy: RolledBackDisk?
 
     init() {}

@@ -60,9 +60,10 @@ public enum Input: Hashable, Sendable {
   /// Requests a leadership transfer. Nil selects the best follower. A transfer to the leader itself
   /// starts a new term.
   case transfer(to: NodeID?)
-  /// Requests a membership change. Its first configuration is reported and committed like a
-  /// proposal with this request ID. A change of voters first waits for a heartbeat round, and is
-  /// rejected unless a quorum of the new voters responds.
+  /// Requests a membership change. The first configuration entry that the change appends is
+  /// reported and committed like a proposal with this request ID. If the voters change, the leader
+  /// first sends a round of heartbeats, and rejects the change unless a quorum of the new voters
+  /// responds.
   case changeMembership(MembershipChange, RequestID)
   /// Reports the disk incarnation from a peer's handshake.
   case peerDisk(NodeID, DiskIncarnation)

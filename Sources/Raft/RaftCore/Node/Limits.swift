@@ -7,9 +7,10 @@ public struct Limits: Hashable, Sendable {
   /// Maximum entry bytes sent to one follower per event-loop iteration. Sending a full 8 MiB window
   /// at once blocks the leader's loop for 20 to 50 ms.
   public var turnBytes = 1 << 20
-  /// Maximum bytes of already committed entries sent to a lagging follower per iteration, or twice
-  /// the log's growth in that iteration if greater. Catch-up traffic delays other requests on both
-  /// nodes: with 256 KiB, puts at half load have a p99 of 31 ms.
+  /// The maximum bytes of already committed entries sent to a lagging follower per event-loop
+  /// iteration. The limit rises to twice the bytes appended in that iteration if that is more. It
+  /// is small because catch-up traffic delays other requests on both nodes: with a limit of 256
+  /// KiB, the p99 latency of puts at half load is 31 ms.
   public var turnBytesBehind = 32 << 10
   /// Maximum unacknowledged appends per follower. Enough for a round trip that spans several group
   /// commits on each node.
@@ -28,10 +29,11 @@ public struct Limits: Hashable, Sendable {
   public var bodyBytes = 32 << 20
   /// Maximum entry bytes read from the log files in one request. Half of `bytesInFlight`.
   public var recallBytes = 4 << 20
-  /// Maximum entries per log read, because all of them are processed in one step.
+  /// The maximum number of entries read from the log files in one request. It is limited because a
+  /// single call to `RaftNode.step` processes all of them.
   public var recallEntries = 4096
-  /// Maximum log size in bytes up to which the leader postpones compaction during a snapshot
-  /// transfer, so that the follower does not need a second snapshot.
+  /// During a snapshot transfer, the leader postpones compaction so that the follower does not need
+  /// a second snapshot. It compacts anyway once the log exceeds this many bytes.
   public var pinnedBytes = 256 << 20
   /// Maximum linearizable reads waiting for a heartbeat round. Further reads are rejected as
   /// `overloaded`.
@@ -40,9 +42,9 @@ public struct Limits: Hashable, Sendable {
   /// load.
   public var parkedProposals = 65_536
 
-  /// Maximum compacted entries freed, and maximum entries evicted from memory, per `RaftNode.step`.
-  /// Each task takes about 100 µs. On an idle node, heartbeats alone cause enough steps to free
-  /// 20,000 entries per second.
+  /// Each call to `RaftNode.step` frees at most this many compacted entries, and evicts at most
+  /// this many entries from memory. The freeing and the eviction take about 100 µs each. Even on an
+  /// idle node, heartbeats cause enough calls to free 20,000 entries per second.
   static let freedEachStep = 1024
 
   public init() {}

@@ -4,7 +4,7 @@ internal import RaftTypes
 // The core has no clock. It publishes its next deadline and receives the current time with each
 // input.
 extension RaftNode {
-  /// The latest time at which the caller must step this node with `.timePassed`.
+  /// The time by which the caller must pass `.timePassed` to `step`.
   public var nextDeadline: Instant {
     switch role {
     case .follower(let follower):

@@ -13,8 +13,8 @@ extension RaftNode {
       handlePreVote(request, from: envelope.from)
       return
     case .preVoteReply(let reply) where envelope.term < term:
-      // A voter in an older term may still grant a pre-vote. It adopts the new term with the real
-      // vote.
+      // Count the pre-vote even if the voter is still in an older term. The voter adopts the new
+      // term when it receives the real vote request.
       countPreVote(reply, from: envelope.from)
       return
     case .voteRequest(let request) where envelope.term > term && shouldIgnore(voteRequest: request):
@@ -22,7 +22,8 @@ extension RaftNode {
       // disrupt a working leader (§4.2.3).
       return
     case .repairRequest(let request):
-      // Repair does not depend on the term, because a position always identifies the same entry.
+      // Handle a request for copies of corrupt entries regardless of the sender's term, because a
+      // log position identifies the same entry in every term.
       handle(request, from: envelope.from, in: envelope.term)
       return
     case .repairReply(let reply):
@@ -41,8 +42,8 @@ extension RaftNode {
     }
   }
 
-  /// A node whose membership entries are corrupt has no peer list, so it requests repair from any
-  /// peer that sends it a request.
+  /// Asks the sender of a request for copies of this node's corrupt entries. This is needed if the
+  /// membership entries themselves are corrupt, because the node then knows no other peers to ask.
   private mutating func requestRepairFromSender(_ envelope: Envelope) {
     guard membership == nil, !log.faulty.isEmpty else { return }
     switch envelope.message {
@@ -86,9 +87,10 @@ extension RaftNode {
       send(
         .appendReply(.rejected(previous: append.previous, hint: log.base)), to: envelope.from)
     case .heartbeat:
-      // Reply with round 0 instead of the stale heartbeat's round. The sender may since have won
-      // the current term, where rounds restart at 1, and would mistake the old number for a new
-      // acknowledgement (pitfall 17).
+      // Reply with heartbeat round number 0 instead of echoing the stale heartbeat's number. The
+      // sender may since have become leader of the current term. Round numbers restart at 1 in each
+      // term, so it could mistake the old number for an acknowledgement of a new heartbeat (pitfall
+      // 17).
       send(
         .heartbeatReply(HeartbeatReply(round: 0, mark: nil, applied: .zero)), to: envelope.from)
     case .snapshotChunk(let chunk):

@@ -17,10 +17,11 @@ public struct RaftNode: Hashable, Sendable {
   var durableHardState: HardState
   public internal(set) var role: Role
   public internal(set) var log: RaftLog
-  public internal(set) var configurations: Configurations
+  public internal(set) var configurations: MembershipHistory
   /// The commit index (§5.3).
   public internal(set) var commit: LogIndex
-  /// The highest commit index seen since the process started. It may lie beyond the local log.
+  /// The highest index that this node has learned is committed since the process started. Unlike
+  /// `commit`, it may lie beyond the end of the local log.
   public internal(set) var chosen: LogIndex
   /// The last index delivered to the state machine through `Effects.committed` or
   /// `Effects.install`.
@@ -33,8 +34,9 @@ public struct RaftNode: Hashable, Sendable {
   let earliestVoteTime: Instant
   /// When this process started.
   let startTime: Instant
-  /// This node grants no vote before this time, even if the term or leader changes. Promises from
-  /// before a restart are covered by `earliestVoteTime`.
+  /// When this node's promise to a leader not to vote expires. The promise protects lease reads,
+  /// and holds even if the term or leader changes. Promises made before a restart are covered by
+  /// `earliestVoteTime`.
   var votePromiseUntil: Instant
   /// The time of the last contact with any leader, or the process start if there was none.
   var leaderContact: Instant
@@ -43,7 +45,7 @@ public struct RaftNode: Hashable, Sendable {
   var now: Instant
   var random: SeededRandom
   var effects = Effects()
-  /// Entry bytes that this leader appended in the current step.
+  /// The size in bytes of the entries that this leader appended during the current call to `step`.
   var appendedBytes = 0
   var logTime: LogTime
   var nextReadIndexID: UInt64
@@ -55,11 +57,12 @@ public struct RaftNode: Hashable, Sendable {
   public internal(set) var stateIsSound: Bool
   /// Whether the disk lost acknowledged entries. If so, the node no longer votes or campaigns.
   var isRolledBack = false
-  /// Peer disk incarnations, seen while leading, that differ from the configuration.
+  /// The peers whose disk was replaced, each with the new disk ID (incarnation) that differs from
+  /// the configuration. Recorded only while this node is the leader.
   var changedDisks: SortedMap<NodeID, DiskIncarnation> = SortedMap()
   /// Entries being read back from disk for the state machine.
   var replay = LogReadCache.none
-  /// Members whose repair requests are waiting for a log read.
+  /// The members that requested copies of entries which this node is still reading from disk.
   var repairing: [NodeID] = []
   /// Entries that are corrupt on disk and not in memory, and when copies were last requested.
   var corruptEntries: SortedMap<LogIndex, Term> = SortedMap()
@@ -72,14 +75,16 @@ public struct RaftNode: Hashable, Sendable {
   /// in its term, and has not released the lease for a leadership transfer.
   public internal(set) var leaseFrom: Instant?
 
-  /// The virtual IP claim that this node puts in its first entry as leader (§8). Opaque to Raft.
+  /// The record with which this node claims the virtual IP when it becomes leader. It goes into the
+  /// first entry of the term (§8). Raft does not interpret it.
   public var claim: Bytes = []
-  /// Whether this node is fit to lead. An unfit node leads only if no other node is fit.
+  /// Whether this node is healthy enough to lead: its disk is responsive and clients can reach it.
+  /// An unhealthy node leads only if no other node is healthy.
   public var isFit = true
   /// Backpressure from the state machine: while set, committed entries are not delivered.
   package var holdsBackEntries = false
-  /// From the next step on, this node neither leads, campaigns nor follows, and ignores all
-  /// messages. To the others it looks partitioned.
+  /// While set, this node neither leads, campaigns nor follows, and ignores all messages, so it
+  /// looks partitioned to its peers. Takes effect at the next call to `step`.
   package var isSuspended = false
   /// The record that releases the virtual IP, to be committed before a leadership transfer. Opaque
   /// to Raft. Nil if there is nothing to release.
@@ -87,8 +92,9 @@ public struct RaftNode: Hashable, Sendable {
 
   /// - Parameters:
   ///   - seed: Seeds the election timeouts. Must differ for every node and every start.
-  ///   - startTime: When this process started, if before `now`. The initial period without voting
-  ///     counts from then, because all earlier vote promises were made before it.
+  ///   - startTime: When this process started, if before `now`. A restarted node refuses to vote
+  ///     for a while, in case it had promised a leader not to. That wait begins at `startTime`,
+  ///     because any such promise was made earlier.
   public init(
     id: NodeID, settings: Settings, recovered: RecoveredRaftState, seed: UInt64, at now: Instant,
     since startTime: Instant? = nil
@@ -101,7 +107,7 @@ public struct RaftNode: Hashable, Sendable {
     stateIsSound = recovered.stateIsSound
     log = RaftLog(base: recovered.base, slots: recovered.slots)
     snapshot = recovered.stateIsSound ? recovered.snapshot : nil
-    configurations = Configurations(recovered)
+    configurations = MembershipHistory(recovered)
     // Compacted entries were committed, even if there is no snapshot of them any more.
     commit = max(recovered.snapshot?.position.index ?? .zero, recovered.base.index)
     // If the snapshot could not be loaded, its index may lie past the end of the log, so cap the
@@ -204,14 +210,16 @@ extension RaftNode {
     }
   }
 
-  // If inlined, this would retain the role during the next step and force a copy of the leader
-  // state.
+  // Whether this node is the leader. It must not be inlined: the caller would then keep a reference
+  // to `role` during the next call to `step`, forcing a copy-on-write copy of the leader state.
   @inline(never) public var isLeader: Bool { if case .leader = role { true } else { false } }
 
-  /// Whether this node may vote, which requires its disk incarnation to match the configuration. A
-  /// node with any other disk may have lost earlier votes or acknowledged entries (pitfalls 3, 68,
-  /// 71). Learners may vote, because they may not yet have received the entry that promoted them
-  /// (pitfall 25).
+  /// Whether this node may vote. Its disk ID (incarnation) must match the one in the configuration,
+  /// because a node with a different disk may have lost earlier votes or acknowledged entries
+  /// (pitfalls 3, 68, 71).
+  ///
+  /// A node that considers itself a learner may vote too, because it may have been promoted by an
+  /// entry that it has not received yet (pitfall 25).
   var mayVote: Bool {
     !isRolledBack && configurations.latestMember(id)?.incarnation == incarnation
   }

@@ -5,7 +5,7 @@ public struct RecoveredRaftState: Hashable, Sendable {
   public var ballot: HardState
   public var incarnation: DiskIncarnation
   public var snapshot: SnapshotDescriptor?
-  /// The position just before the first slot.
+  /// The log position just before the first entry in `slots`.
   public var base: LogPosition
   public var slots: [LogSlot]
   /// False if the snapshot preceding the log is corrupt, so the state could not be loaded.
@@ -29,8 +29,9 @@ public struct RecoveredRaftState: Hashable, Sendable {
 }
 
 extension RecoveredRaftState {
-  /// The term and vote to start with. Log writes do not wait for the hard state, so the log may
-  /// contain a later term. No vote in that term can have been sent (§5.2).
+  /// The term and vote to start with. The log may contain a later term than the stored hard state,
+  /// because log writes do not wait for the hard state to be synced. The node then starts in that
+  /// term with no vote. This is safe because a vote is sent only once it is durable (§5.2).
   var effectiveHardState: HardState {
     let seen = max(slots.last?.position.term ?? base.term, snapshot?.position.term ?? .zero)
     guard ballot.term >= seen else { return HardState(term: seen, vote: nil) }
@@ -49,8 +50,8 @@ extension RecoveredRaftState {
 }
 
 extension RaftNode {
-  /// Makes snapshot, hard state and log consistent after a crash between related writes. The
-  /// necessary writes become effects of the first step.
+  /// Makes the snapshot, hard state and log consistent after a crash between related writes. The
+  /// first call to `step` returns the necessary writes in its effects.
   mutating func reconcile() {
     if ballot != durableHardState { effects.ballot = ballot }
     guard let snapshot else { return }

@@ -66,8 +66,9 @@ public struct Campaign: Hashable, Sendable {
   }
 }
 
-/// An unresolved disagreement between voters' state checksums at a snapshot mark.
-struct ChecksumConflict: Hashable, Sendable {
+/// An unresolved disagreement between the state checksums that voters computed at the same
+/// `snapshotMark` log entry.
+struct StateChecksumConflict: Hashable, Sendable {
   let index: LogIndex
   let since: Instant
 }
@@ -77,9 +78,9 @@ public struct LeaderState: Hashable, Sendable {
   /// The index of the term's first entry. No read is served and no earlier entry is committed until
   /// it commits (§5.4.2, §8).
   public let termStart: LogIndex
-  /// The latest local time at which any node that voted for this leader may have had contact with
-  /// an earlier leader. Every earlier leader lease needed an acknowledgement from one of those
-  /// nodes, so none was renewed after this time.
+  /// An upper bound, on the local clock, on when the nodes that elected this leader last had
+  /// contact with an earlier leader. No earlier leader can have renewed its lease after this time,
+  /// because a renewal needs an acknowledgement from at least one of those nodes.
   public let heard: Instant
   /// The replication progress of every other member.
   public internal(set) var progress: SortedMap<NodeID, Progress>
@@ -92,14 +93,15 @@ public struct LeaderState: Hashable, Sendable {
   var catchUps: SortedMap<NodeID, LearnerCatchUpTracker> = SortedMap()
   /// A requested membership change that is waiting for its liveness probe before being appended.
   var pendingChange: PendingMembershipChange?
-  /// Liveness probes for automatic membership steps, keyed by the affected member.
+  /// The liveness probes for configuration changes that the leader makes automatically, such as
+  /// promoting a learner. Keyed by the affected member.
   var probes: SortedMap<NodeID, LivenessProbe> = SortedMap()
   /// Whether another configuration must follow, because the current one is joint or has learners
   /// awaiting promotion.
   var isTransitional = false
   /// The latest state checksum that a quorum agrees on.
   var agreed: StateChecksum?
-  var checksumConflict: ChecksumConflict?
+  var checksumConflict: StateChecksumConflict?
   var lagThreshold: LagThreshold
   /// Entry bytes appended but not committed.
   var uncommittedBytes = 0

@@ -27,8 +27,8 @@ public enum Quorum {
     }
   }
 
-  /// The greatest value that a quorum has reached; in a joint configuration a majority of each half
-  /// (§6).
+  /// Returns the greatest value that a quorum has reached. In a joint configuration, a quorum needs
+  /// majorities of both the old and the new voters (§6).
   public static func reached<Value: Comparable>(
     in membership: Membership, _ value: (NodeID) -> Value
   ) -> Value {

@@ -1,13 +1,14 @@
 public import Determinism
 internal import RaftTypes
 
-// Linearizable reads without a heartbeat round, while a quorum has promised not to elect another
-// leader (§6.4.1). Off by default, because they rely on clocks and disable the fast election after
-// a crash.
+// Serves linearizable reads without a heartbeat round, while a quorum has promised not to elect
+// another leader (§6.4.1). Lease reads are off by default, because they rely on clocks and disable
+// the fast election after a crash.
 //
-// A vote promise always runs its full duration. It survives a newer term, a broken connection and a
-// restart (`earliestVoteTime`; before shortening timeouts, restart once without lease reads). Only
-// a leadership transfer ends it early.
+// A follower keeps its promise not to vote for the full duration, even after a newer term, a broken
+// connection or a restart (see `earliestVoteTime`). Only a leadership transfer ends the promise
+// early. Before shortening the timeouts, operators must restart once with lease reads disabled, so
+// that promises made with the old timeouts have expired.
 extension RaftNode {
   /// Whether this node's promise not to vote is still in effect.
   var hasVotePromise: Bool { now < votePromiseUntil }

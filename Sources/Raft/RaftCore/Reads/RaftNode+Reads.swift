@@ -36,9 +36,9 @@ extension RaftNode {
 
   mutating func handle(_ reply: ReadIndexReply) {
     guard let forwardedReads = role.follower?.forwardedReads.remove(reply.ticket) else { return }
-    // A read index is a commit index (§6.4). Use it now: the last heartbeat's commit index was
-    // capped at what this node had acknowledged, so the reads would otherwise wait for the next
-    // heartbeat.
+    // The read index is the leader's commit index (§6.4), so advance the local commit index to it
+    // now. The last heartbeat may have carried a lower one, capped at what this node had
+    // acknowledged. Without this update, the reads would wait for the next heartbeat.
     if let index = reply.index { advanceCommit(to: min(index, verified)) }
     for requestID in forwardedReads.requestIDs {
       if let index = reply.index {
@@ -49,7 +49,7 @@ extension RaftNode {
     }
   }
 
-  private mutating func queue(_ origin: ReadQueue.Origin) {
+  private mutating func queue(_ origin: ReadQueue.ReadRequester) {
     let limit = settings.limits.pendingReads
     let isQueued = role.leadership?.reads.add(origin, limit: limit) ?? false
     if !isQueued { reject(origin, .overloaded) }
@@ -85,7 +85,8 @@ extension RaftNode {
     confirmRounds()
   }
 
-  /// Replies to a heartbeat and advances the commit index, up to the verified part of the log.
+  /// Replies to a heartbeat and advances the commit index, but only as far as the local log is
+  /// known to match the leader's.
   mutating func handle(_ heartbeat: Heartbeat, from leader: NodeID) {
     noteCommitted(heartbeat.commit)
     detectRollback(heartbeat)
@@ -149,8 +150,9 @@ extension RaftNode {
     return round > leadership.rounds.confirmed ? round : nil
   }
 
-  /// Renews the leader lease from the latest heartbeat that a quorum acknowledged. There is no
-  /// lease before the term's first commit, or after a leadership transfer has released it.
+  /// Renews the leader lease, counting from the latest heartbeat that a quorum acknowledged. The
+  /// leader has no lease until it commits an entry in its term, nor after it gives up the lease for
+  /// a leadership transfer.
   mutating func renewLease() {
     guard case .leader(let leadership) = role, leadership.rounds.confirmed > 0,
       commit >= leadership.termStart
@@ -161,7 +163,7 @@ extension RaftNode {
     }
   }
 
-  private mutating func completeRead(_ origin: ReadQueue.Origin, _ index: LogIndex) {
+  private mutating func completeRead(_ origin: ReadQueue.ReadRequester, _ index: LogIndex) {
     switch origin {
     case .local(let requestID):
       effects.readsReady.append(ReadReady(ticket: requestID, index: index))
@@ -171,7 +173,7 @@ extension RaftNode {
   }
 
   /// Every read that cannot be served is rejected explicitly (pitfall 18).
-  mutating func reject(_ origin: ReadQueue.Origin, _ reason: RejectionReason) {
+  mutating func reject(_ origin: ReadQueue.ReadRequester, _ reason: RejectionReason) {
     switch origin {
     case .local(let requestID):
       effects.refusedReads.append(RejectedRequest(ticket: requestID, reason: reason))

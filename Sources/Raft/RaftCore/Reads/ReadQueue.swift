@@ -5,7 +5,7 @@ internal import RaftTypes
 /// then for a quorum to acknowledge a heartbeat sent after the read arrived.
 struct ReadQueue: Hashable, Sendable {
   /// The source of a read: a local client or a follower.
-  enum Origin: Hashable, Sendable {
+  enum ReadRequester: Hashable, Sendable {
     case local(RequestID)
     case peer(NodeID, requestID: UInt64)
   }
@@ -14,25 +14,26 @@ struct ReadQueue: Hashable, Sendable {
   struct Batch: Hashable, Sendable {
     let round: UInt64
     let index: LogIndex
-    let reads: [Origin]
+    let reads: [ReadRequester]
   }
 
   /// Reads not yet assigned to a heartbeat round.
-  private(set) var waiting: [Origin] = []
+  private(set) var waiting: [ReadRequester] = []
   /// Reads waiting for their heartbeat round to be acknowledged, oldest round first.
   private(set) var batches: [Batch] = []
   /// The total number of reads in `waiting` and `batches`.
   private(set) var count = 0
 
   /// Queues a read. Returns false if the queue already holds `limit` reads.
-  mutating func add(_ origin: Origin, limit: Int) -> Bool {
+  mutating func add(_ origin: ReadRequester, limit: Int) -> Bool {
     guard count < limit else { return false }
     waiting.append(origin)
     count += 1
     return true
   }
 
-  /// Adds as many of this node's own reads as `limit` leaves room for; returns how many.
+  /// Queues reads from this node's own clients until the queue holds `limit` reads. Returns the
+  /// number of reads added.
   mutating func add(_ requestIDs: [RequestID], limit: Int) -> Int {
     let taken = requestIDs.prefix(max(0, limit - count))
     waiting.append(contentsOf: taken.lazy.map { .local($0) })
@@ -57,5 +58,5 @@ struct ReadQueue: Hashable, Sendable {
   }
 
   /// All pending reads, oldest first.
-  var all: [Origin] { batches.flatMap(\.reads) + waiting }
+  var all: [ReadRequester] { batches.flatMap(\.reads) + waiting }
 }

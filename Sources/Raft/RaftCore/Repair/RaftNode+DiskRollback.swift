@@ -21,8 +21,9 @@ extension RaftNode {
 
   /// Records that a leader reported `index` as committed, even if the local log is shorter.
   ///
-  /// This node then neither votes for a shorter log nor campaigns with one. That matters only if a
-  /// majority of disks rolled back: the cluster then waits for a node that has the entries instead
-  /// of losing them.
+  /// This node then refuses to vote for a candidate whose log ends before `index`, and does not
+  /// campaign while its own log does. This matters only if a majority of the disks were rolled
+  /// back. The cluster then waits for a node that still has the committed entries, instead of
+  /// losing them.
   mutating func noteCommitted(_ index: LogIndex) { chosen = max(chosen, index) }
 }

@@ -1,9 +1,10 @@
 internal import Determinism
 internal import RaftTypes
 
-// Identical logs produce identical states unless a machine is faulty, so nodes compare state hashes
-// at snapshot marks. A node that differs from the majority quarantines its state and installs
-// another node's snapshot (pitfall 50).
+// Detects a diverged state machine. Identical logs produce identical states unless a machine is
+// faulty, so nodes compare their state hashes at each `snapshotMark` log entry. A node whose hash
+// differs from the majority's stops using (quarantines) its state and installs another node's
+// snapshot (pitfall 50).
 extension RaftNode {
   /// The number of local checksums kept for comparison with late replies.
   private static let checksumHistorySize = 8
@@ -45,12 +46,12 @@ extension RaftNode {
     } else if candidates.contains(where: { $0 != candidates[0] }),
       leadership.checksumConflict == nil
     {
-      role.leadership?.checksumConflict = ChecksumConflict(index: index, since: now)
+      role.leadership?.checksumConflict = StateChecksumConflict(index: index, since: now)
     }
   }
 
-  /// Reports divergence if the remaining voters have not resolved a checksum conflict within ten
-  /// election timeouts.
+  /// Reports divergence if the voters' state checksums disagree and, after ten election timeouts,
+  /// still no checksum is shared by a quorum.
   mutating func checkConflictTimeout(_ leadership: CopyOnWriteBox<LeaderState>) {
     guard let checksumConflict = leadership.checksumConflict,
       now >= checksumConflict.since + settings.electionMost * 10

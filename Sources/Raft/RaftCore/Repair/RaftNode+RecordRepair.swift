@@ -1,8 +1,9 @@
 internal import Determinism
 internal import RaftTypes
 
-// Replaces corrupt log records that have no copy in memory with another member's copy while the
-// node runs. Only a log replay or the next startup depends on these records.
+// Repairs log records that are found corrupt on disk while the node is running and that are no
+// longer in memory. Intact copies are fetched from another member. The node needs these records
+// only to replay the log or at its next startup.
 extension RaftNode {
   /// The delay between repair requests. Entries compacted in the meantime need no repair.
   private var repairRetryInterval: TimeSpan { settings.electionMost * 10 }
@@ -14,9 +15,9 @@ extension RaftNode {
     repairRequestedAt = nil
   }
 
-  /// Requests copies of corrupt entries from nodes known to have them: a follower uses its leader,
-  /// and a leader uses followers whose match index is high enough. A node without the entries might
-  /// raise its term in order to report them absent.
+  /// Requests intact copies of corrupt entries. A follower asks its leader, and a leader asks
+  /// followers whose match index covers the entries. Other nodes are not asked, because a node that
+  /// lacks the entries might raise its term before reporting that (see `prepareDenial`).
   mutating func repairCorruptEntries() {
     guard !corruptEntries.isEmpty,
       repairRequestedAt.map({ now >= $0 + repairRetryInterval }) ?? true

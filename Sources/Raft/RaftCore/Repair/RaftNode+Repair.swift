@@ -2,9 +2,12 @@ internal import Determinism
 internal import RaftTypes
 
 // Repairs corrupt log entries when there is no leader. A node with such entries cannot campaign, so
-// it requests them from all members. A position uniquely identifies an entry (§5.3), so any copy is
-// valid. If a majority, all in later terms than this node, reports never having stored an entry (a
-// denial), no commit depended on this node's copy and it can be discarded.
+// it requests them from all members. A position uniquely identifies an entry (§5.3), so any
+// member's copy is valid.
+//
+// A member may instead reply that it never stored the entry, which is called a denial. If a
+// majority sends denials, each from a later term than this node's, no commit depended on this
+// node's copy. The node can then discard the entry.
 extension RaftNode {
   /// Whether this node has corrupt entries that it must fetch from peers.
   var wantsRepair: Bool { !log.faulty.isEmpty && membership?.members[id] != nil }
@@ -48,11 +51,13 @@ extension RaftNode {
     send(.repairReply(RepairReply(entries: found, absent: absent)), to: peer)
   }
 
-  /// Returns whether this node may report that it never stored the `absent` entries. The requester
-  /// may discard its copies in response, so no leader that counted those copies may later replicate
-  /// the entries here and commit them. To ensure this, the node first moves durably to a term above
-  /// the requester's. Returns false while a leader is active, or if the local disk may have lost
-  /// entries.
+  /// Returns whether this node may report that it never stored the `absent` entries.
+  ///
+  /// The report may make the requester discard its own copies. A leader that already counted those
+  /// copies toward a quorum must then be unable to replicate the entries to this node and commit
+  /// them. To fence off such a leader, this node first persists a term higher than the requester's.
+  ///
+  /// Returns false while a leader is active, or if the local disk may have lost entries.
   private mutating func prepareDenial(of absent: [LogPosition], in requesterTerm: Term) -> Bool {
     guard let newest = absent.map(\.term).max(), mayVote, now >= earliestVoteTime, !hasActiveLeader
     else {
@@ -77,16 +82,17 @@ extension RaftNode {
     if !repaired.isEmpty, leader == nil, wantsRepair { requestRepair(from: peer) }
   }
 
-  /// Records that `peer` never stored a corrupt entry, and discards the entry once a majority has
-  /// reported the same.
+  /// Records that `peer` never stored an entry that is corrupt on this node. Discards the entry
+  /// once a majority has reported the same.
   ///
-  /// This is safe. If a leader commits the entry in term T, some node of that majority acknowledges
-  /// it in T. The acknowledgement must follow the node's report, because committed entries are
-  /// never removed. T is therefore at least the term of the report, which is later than any term in
-  /// which this node acknowledged entries. So the commit did not count this node's copy.
+  /// To see why this is safe, suppose that a leader commits the entry in term T. Majorities
+  /// overlap, so one of the reporting peers acknowledges the entry in T. It must do so after its
+  /// report, because committed entries are never removed. T is therefore at least the term of the
+  /// report, which is later than any term in which this node acknowledged entries. So the commit
+  /// did not count this node's copy.
   ///
-  /// Applies only to the first corrupt entry. The voters after it are unknown, because that entry
-  /// may be a configuration.
+  /// Only the first corrupt entry is handled this way. It may be a configuration entry, so the set
+  /// of voters for later entries is unknown.
   private mutating func recordDenial(_ position: LogPosition, by peer: NodeID) {
     guard leader == nil, !isLeader, position.index > commit, position.index == log.faulty.first,
       log.slot(at: position.index) == .faulty(position),

@@ -42,8 +42,8 @@ public struct Progress: Hashable, Sendable {
     /// Bytes the follower is known to hold.
     public var received: UInt64
     public var askedAt: Instant
-    /// The append in flight alongside the snapshot, for a follower that has the log but no valid
-    /// state.
+    /// The unacknowledged append sent during this snapshot transfer, if any. A follower that needs
+    /// a snapshot only because its state machine is invalid still receives log entries.
     public var besides: InFlightAppend?
 
     /// An unacknowledged append sent during a snapshot transfer.
@@ -75,8 +75,8 @@ public struct Progress: Hashable, Sendable {
   /// When the latest acknowledged round was sent, or nil if the follower has not replied in this
   /// term.
   public internal(set) var contact: Instant?
-  /// A lower bound, on the local clock, on when the follower's promise not to vote expires. Counted
-  /// from the heartbeat's send time (pitfall 19).
+  /// The earliest time, on the leader's clock, at which the follower's promise not to vote can
+  /// expire. It is measured from when the heartbeat was sent (pitfall 19).
   var votePromiseUntil: Instant?
   /// The applied index and latest state checksum that the follower reported.
   public internal(set) var applied: LogIndex
@@ -125,11 +125,13 @@ public struct Progress: Hashable, Sendable {
     }
   }
 
-  /// Handles the rejection of an append after `previous`. The logs may match up to `hint`.
+  /// Handles the follower's rejection of an append whose preceding index was `previous`. The logs
+  /// may match up to `hint`.
   ///
-  /// A rejection superseded by an accepted append is ignored (pitfall 14). If a probe of already
-  /// acknowledged entries is rejected, the follower's disk was rolled back (pitfall 71) and `match`
-  /// is reset. If that rejection was merely stale, the next acknowledgement restores `match`.
+  /// The rejection is ignored if the follower has since accepted a later append (pitfall 14). If
+  /// the follower rejects a probe for entries that it already acknowledged, its disk is assumed to
+  /// have been rolled back (pitfall 71), and `match` is reset. If that rejection was merely
+  /// delayed, the next acknowledgement restores `match`.
   mutating func handleRejected(_ previous: LogIndex, hint: LogIndex) {
     switch flow {
     case .probing(let probing):

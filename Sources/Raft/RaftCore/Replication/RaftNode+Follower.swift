@@ -88,15 +88,17 @@ extension RaftNode {
     logTime = max(logTime, fresh.last?.logTime ?? logTime)
   }
 
-  /// The rejection hint: the last position that could match a log containing `previous`.
+  /// Returns the hint to send when rejecting an append: the last local position that could still
+  /// match the leader's log, given that the leader has an entry at `previous`.
   private func hint(_ previous: LogPosition) -> LogPosition {
     let index = log.lastIndex(atMost: previous.index.previous, term: previous.term)
     return LogPosition(term: log.term(at: index) ?? log.base.term, index: index)
   }
 
-  /// Acknowledges the matching, durable part of the log. If a write is in flight, its completion
-  /// sends the acknowledgement instead (pitfall 4). If the disk is idle and `index` is still not
-  /// durable, a slot is corrupt, and the reply shows the leader where.
+  /// Acknowledges the part of the log that is durable and matches the leader's. If a write is in
+  /// flight, the acknowledgement is sent when that write completes (pitfall 4). If no write is in
+  /// flight and `index` is still not durable, an entry is corrupt. The acknowledgement then ends
+  /// just before that entry, which tells the leader where it is.
   private mutating func acknowledge(upTo index: LogIndex, to leader: NodeID) {
     role.follower?.ackPending = true
     if log.durable >= index || !log.isWriting { sendAcknowledgement(to: leader) }

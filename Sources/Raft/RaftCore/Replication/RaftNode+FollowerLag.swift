@@ -4,9 +4,9 @@ public import RaftTypes
 // Tracks, on the leader, which voters are up to date and how many failures the cluster can
 // tolerate.
 extension RaftNode {
-  /// The voters that respond, have a valid state, and store everything that was committed an
-  /// election timeout ago. A stalled voter is excluded however small its lag. Empty if this node is
-  /// not the leader.
+  /// The voters that are up to date: they respond, have a valid state machine, and store every
+  /// entry that was committed an election timeout ago. A voter that has stopped making progress is
+  /// excluded even if it lacks only a few entries. Empty if this node is not the leader.
   public var votersInStep: [NodeID] {
     guard case .leader(let leadership) = role, let membership else { return [] }
     return membership.members.keys.filter { peer in
@@ -23,7 +23,8 @@ extension RaftNode {
     }
   }
 
-  /// On a leader: how many more voters may fail before nothing can be committed; elsewhere 0.
+  /// The number of additional voter failures that the cluster can tolerate and still commit
+  /// entries. Zero if this node is not the leader.
   public var spareVoters: Int {
     guard let membership else { return 0 }
     return Quorum.spare(in: membership, votersInStep.contains)

@@ -19,9 +19,10 @@ extension RaftNode {
 
   // MARK: Log reads for a lagging follower
 
-  /// Returns entries for a follower from `next`, up to `limit` bytes but at least one. Empty while
-  /// they are being read from disk, or if they are unreadable, in which case `replicateTo` sends a
-  /// snapshot.
+  /// Returns the entries to send to `peer`, starting at `next`. They total at most `limit` bytes,
+  /// unless the first entry alone is larger. The result is empty if the entries are still being
+  /// read from disk or are unreadable. If they are unreadable, `replicateTo` sends a snapshot
+  /// instead.
   mutating func entries(for peer: NodeID, from next: LogIndex, limit: Int) -> [Entry] {
     let inMemory = log.entries(from: next, through: log.last.index, limit: limit)
     guard inMemory.isEmpty, case .onDisk(let position)? = log.slot(at: next),
@@ -94,9 +95,9 @@ extension RaftNode {
 
   // MARK: Log reads for the local state machine
 
-  /// Returns the next entries to apply if they were evicted from memory and have been read back.
-  /// Otherwise requests them from disk and returns none. Needed when the state machine replays the
-  /// log from an older state.
+  /// Returns the next entries to apply when those entries were evicted from memory. If they have
+  /// not been read back yet, this requests them from disk and returns an empty array. This is
+  /// needed when the state machine replays the log from an older state.
   mutating func readBackEntriesToApply() -> [Entry] {
     let next = handedOut.next
     guard case .onDisk(let position)? = log.slot(at: next) else { return [] }

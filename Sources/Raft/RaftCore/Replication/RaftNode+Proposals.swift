@@ -16,8 +16,8 @@ extension RaftNode {
     role.leadership?.uncommittedBytes ?? 0 > settings.limits.uncommittedBytes
   }
 
-  /// Appends proposals to the local log in the current term. They are replicated at the end of the
-  /// step.
+  /// Appends proposals to the local log in the current term. They are sent to the followers at the
+  /// end of the current call to `step`.
   mutating func appendAsLeader(_ proposals: [Proposal], _ time: LogTime, announce: Bool) {
     logTime = max(logTime, time)
     var entries: [Entry] = []

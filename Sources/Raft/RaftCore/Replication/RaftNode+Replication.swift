@@ -3,10 +3,10 @@ internal import RaftTypes
 
 // The leader's side of log replication (§5.3, dissertation §10.2).
 extension RaftNode {
-  /// Sends each member its missing entries, as far as its window allows. Runs once per step, so
-  /// that the step's proposals share one message.
+  /// Sends each member the entries that it lacks, within the limits on unacknowledged appends. Runs
+  /// once per call to `step`, so that all proposals from that call share one message.
   mutating func replicate() {
-    // Reset the per-step byte counter even if this node lost leadership during the step.
+    // Reset `appendedBytes` for the next call to `step`, even if this node is no longer the leader.
     defer { appendedBytes = 0 }
     guard case .leader = role else { return }
     syncProgress()
@@ -30,9 +30,9 @@ extension RaftNode {
       let hintIndex =
         hint.index > log.base.index
         ? log.lastIndex(atMost: hint.index, term: hint.term) : hint.index
-      // The follower lost entries that it had acknowledged. Send a heartbeat before resending them:
-      // the follower detects a rolled-back disk by comparing the heartbeat with its still-short log
-      // (pitfall 71).
+      // If the follower lost entries that it had acknowledged, send it a heartbeat before resending
+      // them. The follower detects its rolled-back disk by seeing a heartbeat whose commit index is
+      // past the end of its log. That works only while the entries are still missing (pitfall 71).
       if let acknowledged = role.leadership?.progress[peer]?.acknowledged,
         previous.index <= acknowledged
       {
@@ -137,7 +137,8 @@ extension RaftNode {
     }
   }
 
-  /// Sends pipelined appends until the window is full or this step's byte budget is spent.
+  /// Sends pipelined appends until it reaches the limit on unacknowledged appends or the byte limit
+  /// for one call to `step`.
   private mutating func fill(_ pipeline: Progress.Pipeline, of peer: NodeID) {
     var pipeline = pipeline
     let limits = settings.limits
@@ -162,8 +163,9 @@ extension RaftNode {
     }
   }
 
-  /// The per-step byte budget for a lagging follower: twice the log's growth, so that it catches up
-  /// under any load.
+  /// The number of bytes that one call to `step` may send to a lagging follower. Within the
+  /// configured limits, it is twice the bytes appended in that call, so that the follower catches
+  /// up under any write load.
   private var catchUpBudget: Int {
     min(settings.limits.turnBytes, max(settings.limits.turnBytesBehind, 2 * appendedBytes))
   }

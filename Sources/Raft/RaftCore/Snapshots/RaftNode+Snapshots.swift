@@ -35,7 +35,8 @@ extension RaftNode {
 
   // MARK: The leader's side
 
-  /// Starts a snapshot transfer. If no usable snapshot exists yet, a later step retries.
+  /// Starts a snapshot transfer to `peer`. If no usable snapshot exists yet, a later call to `step`
+  /// tries again.
   mutating func beginSnapshot(for peer: NodeID) {
     guard let snapshot, snapshot.position.index >= log.base.index else { return }
     let now = now
@@ -58,8 +59,8 @@ extension RaftNode {
       sendNextWindow(peer, retry)
       requestNewerSnapshotIfNeeded(for: peer, transfer)
     }
-    // The follower may have installed the snapshot and its acknowledgement been lost. If so, it
-    // accepts this empty append.
+    // Also send an empty append, in case the follower has already installed the snapshot but its
+    // acknowledgement was lost. Such a follower accepts the append.
     let previous = max(log.base.index, transfer.snapshot.position.index)
     if previous <= log.last.index { sendAppend([], from: previous.next, to: peer) }
   }
@@ -81,8 +82,8 @@ extension RaftNode {
     guard case .snapshotting(var transfer)? = role.leadership?.progress[peer]?.flow,
       transfer.snapshot.position == reply.position
     else { return }
-    // A lower offset is either a stale reply or a restarted receiver. Resend from it only after a
-    // timeout.
+    // If the follower reports fewer received bytes than before, either the reply is stale or the
+    // follower restarted. Record the offset, but resend from there only after a timeout.
     let isNew = reply.received > transfer.received
     transfer.received = reply.received
     if isNew {
@@ -111,8 +112,9 @@ extension RaftNode {
     }
   }
 
-  /// Whether the snapshot is useful here: it is ahead of the commit index, covers a corrupt entry,
-  /// or replaces an invalid state with one that the log can be replayed on.
+  /// Returns whether this node should install `snapshot`. It should if the snapshot is ahead of the
+  /// commit index or covers a corrupt entry. It also should if the local state machine is invalid
+  /// and the log can be replayed on top of the snapshot.
   private func needs(_ snapshot: SnapshotDescriptor) -> Bool {
     let index = snapshot.position.index
     return index > commit || (log.faulty.first.map { $0 <= index } ?? false)
@@ -132,7 +134,8 @@ extension RaftNode {
       if let leader = role.follower?.leader { sendAcknowledgement(to: leader) }
       return
     }
-    // A leader never needs a snapshot from an earlier term.
+    // Ignore the snapshot if this node has become leader since it was sent. It comes from an
+    // earlier term, and a leader never needs such a snapshot.
     guard !isLeader else { return }
     stateIsSound = true
     checksums = []

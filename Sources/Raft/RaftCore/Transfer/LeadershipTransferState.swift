@@ -8,8 +8,9 @@ enum LeadershipTransferState: Hashable, Sendable {
   /// Proposals are queued in `parked` until the target has the whole log. The transfer is abandoned
   /// at `deadline`.
   case catchingUp(to: NodeID, deadline: Instant, parked: [Proposal])
-  /// The lease and virtual IP are permanently released, and the entry recording this must commit
-  /// before the target may lead. Times out like `handedOver`.
+  /// The leader has given up its lease and the virtual IP for the rest of the term. The entry that
+  /// records this must commit before the target may take over. If `deadline` passes first, this
+  /// node starts an election, as in `handedOver`.
   case releasingAddress(to: NodeID, deadline: Instant, parked: [Proposal])
   /// TimeoutNow was sent. If the target has not taken over by `deadline`, this node starts an
   /// election, which invalidates a delayed TimeoutNow.

@@ -29,7 +29,8 @@ extension RaftNode {
     return mayCampaign && commit >= leadership.termStart
   }
 
-  /// Starts a new term, which is the only way to regain a lease that was permanently released.
+  /// Starts a new term with this node as the candidate. A leader that has released its lease can
+  /// regain it only in a new term.
   private mutating func transferToSelf() {
     guard isAtRest else {
       effects.transfer = .abandoned
@@ -46,8 +47,8 @@ extension RaftNode {
     return leadership.progress[best]?.isFit == true
   }
 
-  /// Picks a successor among recently active voters: fit ones first, then the longest log, then the
-  /// lowest ID.
+  /// Picks a successor among the recently active voters. It prefers voters that report being
+  /// healthy enough to lead (`isFit`), then the longest log, then the lowest ID.
   func bestSuccessor(_ leadership: CopyOnWriteBox<LeaderState>) -> NodeID? {
     var best: (id: NodeID, isFit: Bool, match: LogIndex)?
     for (peer, progress) in leadership.progress where membership?.isVoter(peer) == true {
@@ -62,8 +63,9 @@ extension RaftNode {
     return best?.id
   }
 
-  /// Once the target has caught up, releases the lease and commits the release, so that the target
-  /// need not wait for it to expire. Only then sends TimeoutNow.
+  /// Advances a leadership transfer. Once the target has caught up, the leader releases its lease
+  /// and commits an entry that records this, so that the target need not wait for the lease to
+  /// expire. Only then does the leader send TimeoutNow.
   mutating func advanceTransfer() {
     guard case .leader(let leadership) = role else { return }
     switch leadership.transfer {

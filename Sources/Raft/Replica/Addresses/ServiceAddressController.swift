@@ -6,8 +6,8 @@ internal import RaftCore
 internal import RaftTypes
 internal import VirtualIP
 
-/// Holds the service addresses assigned to this node and, on the leader, assigns them. The
-/// assignment table is in the store.
+/// Manages the service addresses (floating IPs) assigned to this node. On the leader, it also
+/// decides which node gets each address. The assignments are kept in the replicated store.
 struct ServiceAddressController: Sendable {
   /// Nil if this node does not hold service addresses.
   private var holder: ServiceAddressHolder?
@@ -15,8 +15,8 @@ struct ServiceAddressController: Sendable {
   /// The hash of the address table when it was last processed.
   private var knownTableHash: UInt64?
   private var knownLeader: NodeID?
-  /// The log index by which all address assignments proposed so far have been appended, unless they
-  /// were rejected.
+  /// An upper bound on the log indexes of the address assignments that this node has proposed so
+  /// far. Rejected proposals never reach the log.
   private var proposedThrough = LogIndex.zero
   /// Whether any service address is configured or still being released.
   private var isInUse = false
@@ -39,7 +39,8 @@ struct ServiceAddressController: Sendable {
   }
 
   /// - Returns: Whether requests or proposals may have been queued.
-  mutating func reconcile(_ requests: inout RequestCoordinator, _ node: inout ReplicaState) -> Bool
+  mutating func reconcile(_ requests: inout ClientRequestCoordinator, _ node: inout ReplicaState)
+    -> Bool
   {
     guard node.store.level > .first else { return false }
     let hasChanged = knownTableHash != node.store.servicesHash
@@ -86,13 +87,13 @@ struct ServiceAddressController: Sendable {
   /// Sends this node's health report to the leader. The response renews this node's leases on its
   /// service addresses.
   private mutating func reportHealth(
-    _ requests: inout RequestCoordinator, _ node: inout ReplicaState
+    _ requests: inout ClientRequestCoordinator, _ node: inout ReplicaState
   ) {
     guard let leader = node.core.leader else { return }
     if leader != knownLeader {
-      // Cancel any report pending at the old leader and report to the new one right away. The
-      // election used up much of this node's address leases, which could expire while waiting for a
-      // timeout.
+      // The leader changed, so cancel any health report sent to the old leader and report to the
+      // new one right away. This node could not renew its address leases during the election, so
+      // they could expire before the old report times out.
       knownLeader = leader
       if requests.cancelOwnCalls(newLeader: leader) { holder?.handleResponse(nil, at: node.now) }
       holder?.reportSoon(at: node.now)
@@ -139,7 +140,7 @@ struct ServiceAddressController: Sendable {
   /// Handles a service address request on the leader. Call this only after a quorum has confirmed
   /// the leadership.
   mutating func respond(
-    to query: ServiceAddressRequest, from origin: InFlightCall.Origin, _ node: inout ReplicaState
+    to query: ServiceAddressRequest, from origin: InFlightCall.Requester, _ node: inout ReplicaState
   ) -> ClientReply.Body {
     guard node.isEstablishedLeader else { return .failed(.notLeader(node.leaderHint)) }
     scheduler.becomeLeader(node.core.term, at: node.now)

@@ -14,9 +14,10 @@ struct TickleACKSchedule: Sendable {
     due = []
   }
 
-  /// Sends immediately, after 50 ms in case the burst overflowed a queue, and after 600 ms in case
-  /// the client's first response went to the old holder. Linux responds to invalid segments only
-  /// once per 500 ms (`tcp_invalid_ratelimit` in ip-sysctl).
+  /// Schedules three rounds of tickle ACKs. The first is immediate. The second follows after 50 ms,
+  /// in case the first overflowed a packet queue. The third follows after 600 ms, in case the
+  /// client replied to the previous virtual IP holder: Linux responds to invalid segments only once
+  /// per 500 ms (`tcp_invalid_ratelimit` in ip-sysctl).
   init(_ chunks: [[Flow]], at now: Instant) {
     self.chunks = chunks
     due = chunks.isEmpty ? [] : [now, now + .milliseconds(50), now + .milliseconds(600)]

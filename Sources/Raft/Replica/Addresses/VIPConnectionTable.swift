@@ -12,7 +12,7 @@ struct VIPConnectionTable: Sendable {
 
   /// Applies an update unless it is stale. Sequence gaps are tolerated, because the next full
   /// update fills them.
-  mutating func apply(_ update: FlowUpdate) {
+  mutating func apply(_ update: VIPConnectionUpdate) {
     guard update.term > term || (update.term == term && update.sequence > sequence) else { return }
     if update.isFullUpdate || update.term > term { flows = TCPFlowSet() }
     term = update.term

@@ -10,10 +10,11 @@ internal import VirtualIP
 
 /// Decides when this node acquires, renews and releases the cluster's virtual IP.
 struct VIPController: Sendable {
-  private var ownership: AddressOwnership
+  private var ownership: VIPOwnershipStateMachine
   /// Nil if this node never holds the virtual IP.
   private var leasePolicy: AddressLeasePolicy?
-  /// The term in which the virtual IP was permanently released.
+  /// The Raft term in which this node gave up the virtual IP. It will not acquire the address again
+  /// in that term.
   private var relinquished: Term?
   /// The last Raft term in which this node probed the network for another host using the virtual
   /// IP.
@@ -22,16 +23,16 @@ struct VIPController: Sendable {
   private var released: VIPRelease?
   private var failures = VIPFailureTracker()
   /// Publishes this node's client connections on the virtual IP to its peers.
-  private var flowPublisher: FlowUpdatePublisher
+  private var flowPublisher: VIPConnectionPublisher
   /// The client connections reported by another node that holds the virtual IP, kept for a
   /// failover.
   private var previousHolderFlows = VIPConnectionTable()
   private var tickles = TickleACKSchedule()
 
   init(_ settings: ReplicaSettings, at now: Instant) {
-    ownership = AddressOwnership(lease: settings.consensus.electionLeast.shortened, at: now)
+    ownership = VIPOwnershipStateMachine(lease: settings.consensus.electionLeast.shortened, at: now)
     leasePolicy = settings.addressLeasePolicy
-    flowPublisher = FlowUpdatePublisher(interval: settings.consensus.heartbeat)
+    flowPublisher = VIPConnectionPublisher(interval: settings.consensus.heartbeat)
   }
 
   var isHeld: Bool { ownership.isHolding }
@@ -43,8 +44,8 @@ struct VIPController: Sendable {
   /// Whether the virtual IP cannot be held again before the next term.
   func isRelinquished(in term: Term) -> Bool { leasePolicy != nil && relinquished == term }
 
-  /// Sets the virtual IP claim that this node writes in its first log entry whenever it becomes
-  /// leader.
+  /// Prepares this node's virtual IP claim: the record in a new leader's first log entry that tells
+  /// later leaders that it may be holding the address.
   func publishClaim(_ node: inout ReplicaState) {
     guard let leasePolicy else { return }
     node.core.claim =
@@ -87,15 +88,16 @@ struct VIPController: Sendable {
     handle(.mayHold(term, from: from), &node)
   }
 
-  /// Releases the virtual IP for the rest of `term`. The release is performed before all other
-  /// effects of the step.
+  /// Releases the virtual IP for the rest of `term`. The host removes the address before performing
+  /// any other effect of this event-loop iteration.
   mutating func relinquish(in term: Term, _ node: inout ReplicaState) {
     relinquished = term
     handle(.mustRelease, &node)
   }
 
-  /// Adopts a new lease policy. A leader releases the virtual IP if the host now needs longer to
-  /// stop using it after a failure than the leader's claim in the log promised.
+  /// Adopts a new lease policy for the virtual IP. A leader has recorded in the Raft log how long
+  /// its host may keep using the address after a failure. If the new policy lengthens that time,
+  /// the leader releases the address.
   mutating func leasePolicyChanged(_ new: AddressLeasePolicy, _ node: inout ReplicaState) {
     let isWeaker = new.linger > leasePolicy?.linger ?? .zero
     leasePolicy = new
@@ -112,7 +114,8 @@ struct VIPController: Sendable {
   /// that may be specific to this host make the node unfit to lead. An address conflict, or a port
   /// in use in a single-machine cluster, would affect any leader.
   mutating func handleHostEvent(
-    _ event: AddressEvent, _ fitness: inout LeaderFitnessTracker, _ node: inout ReplicaState
+    _ event: VIPOwnershipEvent, _ fitness: inout LeaderEligibilityTracker,
+    _ node: inout ReplicaState
   ) {
     switch event {
     case .claimed:
@@ -136,12 +139,13 @@ struct VIPController: Sendable {
     if case .lost(let term, .guardGone) = event { relinquish(in: term, &node) }
   }
 
-  private mutating func handle(_ event: AddressEvent, _ node: inout ReplicaState) {
+  private mutating func handle(_ event: VIPOwnershipEvent, _ node: inout ReplicaState) {
     let wasHeld = isHeld
     if let action = ownership.step(event, at: node.now) { perform(action, &node) }
     guard !wasHeld, isHeld else { return }
-    // Record in the Raft log that this node holds the virtual IP, which implies that all earlier
-    // claims have ended. Also prepare the release record for a leadership transfer.
+    // Record in the Raft log that this node holds the virtual IP, which implies that no earlier
+    // leader still holds it. Also prepare the log entry that will announce the address's release if
+    // this node transfers leadership.
     let held = VIPClaimEvent.held.encoded()[...]
     node.queue.proposals.append(
       Proposal(ticket: ReplicaState.internalRequestID, payload: .address(held)))
@@ -149,10 +153,10 @@ struct VIPController: Sendable {
     tickles = TickleACKSchedule(previousHolderFlows.inherit(in: node.core.term), at: node.now)
   }
 
-  /// Queues an address action for the host. Starting a claim clears the prepared release record,
-  /// because a pending claim can still take effect until its lease expires, so the log must not
-  /// show the address as released.
-  private func perform(_ action: AddressAction, _ node: inout ReplicaState) {
+  /// Queues a virtual IP action for the host. An attempt to acquire the address (`.claim`) also
+  /// discards the log entry prepared to announce its release (`farewell`). The attempt can still
+  /// succeed until its lease expires, so the log must not show the address as released.
+  private func perform(_ action: VIPHostAction, _ node: inout ReplicaState) {
     if case .claim = action { node.core.farewell = nil }
     node.effects.address.append(action)
   }
@@ -183,7 +187,7 @@ struct VIPController: Sendable {
     if isHeld { flowPublisher.change(opened: opened, closed: closed) }
   }
 
-  mutating func receive(_ update: FlowUpdate) { previousHolderFlows.apply(update) }
+  mutating func receive(_ update: VIPConnectionUpdate) { previousHolderFlows.apply(update) }
 
   /// Schedules sending the full connection list, because a newly connected peer may have missed
   /// earlier updates.

@@ -26,7 +26,8 @@ struct VIPFailureTracker: Sendable {
     since.map { now >= $0 + Self.timeout } == true ? reason : nil
   }
 
-  /// Returns the reason if it is new or a reminder is due.
+  /// Returns the reason that the virtual IP cannot be acquired, if that reason has not been logged
+  /// yet or is due to be logged again.
   mutating func reasonToLog(at now: Instant) -> String? {
     guard let reason = persistentReason(at: now) else { return nil }
     if let lastLogged, lastLogged.reason == reason, now < lastLogged.at + Self.reminderInterval {

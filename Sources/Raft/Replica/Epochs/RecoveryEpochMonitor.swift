@@ -4,32 +4,35 @@ package import PeerProtocol
 package import RaftTypes
 package import WriteAheadLog
 
-/// Decides how to react to a peer from another recovery epoch (decision 67).
+/// Decides how to react to a peer from another recovery epoch, which is the cluster's generation
+/// after a disaster recovery (decision 67).
 ///
-/// This node is superseded only if a later epoch verifiably responds at a voter's address. Any
-/// other contact could be a recovery drill or a forgery and must not stop a healthy cluster, so it
-/// only raises an alert.
+/// This node treats its cluster as replaced only if it verifies that a node of a later epoch
+/// responds at a voter's address. Any other contact only raises an alert, because it could be a
+/// recovery drill or a forgery and must not stop a healthy cluster.
 package struct RecoveryEpochMonitor: Sendable {
-  /// A contact with another recovery epoch that should be logged for operators.
-  package enum Event: Hashable, Sendable {
+  /// An event to log for operators after contact with a node of another recovery epoch (the
+  /// cluster's generation after a disaster recovery).
+  package enum MismatchLogEvent: Hashable, Sendable {
     case superseded(SupersedingEpoch)
     case alert(String)
   }
 
-  private struct RecentReport: Sendable {
-    let report: EpochMismatchReport
+  private struct RecentEpochMismatch: Sendable {
+    let report: RecoveryEpochMismatch
     let expiry: Instant
   }
 
-  /// The state that the caller must persist.
-  package private(set) var record: EpochRecord
+  /// What this node knows about other recovery epochs (cluster generations created by disaster
+  /// recovery). The caller must persist it.
+  package private(set) var record: RecoveryEpochFile
   private let node: NodeID
   private let disk: DiskIncarnation
-  /// Recent handshakes with other recovery epochs: at most one per dialed member, plus
-  /// `Limits.incomingEpochs` from incoming connections.
-  private var recent: [RecentReport] = []
+  /// Recent handshakes with nodes of other recovery epochs. Holds at most one for each member that
+  /// this node dialed, and at most `Limits.incomingEpochs` for incoming connections.
+  private var recent: [RecentEpochMismatch] = []
 
-  package init(_ record: EpochRecord, node: NodeID, disk: DiskIncarnation) {
+  package init(_ record: RecoveryEpochFile, node: NodeID, disk: DiskIncarnation) {
     (self.record, self.node, self.disk) = (record, node, disk)
   }
 
@@ -40,14 +43,15 @@ package struct RecoveryEpochMonitor: Sendable {
   /// Records a handshake with a node of another recovery epoch. Such handshakes repeat about once a
   /// second while that node runs.
   package mutating func observe(
-    _ report: EpochMismatchReport, in membership: Membership?, at now: Instant
-  ) -> Event? {
+    _ report: RecoveryEpochMismatch, in membership: Membership?, at now: Instant
+  ) -> MismatchLogEvent? {
     let (own, other) = (record.cluster, report.cluster)
     guard other.number == own.number, other != own, other.epoch >= own.epoch else { return nil }
     let wasKnown = recent.contains { $0.report.cluster == other }
     let isRemembered = remember(report, at: now)
-    // Trust the voter list only if the membership includes this node's current disk. A node that is
-    // catching up replays old memberships, whose voters may since have been demoted.
+    // Trust the voter list only if the membership lists this node with its current disk
+    // incarnation. Otherwise this node may be replaying an old membership while it catches up, and
+    // the voters listed there may since have been demoted.
     if let membership, membership.members[node]?.incarnation == disk,
       membership.isVoter(report.node), report.source == .member, other.epoch > own.epoch
     {
@@ -57,8 +61,8 @@ package struct RecoveryEpochMonitor: Sendable {
     return isRemembered && !wasKnown && state(of: other) == .seen ? .alert(warning(report)) : nil
   }
 
-  private mutating func remember(_ report: EpochMismatchReport, at now: Instant) -> Bool {
-    let entry = RecentReport(report: report, expiry: now + Limits.epochAlert)
+  private mutating func remember(_ report: RecoveryEpochMismatch, at now: Instant) -> Bool {
+    let entry = RecentEpochMismatch(report: report, expiry: now + Limits.epochAlert)
     let isIncoming = report.source == .incoming
     let index = recent.firstIndex {
       $0.report.source == .incoming
@@ -77,8 +81,8 @@ package struct RecoveryEpochMonitor: Sendable {
     return true
   }
 
-  /// Clears the alert for a member that no longer reports a different recovery epoch. If this node
-  /// was already superseded, it stays superseded.
+  /// Clears the alert for a member that no longer reports a different recovery epoch. This does not
+  /// resume a node that was suspended because a later epoch replaced its cluster.
   package mutating func forget(_ member: NodeID) {
     recent.removeAll { $0.report.source != .incoming && $0.report.node == member }
   }
@@ -88,19 +92,19 @@ package struct RecoveryEpochMonitor: Sendable {
 
   /// Records the operator's decision to ignore another recovery epoch. Call this only after the
   /// decision is stored on disk.
-  package mutating func dismiss(_ epoch: ClusterID) throws(EpochRecord.DismissalError) {
+  package mutating func dismiss(_ epoch: ClusterID) throws(RecoveryEpochFile.IgnoreEpochError) {
     try record.dismiss(epoch)
   }
 
   // MARK: Reporting
 
   /// All known recovery epochs other than this node's, without duplicates.
-  package var epochs: [EpochReport.DetectedEpoch] {
+  package var epochs: [RecoveryEpochReport.DetectedRecoveryEpoch] {
     var all = record.supersessions.map(\.epoch) + record.dismissed
     for entry in recent where !all.contains(entry.report.cluster) {
       all.append(entry.report.cluster)
     }
-    return all.map { EpochReport.DetectedEpoch($0, state(of: $0)) }
+    return all.map { RecoveryEpochReport.DetectedRecoveryEpoch($0, state(of: $0)) }
   }
 
   /// Status warnings, one per conflicting recovery epoch, most serious first.
@@ -109,8 +113,8 @@ package struct RecoveryEpochMonitor: Sendable {
     var warnings = record.supersessions.map(\.warning)
     let dialed = recent.map(\.report).filter { $0.source != .incoming }
     let alerts = (dialed + recent.map(\.report)).filter { state(of: $0.cluster) == .seen }
-    // Include dialed members even if the operator dismissed their recovery epoch, because the
-    // warning explains why they are unreachable.
+    // Warn about each member that this node dialed and found in another recovery epoch, even if the
+    // operator chose to ignore that epoch. The warning explains why the member is unreachable.
     for report in alerts + dialed where !shown.contains(report.cluster) {
       shown.append(report.cluster)
       warnings.append(warning(report))
@@ -118,12 +122,12 @@ package struct RecoveryEpochMonitor: Sendable {
     return Array(warnings.prefix(Limits.epochWarnings))
   }
 
-  private func state(of epoch: ClusterID) -> EpochReport.DetectedEpochState {
+  private func state(of epoch: ClusterID) -> RecoveryEpochReport.RecoveryEpochReaction {
     if record.dismissed.contains(epoch) { return .dismissed }
     return record.supersessions.contains { $0.epoch == epoch } ? .superseding : .seen
   }
 
-  private func warning(_ report: EpochMismatchReport) -> String {
+  private func warning(_ report: RecoveryEpochMismatch) -> String {
     let (other, number) = (report.cluster, report.node.number)
     let subject =
       report.source == .incoming

@@ -3,12 +3,12 @@ package import Determinism
 package import RaftTypes
 package import WriteAheadLog
 
-/// Decides when a fixed list of nodes with empty disks (the founders) may bootstrap a cluster
-/// (decision 66).
+/// Decides when the initial members (a fixed list of nodes with empty disks) may bootstrap a
+/// cluster (decision 66).
 ///
-/// Each founder polls the others and acts on the responses of one poll. A poll begins only after
-/// the previous action is durable, so all responses are newer than the bootstrap proposal that this
-/// founder last accepted.
+/// Each initial member repeatedly polls the others and chooses its next action from the responses
+/// to a single poll. It polls again only after that action is durable. Every response is therefore
+/// newer than the last bootstrap proposal that it accepted.
 package struct ClusterBootstrapper: Sendable {
   /// Another node's response to a bootstrap poll.
   package enum PollResponse: Hashable, Sendable {
@@ -51,19 +51,21 @@ package struct ClusterBootstrapper: Sendable {
     newDisk: DiskIncarnation
   ) throws(LogError) {
     (self.id, self.founders, self.restores) = (id, founders, restores)
-    if let stored = try FoundingFile.read(files).flatMap({
+    if let stored = try BootstrapStateFile.read(files).flatMap({
       try? ClusterBootstrapState(decoding: $0)
     }) {
       state = stored
     } else {
       state = ClusterBootstrapState(disk: newDisk)
-      try FoundingFile.write(state.encoded, to: files)
+      try BootstrapStateFile.write(state.encoded, to: files)
     }
   }
 
+  /// Chooses the next bootstrap action after polling the other nodes.
   /// - Parameters:
-  ///   - responses: The responses of other founders and replicas. Absent nodes are omitted.
-  ///   - hasBackups: Whether this founder's backup directory may contain backups.
+  ///   - responses: The responses of the other initial members and replicas. Absent nodes are
+  ///     omitted.
+  ///   - hasBackups: Whether this node's backup directory may contain backups.
   package func action(
     after responses: SortedMap<NodeID, PollResponse>, hasBackups: Bool = false
   ) -> NextAction {
@@ -105,8 +107,9 @@ package struct ClusterBootstrapper: Sendable {
     return .found(proposal)
   }
 
-  /// Returns an action to create a bootstrap proposal if there is none or it is outdated, as after
-  /// a disk was replaced. Nil until all initial members have responded.
+  /// Returns an action that creates a bootstrap proposal if no up-to-date proposal exists.
+  /// Replacing a member's disk, for example, makes a proposal outdated. Returns nil until all
+  /// initial members have responded.
   private func newProposalAction(for states: SortedMap<NodeID, ClusterBootstrapState>)
     -> NextAction?
   {
@@ -144,7 +147,7 @@ package struct ClusterBootstrapper: Sendable {
     to proposal: BootstrapProposal, on files: some FileSystem
   ) throws(LogError) {
     state.commit(to: proposal)
-    try FoundingFile.write(state.encoded, to: files)
+    try BootstrapStateFile.write(state.encoded, to: files)
   }
 
   /// Creates the cluster on this node by formatting the data directory with the proposal's initial

@@ -2,7 +2,7 @@ internal import ClientProtocol
 package import Determinism
 
 /// The retention limits for automatic compaction. History beyond either limit is removed.
-package struct HistoryLimit: Hashable, Sendable {
+package struct HistoryRetentionLimit: Hashable, Sendable {
   /// How long superseded versions are kept.
   package var age: TimeSpan?
   /// For how many revisions superseded versions are kept.
@@ -27,13 +27,13 @@ struct CompactionScheduler: Sendable {
     let time: Instant
   }
 
-  private let limit: HistoryLimit
+  private let limit: HistoryRetentionLimit
   private var samples: [RevisionSample] = []
   /// The earliest time to propose another compaction, since the previous one may still be in
   /// flight.
   private var backoffUntil = Instant(nanoseconds: 0)
 
-  init(_ limit: HistoryLimit) { self.limit = limit }
+  init(_ limit: HistoryRetentionLimit) { self.limit = limit }
 
   /// Samples the store's revision if a sample is due.
   mutating func record(_ revision: Revision, at now: Instant) {

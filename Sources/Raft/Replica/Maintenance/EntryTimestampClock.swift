@@ -1,11 +1,11 @@
 internal import Determinism
 internal import RaftTypes
 
-/// Generates the timestamps of a leader's entries.
+/// Generates the timestamps of a leader's log entries.
 ///
-/// Uses the wall clock if it is ahead of log time. Otherwise, as after a leader with a wrong clock,
-/// log time advances with the monotonic clock, so that expirations do not stall until the wall
-/// clock catches up.
+/// Normally it uses the wall clock. The log's latest timestamp can be ahead of the wall clock, for
+/// example if the previous leader's clock was wrong. Timestamps then advance from that value at the
+/// rate of the monotonic clock, so that expirations need not wait for the wall clock to catch up.
 struct EntryTimestampClock: Sendable {
   private var start = Instant(nanoseconds: 0)
   private var time = LogTime.zero

@@ -1,12 +1,13 @@
 internal import ClientProtocol
 internal import Determinism
 
-/// The leader's lease clock: the last value proposed to the log plus the monotonic time elapsed
-/// since.
+/// The clock by which the leader expires client leases. Its value is the last value proposed to the
+/// log plus the monotonic time elapsed since.
 ///
-/// A frozen leader cannot process renewals, so a pause counts as at most one `step`, and buffered
-/// renewals are handled before any lease expires. For the same reason, the clock stops while
-/// renewals cannot be committed.
+/// Leases must not expire because the cluster could not process renewals. If the leader's process
+/// freezes, the clock therefore advances by at most one update interval (`step`), and buffered
+/// renewals are handled before any lease expires. The clock also stops while renewals cannot be
+/// committed.
 struct LeaseClock: Sendable {
   /// The interval between log entries that advance the lease clock. They are written only while
   /// leases exist.
@@ -36,8 +37,9 @@ struct LeaseClock: Sendable {
       last = nil
       return false
     }
-    // Restart from the store's clock value on the first call, or if that value is ahead. It can be
-    // ahead when the last lease ended while clock updates were still being committed.
+    // On the first call, start from the lease clock value in the store. Do the same if the store's
+    // value is ahead of `proposed`, which can happen if the last lease ended while clock updates
+    // were still being committed.
     guard let last, clock <= proposed else {
       (proposed, elapsed, self.last) = (clock, .zero, now)
       return false

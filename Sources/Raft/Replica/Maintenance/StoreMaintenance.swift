@@ -4,14 +4,14 @@ internal import KeyValueStore
 internal import RaftCore
 internal import RaftTypes
 
-/// The leader's periodic proposals: lease expiry, compaction, and entries that only advance log
-/// time.
+/// Proposes the leader's periodic log entries, which expire leases, compact the history, or only
+/// carry a timestamp that advances the store's time.
 struct StoreMaintenance: Sendable {
   private var history: CompactionScheduler
   private var leaseClock = LeaseClock()
   private var lastApplied: Instant
 
-  init(_ limit: HistoryLimit, at now: Instant) {
+  init(_ limit: HistoryRetentionLimit, at now: Instant) {
     history = CompactionScheduler(limit)
     lastApplied = now
   }
@@ -53,17 +53,18 @@ struct StoreMaintenance: Sendable {
       || leaseClock.isFarAhead(of: clock) && node.core.commit < node.core.log.last.index
   }
 
-  /// Resets the lease clock after an internal proposal was rejected. Otherwise the leader's clock
-  /// would run ahead of the value in the log, from which renewals count, and leases would expire
-  /// early.
+  /// Resets the lease clock after an internal proposal was rejected. A renewed lease's TTL starts
+  /// at the clock value in the log. Without the reset, the leader's clock would be ahead of that
+  /// value and leases would expire early.
   mutating func wasRejected(_ requestID: RequestID, _ node: inout ReplicaState) {
     guard requestID == ReplicaState.internalRequestID else { return }
     leaseClock = LeaseClock()
     expireLeases(&node)
   }
 
-  /// Whether maintenance commands may be proposed now. During a leadership transfer proposals are
-  /// only queued, so the same command would be proposed again in a busy loop.
+  /// Whether maintenance commands may be proposed now. False during a leadership transfer: a
+  /// proposal would be queued without taking effect, so the same command would be proposed again in
+  /// a busy loop.
   private func mayPropose(_ node: inout ReplicaState) -> Bool {
     node.core.takesProposals && !node.isStopping
   }
@@ -76,9 +77,9 @@ struct StoreMaintenance: Sendable {
       history.nextDeadline(revision: node.store.revision, oldest: node.store.oldestRevision))
   }
 
-  /// When to propose an entry just to advance the store's time, so that its next timed item
-  /// expires. The store's time comes only from entry timestamps, so no such entry is needed while
-  /// another is in flight.
+  /// Returns when to propose an entry whose only purpose is to trigger the store's next expiration.
+  /// The store learns the time only from the timestamps of applied entries. Any entry will do, so
+  /// none is needed while another is waiting to be applied.
   private func nextExpiry(_ node: inout ReplicaState) -> Instant {
     guard let due = node.store.nextDue, node.core.log.last.index == node.store.appliedIndex else {
       return .distantFuture

@@ -1,15 +1,16 @@
 internal import Determinism
 internal import RaftTypes
 
-/// Tracks members that run twice on copies of one disk, such as a cloned machine. The handshake
-/// rejects the copy, but an operator must stop it.
+/// Tracks cases where two processes run as the same member because its disk was copied, for example
+/// by cloning a machine. The peer handshake rejects the duplicate process, but an operator must
+/// stop it.
 struct DuplicateNodeTracker: Sendable {
-  private struct Duplicate {
+  private struct DetectedClone {
     let address: String
     let at: Instant
   }
 
-  private var duplicates = SortedMap<NodeID, Duplicate>()
+  private var duplicates = SortedMap<NodeID, DetectedClone>()
 
   /// How long a duplicate is reported after it was last seen. A running one reconnects about once a
   /// second.
@@ -17,7 +18,7 @@ struct DuplicateNodeTracker: Sendable {
 
   mutating func record(_ node: NodeID, at address: String, _ now: Instant) {
     _ = duplicates.removeAll { now >= $1.at + Self.retention }
-    duplicates[node] = Duplicate(address: address, at: now)
+    duplicates[node] = DetectedClone(address: address, at: now)
   }
 
   /// The status warnings for the local node `own`.

@@ -4,14 +4,14 @@ internal import RaftTypes
 
 /// One node's reply to a peer's status request.
 ///
-/// Release 67a7e5d sends an empty request and replies with only `status` and `holdsAddress`. Later
-/// releases send `query` as the request body, and also receive `upToDateVoters` and the status
-/// warnings.
+/// The format depends on the version. The first release (67a7e5d) sends an empty request, and its
+/// replies contain only `status` and `holdsAddress`. Later releases send `query` as the request
+/// body, which also requests `upToDateVoters` and the status warnings.
 struct NodeStatusReport: Hashable, Sendable {
   let status: NodeStatus
   let holdsAddress: Bool
-  /// The voters that the leader considers up to date. Empty from a follower, and nil from release
-  /// 67a7e5d.
+  /// The voters that the leader considers up to date. Empty if a follower sent this report. Nil if
+  /// the sender runs the first release (67a7e5d), which lacks this field.
   let upToDateVoters: [NodeID]?
 
   static let query: Bytes = [1]
@@ -64,7 +64,7 @@ extension NodeStatusReport {
       status.remarks.append(try reader.readText(limit: Limits.warningBytes))
     }
     if reader.remaining > 0 { status.makesBackups = try reader.readBool() }
-    if reader.remaining > 0 { status.details = try NodeDetails(from: &reader) }
+    if reader.remaining > 0 { status.details = try NodeProcessInfo(from: &reader) }
     try reader.finish()
     (self.status, upToDateVoters) = (status, voters)
   }

@@ -7,17 +7,18 @@ internal import RaftTypes
 /// Tracks peers' feature levels and disk incarnations, and decides which peers to connect to.
 struct PeerTracker: Sendable {
   /// Identifies the configuration from which the last peer set was built.
-  private struct PublishedConfiguration: Hashable {
+  private struct PeerSetMembershipVersion: Hashable {
     let configuration: LogIndex
     let isCommitted: Bool
     let level: FeatureLevel
   }
 
-  private var published: PublishedConfiguration?
+  private var published: PeerSetMembershipVersion?
   /// The highest feature level that each peer supports.
   private var levels = SortedMap<NodeID, FeatureLevel>()
-  /// The disk incarnation from each peer's latest handshake. Kept until this node, as leader, finds
-  /// it in the membership.
+  /// The disk incarnation (data directory identity) that each peer reported in its latest
+  /// handshake. An entry is removed once this node is the leader and sees the same incarnation
+  /// recorded in the membership.
   private var disks = SortedMap<NodeID, DiskIncarnation>()
 
   mutating func recordHandshake(_ peer: NodeID, supporting level: FeatureLevel) {
@@ -31,9 +32,10 @@ struct PeerTracker: Sendable {
     node.queue.inputs.append(.peerDisk(peer, disk))
   }
 
-  /// Reports a peer's unregistered disk incarnation to the Raft core again. Only a leader acts on
-  /// it, and the handshake may have happened before this node was elected. The heartbeat reply
-  /// shows that the peer is still connected.
+  /// If the membership does not yet record the peer's disk incarnation (data directory identity),
+  /// reports it to the Raft core again. Only a leader acts on this report, and the first one, made
+  /// at the handshake, may have preceded this node's election. The heartbeat reply shows that the
+  /// peer is still connected.
   mutating func handleHeartbeatReply(from peer: NodeID, _ node: inout ReplicaState) {
     guard !disks.isEmpty, node.core.isLeader, let disk = disks[peer] else { return }
     if node.core.membership?.members[peer]?.incarnation == disk {
@@ -43,12 +45,12 @@ struct PeerTracker: Sendable {
     }
   }
 
-  /// Publishes the members of the effective configuration. A removed member stays connected until
-  /// the removal commits, because a leader that removes itself needs the replies to its last entry
-  /// (pitfall 26).
+  /// Publishes the set of peers to connect to, based on the current Raft configuration. A removed
+  /// member stays connected until the removal commits, because a leader that removes itself still
+  /// needs acknowledgments for its last entry (pitfall 26).
   mutating func publishPeers(_ node: inout ReplicaState) {
     guard let index = node.core.configurations.effectiveIndex else { return }
-    let current = PublishedConfiguration(
+    let current = PeerSetMembershipVersion(
       configuration: index, isCommitted: index <= node.core.commit, level: node.store.level)
     guard current != published, var members = node.core.membership?.members else { return }
     published = current
@@ -67,7 +69,7 @@ struct PeerTracker: Sendable {
   /// Raises the cluster's feature level to finish a rolling upgrade. Fails the request unless every
   /// member supports that level.
   func raiseLevel(
-    to wanted: FeatureLevel?, _ requestID: RequestID, _ requests: inout RequestCoordinator,
+    to wanted: FeatureLevel?, _ requestID: RequestID, _ requests: inout ClientRequestCoordinator,
     _ node: inout ReplicaState
   ) {
     let target = wanted ?? .newest

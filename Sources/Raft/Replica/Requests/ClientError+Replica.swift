@@ -73,7 +73,8 @@ extension ClientError {
   }
 
   static func memoryFull(at level: FeatureLevel) -> Self {
-    // Binaries at feature level 1 do not recognize `memoryFull`.
+    // Report `diskFull` instead while the cluster is at feature level 1, because binaries of that
+    // level do not recognize `memoryFull`.
     ClientError(
       level > .first ? .memoryFull : .diskFull,
       "the leader has reached its memory.limit: delete keys and compact their history (kvctl "
@@ -91,10 +92,10 @@ extension ClientError {
       leader: leader)
   }
 
-  /// Returns the error for a timed-out call, which depends on how far the call got.
-  /// - Parameter electionTimeout: A leadership transfer request that waited less than this for a
-  ///   leader is not reported as a loss of quorum, because another transfer may have been in
-  ///   progress.
+  /// Returns the error for a timed-out request, based on the processing stage that it reached.
+  /// - Parameter electionTimeout: How long a leadership transfer request must have waited for a
+  ///   leader before the error reports a loss of quorum. A shorter wait may only mean that another
+  ///   transfer was in progress.
   static func timeout(of call: InFlightCall, electionTimeout: TimeSpan) -> Self {
     switch call.stage {
     case .queued(let since):
@@ -104,7 +105,7 @@ extension ClientError {
       let message = "no response in time: the leader may have lost its quorum; retry"
       return call.stage == .proposed && call.isWrite
         ? unknown(.timeout, message) : transient(.timeout, message)
-    case .scanning: return StoreJob.timeoutError
+    case .scanning: return BackgroundKVStoreJob.timeoutError
     case .ready(let index):
       return transient(
         .timeout,

@@ -1,4 +1,6 @@
-/// A generational slot map with constant-time access by unique tags. Tags start at 2^32.
+/// Stores values in a reusable array with constant-time access by tag. A tag combines an array
+/// index with a generation counter, so a stale tag does not match a reused element. Tags start at
+/// 2^32.
 struct GenerationalSlotMap<Value> {
   fileprivate struct Slot {
     var generation: UInt32 = 0

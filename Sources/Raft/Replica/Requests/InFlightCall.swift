@@ -8,7 +8,7 @@ internal import RaftTypes
 /// A client request that has not been responded to yet.
 struct InFlightCall: Sendable {
   /// The source of the call, which receives the response.
-  enum Origin: Hashable, Sendable {
+  enum Requester: Hashable, Sendable {
     /// A client of this node.
     case local(tag: UInt64)
     /// A client of a peer, which forwarded the call under this ID.
@@ -17,7 +17,7 @@ struct InFlightCall: Sendable {
     case selfIssued
   }
   /// The call's processing stage, which determines the outcome reported on failure.
-  enum Stage: Hashable, Sendable {
+  enum ProcessingStage: Hashable, Sendable {
     /// The call is waiting for a leader and has had no effect.
     case queued(since: Instant)
     /// Submitted to the Raft core, with no effect yet.
@@ -39,9 +39,9 @@ struct InFlightCall: Sendable {
   }
 
   let call: ClientCall
-  let origin: Origin
+  let origin: Requester
   let deadline: Instant
-  var stage: Stage
+  var stage: ProcessingStage
   /// Whether the call was resent, so an earlier attempt may have been applied.
   var isResent = false
   /// A transaction that cannot write. It is served like a read.
@@ -106,12 +106,13 @@ struct InFlightCall: Sendable {
         leader: error.leader, cause: error.cause))
   }
 
-  /// Returns an error if an operator tries to change the peer address of a voter that every quorum
-  /// needs, because a mistyped address would leave no leader to undo the change.
+  /// Rejects an operator's change to a voter's peer address if the cluster cannot form a quorum
+  /// without that voter. A mistyped address would leave no leader to undo the change.
   ///
-  /// If the other voters can form a quorum, the Raft core checks their liveness instead. A sole
-  /// voter needs no peers. Changes made by the cluster itself are exempt, because those addresses
-  /// have already worked in an election.
+  /// The check does not apply in these cases:
+  /// - The other voters are enough for a quorum. The Raft core then checks that they are alive.
+  /// - The cluster has only one voter, which needs no peers.
+  /// - The cluster itself makes the change. The new address has then already worked in an election.
   func moveRejection(_ node: inout ReplicaState) -> ClientError? {
     // Only single-member changes need checking, because the API changes one member's address per
     // request.
@@ -130,8 +131,9 @@ struct InFlightCall: Sendable {
 
   // MARK: Authorization
 
-  /// Authorizes requests that this node handles directly. A read is authorized when it is served, a
-  /// write when it is applied, and a forwarded call by the leader.
+  /// Checks permissions for requests that this node handles directly, and returns the rejection if
+  /// access is denied. Other requests are checked elsewhere: reads when they are served, writes
+  /// when they are applied, and forwarded requests on the leader.
   func denial(_ node: inout ReplicaState) -> StoreRejection? {
     let isHandledLocally =
       switch call.request {
@@ -143,8 +145,9 @@ struct InFlightCall: Sendable {
     return isHandledLocally ? node.store.refusal(of: call.request, by: call.caller) : nil
   }
 
-  /// Whether this follower would deny a stale read, possibly because it has not applied a grant
-  /// yet. The read is then served linearizably.
+  /// Whether this follower's copy of the permissions would deny a stale read. The copy may be
+  /// missing a recent grant, so the read is then handled as a linearizable read instead of being
+  /// denied.
   func mayLackPermission(_ node: inout ReplicaState) -> Bool {
     node.store.asksWhoCalls && !node.core.isLeader && node.core.leader != nil
       && readDenial(&node) != nil
@@ -171,8 +174,8 @@ struct InFlightCall: Sendable {
   }
 }
 
-/// A heap box for a read-only transaction. Keeps `InFlightCall` small, which is copied often and
-/// rarely contains a transaction.
+/// Stores a read-only transaction on the heap to keep `InFlightCall` small. An `InFlightCall` is
+/// copied often and rarely contains a transaction.
 final class ReadOnlyTransaction: Sendable {
   let transaction: Transaction
 

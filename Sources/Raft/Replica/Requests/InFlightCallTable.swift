@@ -22,10 +22,12 @@ struct InFlightCallTable: Sendable {
 
   /// Nil if the call has ended.
   subscript(ticket: RequestID) -> InFlightCall? { calls[ticket] }
-  func stage(of requestID: RequestID) -> InFlightCall.Stage? { calls.read(requestID) { $0.stage } }
+  func stage(of requestID: RequestID) -> InFlightCall.ProcessingStage? {
+    calls.read(requestID) { $0.stage }
+  }
   func minIndex(of requestID: RequestID) -> LogIndex? { calls.read(requestID) { $0.call.minIndex } }
 
-  mutating func move(_ requestID: RequestID, to stage: InFlightCall.Stage) {
+  mutating func move(_ requestID: RequestID, to stage: InFlightCall.ProcessingStage) {
     calls.update(requestID) { $0?.stage = stage }
   }
 

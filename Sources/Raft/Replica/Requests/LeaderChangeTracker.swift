@@ -16,7 +16,8 @@ struct LeaderChangeTracker: Sendable {
     changes += 1
   }
 
-  /// Returns the new leader once, when the grace period has ended.
+  /// Returns the new leader on the first call after the grace period for the former leader's
+  /// responses has ended. Otherwise returns nil.
   mutating func successor(at now: Instant) -> NodeID? {
     guard now >= deadline else { return nil }
     deadline = .distantFuture

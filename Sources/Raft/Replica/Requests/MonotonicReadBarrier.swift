@@ -3,12 +3,13 @@ internal import KeyValueStore
 internal import RaftCore
 internal import RaftTypes
 
-/// The log index that a node must have applied before it serves anything from its own state, so
-/// that no client sees the node go back in time.
+/// The log index that a node must apply before it serves reads from its local store, so that it
+/// never returns older data than it returned before.
 ///
-/// A node starts from its snapshot, and a follower applies entries before its own disk has them. So
-/// after a crash not even the end of the log bounds what the node has served. A read index does
-/// (§6.4): it covers everything that was committed before it was requested.
+/// A node restarts from its snapshot. Replaying its own log is not enough after a crash, because a
+/// follower can apply and serve entries before they reach its disk. The node therefore obtains a
+/// read index from the leader (Raft dissertation §6.4), which covers every entry committed before
+/// the request.
 struct MonotonicReadBarrier: Sendable {
   /// The request ID of the internal read that obtains a read index after startup. Client request
   /// IDs start at 2^32.
@@ -41,8 +42,8 @@ struct MonotonicReadBarrier: Sendable {
 }
 
 extension ReplicaState {
-  /// Whether the node is still catching up, so that its state may be older than what it served
-  /// earlier, such as before a restart.
+  /// Whether the node is still catching up on the log. Until it has, its store may be older than
+  /// data that it has already returned to clients, for example before a restart.
   var isReplayingLog: Bool { readFloor.index.map { store.appliedIndex < $0 } ?? true }
 
   var readFloorDeadline: Instant {

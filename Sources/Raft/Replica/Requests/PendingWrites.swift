@@ -1,10 +1,11 @@
 internal import RaftCore
 internal import RaftTypes
 
-/// Appended writes that await a response, from all terms in which this node was leader.
+/// Client writes that this node appended as leader, in any term, and has not yet responded to.
 ///
-/// Each sequence is in log order. A later term may reuse the indexes of an earlier one, and which
-/// write wins is known only when the index commits.
+/// The writes are kept in sequences sorted by log index. A later term may reuse an index, so
+/// several writes can be pending at the same index. Which one took effect is known only when that
+/// index commits.
 struct PendingWrites: Sendable {
   enum Outcome: Sendable {
     /// The write's entry was committed and is being applied.
@@ -14,7 +15,7 @@ struct PendingWrites: Sendable {
     case overwritten(RequestID)
   }
 
-  private struct WriteSequence: Sendable {
+  private struct AppendedProposalQueue: Sendable {
     var writes: [AppendedProposal] = []
     var head = 0
 
@@ -32,14 +33,14 @@ struct PendingWrites: Sendable {
     }
   }
 
-  private var sequences: [WriteSequence] = [WriteSequence()]
+  private var sequences: [AppendedProposalQueue] = [AppendedProposalQueue()]
 
   var isEmpty: Bool { sequences.count == 1 && sequences[0].isDone }
 
   mutating func add(_ write: AppendedProposal) {
     let last = sequences.count - 1
     if let newest = sequences[last].writes.last, newest.position.index >= write.position.index {
-      sequences.append(WriteSequence(writes: [write]))
+      sequences.append(AppendedProposalQueue(writes: [write]))
     } else {
       sequences[last].writes.append(write)
     }

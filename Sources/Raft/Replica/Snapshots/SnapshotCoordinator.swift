@@ -13,8 +13,8 @@ struct SnapshotCoordinator: Sendable {
   /// Received snapshots, held until the next Raft step installs one.
   private(set) var received: [(SnapshotDescriptor, Store)] = []
 
-  /// For a client-requested snapshot, the lowest possible index of the `snapshotMark` log entry and
-  /// the deadline for committing that entry.
+  /// Tracks the `snapshotMark` log entry that will trigger a client-requested snapshot. `index` is
+  /// the lowest index that the entry can have, and `deadline` is when it must be committed.
   private var requestedMark: (index: LogIndex, deadline: Instant)?
 
   var latestChecksum: StateChecksum? { scheduler.newest }
@@ -34,14 +34,16 @@ struct SnapshotCoordinator: Sendable {
   mutating func request(_ node: inout ReplicaState) {
     node.hasSnapshotFailed = false
     requestedMark =
-      requestedMark ?? (node.core.log.last.index.next, node.now + LeaderFitnessTracker.hangTimeout)
+      requestedMark ?? (
+        node.core.log.last.index.next, node.now + LeaderEligibilityTracker.hangTimeout
+      )
     proposeMark(&node)
   }
 
   /// Fails snapshot requests that are blocked by a full or hung disk. Needs no timer of its own,
   /// because it runs on every heartbeat and whenever the local disk fills up.
   mutating func failBlockedRequests(
-    _ requests: inout RequestCoordinator, _ node: inout ReplicaState
+    _ requests: inout ClientRequestCoordinator, _ node: inout ReplicaState
   ) {
     if node.diskIsFull { requests.failSnapshots(.snapshotDiskFull(node.settings.id), &node) }
     guard let (index, deadline) = requestedMark else { return }
@@ -105,8 +107,9 @@ struct SnapshotCoordinator: Sendable {
 
   // MARK: Writing
 
-  /// Captures the state at a `snapshotMark` log entry, so that all nodes write identical files. If
-  /// a write is in progress, this snapshot is queued and replaces any queued one.
+  /// Takes a snapshot when a `snapshotMark` log entry is applied. All nodes do so at the same
+  /// entry, so their files are identical. If another snapshot is still being written, this one
+  /// waits and replaces any snapshot that was already waiting.
   mutating func capture(at mark: Entry, _ node: inout ReplicaState) {
     reachedMark(mark.index, &node)
     guard let (snapshot, view) = node.snapshot(at: mark.position, mark.logTime) else { return }
@@ -132,8 +135,8 @@ struct SnapshotCoordinator: Sendable {
   func snapshotAtStop(_ node: ReplicaState) -> (SnapshotDescriptor, StoreView)? {
     let isDue =
       scheduler.bytes >= node.settings.limits.minShutdownSnapshotBytes || scheduler.writing != nil
-    // Skip the snapshot if the disk is full. Applied entries may then be missing from the on-disk
-    // log, which must not end before the snapshot.
+    // Skip the snapshot if the disk is full. Some applied entries may not have reached the on-disk
+    // log, and a snapshot must never be ahead of that log.
     return node.isStopping && isDue && !node.diskIsFull ? node.snapshotOfApplied : nil
   }
 
@@ -145,14 +148,14 @@ struct SnapshotCoordinator: Sendable {
   }
 
   mutating func written(
-    _ snapshot: SnapshotDescriptor, _ bytes: UInt64, _ requests: inout RequestCoordinator,
+    _ snapshot: SnapshotDescriptor, _ bytes: UInt64, _ requests: inout ClientRequestCoordinator,
     _ node: inout ReplicaState
   ) {
     defer { writeNext(&node) }
     let position = snapshot.position
     guard scheduler.wasWritten(position) else {
-      // The snapshot's state had diverged. Invalidate the file, unless a newer valid one has
-      // arrived from a peer.
+      // This snapshot was taken from a store that had diverged from the cluster. Invalidate the
+      // file, unless a newer valid snapshot has arrived from a peer.
       let newest = node.core.stateIsSound ? node.core.snapshot?.position.index ?? .zero : .zero
       if newest <= position.index { node.effects.snapshots.append(.invalidate(position.index)) }
       return
@@ -167,7 +170,7 @@ struct SnapshotCoordinator: Sendable {
   }
 
   mutating func failed(
-    _ position: LogPosition, _ requests: inout RequestCoordinator, _ node: inout ReplicaState
+    _ position: LogPosition, _ requests: inout ClientRequestCoordinator, _ node: inout ReplicaState
   ) {
     _ = scheduler.wasWritten(position)
     node.hasSnapshotFailed = true
@@ -175,7 +178,8 @@ struct SnapshotCoordinator: Sendable {
     writeNext(&node)
   }
 
-  /// Invalidates all snapshots from `index` on, because the state had diverged by then.
+  /// Invalidates all snapshots at or after `index`, because this node's store had diverged from the
+  /// cluster's by that index.
   mutating func invalidate(from index: LogIndex, _ node: inout ReplicaState) {
     node.effects.snapshots.append(.invalidate(index))
     scheduler.invalidate()
@@ -196,7 +200,8 @@ struct SnapshotCoordinator: Sendable {
         .refusedSnapshot(
           snapshot.position, reason: "the snapshot's state does not match the stored hash"))
     }
-    // Two snapshots may be loaded in one step. The Raft core chooses which to install (pitfall 36).
+    // Keep every received snapshot, because two may finish loading in the same event-loop
+    // iteration. The Raft core chooses which one to install (pitfall 36).
     received.append((snapshot, store))
     node.queue.inputs.append(.snapshotReceived(snapshot))
   }

@@ -2,7 +2,7 @@ package import KeyValueStore
 internal import RaftTypes
 package import WriteAheadLog
 
-/// Loads the state from a snapshot file, and checks all of it.
+/// Loads the store from a snapshot file and verifies the entire file.
 package enum SnapshotLoader {
   /// The reason that a snapshot file is unusable. Snapshots are never partially loaded.
   package enum LoadError: Error, Sendable, CustomStringConvertible {

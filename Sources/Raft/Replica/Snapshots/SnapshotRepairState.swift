@@ -5,9 +5,9 @@ internal import RaftTypes
 
 /// Chooses the peer from which to request the missing bytes of a corrupt snapshot file.
 ///
-/// Repair needs no leader, and accepts only bytes that match the file's own checksums, so nodes
-/// with corruption at different offsets can repair each other. If no peer has a chunk, it backs off
-/// and retries, because peers may have started or been repaired since.
+/// Repair needs no leader. Received bytes must match the file's own checksums, so nodes with
+/// corruption at different offsets can safely repair each other. If no peer has a chunk, the repair
+/// backs off and retries, because a peer may start up or repair its own file in the meantime.
 struct SnapshotRepairState: Sendable {
   enum Stage: Hashable, Sendable {
     /// The snapshot thread is verifying the file or a received chunk.
@@ -21,7 +21,7 @@ struct SnapshotRepairState: Sendable {
   let position: LogPosition
   private let timeout: TimeSpan
   private(set) var stage = Stage.verifying
-  /// The number of chunks tried.
+  /// The number of replacement chunks from peers that this repair has tried.
   private(set) var chunks: UInt64 = 0
   /// The peer to try first: the last one that supplied a valid chunk.
   private var preferred: NodeID?

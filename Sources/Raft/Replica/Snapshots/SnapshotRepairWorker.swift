@@ -10,7 +10,7 @@ package enum RepairProgress: Hashable, Sendable {
   case inProgress
   /// The data at this offset is corrupt and must be fetched from a peer.
   case missing(offset: UInt64)
-  /// The step failed and may be retried later.
+  /// This repair attempt failed and may be retried later.
   case failed
   case complete
 }
@@ -26,7 +26,8 @@ package struct SnapshotRepairWorker<Files: FileSystem> {
     case repaired(SnapshotFile, Store)
   }
 
-  /// Maximum bytes verified per `repair` call, which takes some tens of milliseconds.
+  /// The maximum number of bytes verified per `repair` call. Verifying this much takes some tens of
+  /// milliseconds.
   private static var stride: Int { 8 << 20 }
 
   private let files: Files

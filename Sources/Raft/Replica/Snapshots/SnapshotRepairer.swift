@@ -69,8 +69,9 @@ struct SnapshotRepairer: Sendable {
 }
 
 extension ReplicaState {
-  /// Repairs a corrupt record of the log. Entries that are in memory are written again, the others
-  /// are requested from peers; a snapshot covers older ones.
+  /// Repairs a corrupt on-disk log record. Entries that are still in memory are rewritten from
+  /// there, and the others are requested from peers. Older entries that a snapshot covers need no
+  /// repair.
   mutating func repairRecord(_ first: LogPosition, _ last: LogPosition) {
     guard last.index <= core.log.last.index, first.index <= last.index else { return }
     var entries: [Entry] = []

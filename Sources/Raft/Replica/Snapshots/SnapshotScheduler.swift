@@ -12,7 +12,8 @@ struct SnapshotScheduler: Sendable {
   /// Command bytes and entries applied since the last `snapshotMark` log entry.
   private(set) var bytes: UInt64 = 0
   private(set) var entries: UInt64 = 0
-  // When the node was last busy, and the calls since then.
+  // `lastActivity` is when the node last counted as busy. `calls` counts the client requests since
+  // that time.
   private var lastActivity = Instant(nanoseconds: 0)
   private var calls = 0
   /// Whether this leader has proposed a `snapshotMark` entry that is not yet applied.
@@ -23,7 +24,8 @@ struct SnapshotScheduler: Sendable {
   var writing: LogPosition?
   /// The snapshot to write once the current write finishes.
   private(set) var waiting: (snapshot: SnapshotDescriptor, view: StoreView)?
-  /// The snapshot whose state was found to have diverged while it was being written.
+  /// The position of the snapshot being written, if it must be discarded because this node's store
+  /// has since been found to differ from the cluster's.
   private(set) var invalidated: LogPosition?
   /// The size of the log files after the last snapshot, from which growth is measured.
   private(set) var diskBytes: UInt64 = 0
@@ -34,8 +36,8 @@ struct SnapshotScheduler: Sendable {
     recordActivity(at: now)
   }
 
-  /// Counts a client call. Every `Limits.idleCalls` calls postpone the snapshot that an idle node
-  /// would take.
+  /// Counts a client request. Each time the count reaches `Limits.idleCalls`, the node is
+  /// considered busy, which postpones the early snapshot that it takes when idle.
   mutating func recordCall(at now: Instant, _ limits: Limits) {
     calls += 1
     if calls >= limits.idleCalls { recordActivity(at: now) }
@@ -101,11 +103,12 @@ struct SnapshotScheduler: Sendable {
       || entries >= max(records, limits.minSnapshotEntries)
   }
 
-  /// When an idle node takes an early snapshot, which frees log memory and shortens the next
-  /// startup. Nil if too little was applied or a snapshot is in progress.
+  /// Returns the time at which the node should take an early snapshot if it stays idle. This frees
+  /// log memory and shortens the next startup.
   ///
-  /// Requiring an eighth of the state size limits the write amplification of bursty workloads to
-  /// eight.
+  /// Returns nil if a snapshot is in progress or too little has been applied since the last one.
+  /// The applied bytes must reach an eighth of the store's size, so that bursty workloads cause at
+  /// most eightfold write amplification.
   func idleDeadline(
     _ state: @autoclosure () -> StoreStatistics, _ limits: Limits
   ) -> Instant? {

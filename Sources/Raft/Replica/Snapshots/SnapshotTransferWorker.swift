@@ -7,10 +7,12 @@ package import WriteAheadLog
 /// Runs every `SnapshotJob` except `write`: reads snapshots and old entries for peers, repairs
 /// corrupt snapshots, and receives the leader's snapshot.
 package struct SnapshotTransferWorker<Files: FileSystem> {
-  /// The results of a job, to be handled in property order.
+  /// The results of a snapshot job. The caller must handle them in the order in which the
+  /// properties are declared.
   package struct Outcome {
     package var inputs: [ReplicaInput] = []
-    /// A complete file to register with the log, and the input to deliver afterwards.
+    /// A complete snapshot file to register with the write-ahead log, and the input to send to the
+    /// replica once it is registered.
     package var adopted: (file: SnapshotFile, then: ReplicaInput)?
     package var isDiskFull = false
     /// A message for the node's log.
@@ -163,8 +165,8 @@ package struct SnapshotTransferWorker<Files: FileSystem> {
       outcome.adopted = (file, .snapshotLoaded(file.descriptor, store))
     } catch {
       outcome.warning = "the snapshot \(file.path) is not usable: \(error)"
-      // Remove the file, because it already has its final name and would be loaded at the next
-      // start.
+      // Remove the unusable snapshot file. It has already been renamed to its final name, so it
+      // would otherwise be loaded at the next start.
       try? files.remove(file.path)
     }
   }

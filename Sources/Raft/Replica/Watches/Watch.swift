@@ -5,18 +5,18 @@ internal import RaftTypes
 
 /// A watch and its position in the event history.
 ///
-/// The client pulls each notification, so nothing is buffered. Events that occur in between are
-/// read from the store's history.
+/// The client requests each notification, so nothing is buffered. Events that occur between two
+/// requests are later read from the store's history.
 struct Watch: Sendable {
   /// The kind of notification that the watch delivers.
-  enum Mode: Hashable, Sendable {
+  enum NotificationKind: Hashable, Sendable {
     /// A stream of change events, preceded by a message with the start revision.
     case events
-    /// The current value, sent once after it changes.
+    /// A long poll, which waits for a change and then delivers the current value once.
     case value(RangeQuery)
   }
 
-  enum Stage: Hashable, Sendable {
+  enum DeliveryState: Hashable, Sendable {
     /// The client has not requested the next notification yet.
     case idle
     /// The client is waiting for this node to apply `minIndex`.
@@ -25,12 +25,13 @@ struct Watch: Sendable {
     case waiting
     /// The history is being searched on another thread.
     case searching
-    /// Events are pending, but this step's work budget is spent.
+    /// The watch has pending events but must wait, because the work budget for this event-loop
+    /// iteration is used up.
     case deferred
   }
 
   let query: WatchQuery
-  let mode: Mode
+  let mode: NotificationKind
   /// The index that must be applied before any notification is sent.
   let minIndex: LogIndex
   /// The watching user, whose permissions are rechecked whenever they change.
@@ -39,7 +40,7 @@ struct Watch: Sendable {
   var waitsForLeader = false
   /// All matching events up to this position have been sent.
   var position: WatchPosition
-  var stage = Stage.idle
+  var stage = DeliveryState.idle
   var hasStarted = false
   var isProgressRequested = false
   /// The time of the next progress notification or the timeout, whichever is earlier.

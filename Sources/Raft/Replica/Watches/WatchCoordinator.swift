@@ -8,10 +8,11 @@ internal import RaftTypes
 /// Serves local clients' watches from this node's applied state, whether it is leader or follower.
 struct WatchCoordinator: Sendable {
   private var table = WatchTable()
-  /// The hash of the permissions by which the open watches were authorized.
+  /// The hash of the permissions at the time that the open watches were last authorized. A
+  /// different hash triggers a recheck.
   private var authorizedBy: UInt64 = 0
-  /// The remaining work for watches in this event-loop iteration, in `WorkBudget` units. A limit is
-  /// needed because one write may be copied to thousands of watches.
+  /// How much more work may be spent on watches in this event-loop iteration, in `EntryApplyBudget`
+  /// units. A limit is needed because one write may be copied to thousands of watches.
   private var budget = 0
   private var deferred = ChunkedQueue<UInt64>()
 
@@ -30,7 +31,8 @@ struct WatchCoordinator: Sendable {
     deferred.isEmpty ? table.nextDeadline : min(table.nextDeadline, now + .microseconds(100))
   }
 
-  /// Resets the work budget and serves the watches deferred by the previous step, in order.
+  /// Resets the work budget, then serves in order the watches that exceeded the previous event-loop
+  /// iteration's budget.
   mutating func beginStep(_ node: inout ReplicaState) {
     budget = node.settings.limits.workPerStep
     while budget > 0, let tag = deferred.first {
@@ -51,7 +53,7 @@ struct WatchCoordinator: Sendable {
   mutating func subscribe(
     _ call: ClientCall, _ tag: UInt64, after acknowledged: ReplyHeader?, _ node: inout ReplicaState
   ) {
-    let (query, mode, start): (WatchQuery, Watch.Mode, Revision?)
+    let (query, mode, start): (WatchQuery, Watch.NotificationKind, Revision?)
     switch call.request {
     case .watch(let watch):
       (query, mode) = (watch, .events)
@@ -95,8 +97,8 @@ struct WatchCoordinator: Sendable {
       return end(tag, outage, &node)
     }
     guard watch.end > node.now || watch.mode != .events else { return end(tag, nil, &node) }
-    // Hold the watch until `minIndex` is applied. Also hold it while this node is isolated, because
-    // the user's permission may have been revoked.
+    // Delay notifications until `minIndex` is applied. Also delay them if this node has had no
+    // leader for so long that it may have missed a revocation of the user's permission.
     guard watch.minIndex <= node.store.appliedIndex, !node.isIsolated else {
       return table.markAwaitingIndex(tag)
     }
@@ -161,9 +163,9 @@ struct WatchCoordinator: Sendable {
       send(.watching(from: newest), to: tag, &node)
     case .value(let query):
       guard start < newest else { return }
-      // For a single existing key, `modRevision` shows whether it changed since `start`. A missing
-      // key or a range needs a history search; if the history is compacted, the current value is
-      // sent instead.
+      // Determine whether the watched data changed after `start`. For a single existing key, its
+      // `modRevision` is enough. A missing key or a range needs a history search. If that history
+      // has been compacted, the current value is sent instead.
       let put =
         query.range.end == .single ? (try? node.store.read(query))?.items.first?.modRevision : nil
       // Keep waiting if the key is unchanged. With start revision 0, wait for a missing key to be
@@ -189,7 +191,8 @@ struct WatchCoordinator: Sendable {
       table.update(tag) { ($0.position, $0.stage) = (page.end, .waiting) }
       guard !page.revisions.isEmpty else {
         if let outage = outage(&node), !watch.waitsForLeader { return end(tag, outage, &node) }
-        // The state may have advanced while another thread searched.
+        // Check for more events, because new writes may have been applied while the background
+        // thread searched the history.
         if page.end.revision < node.store.revision || watch.isProgressRequested {
           serve(tag, &node)
         }
@@ -242,8 +245,8 @@ struct WatchCoordinator: Sendable {
     else {
       return wake(table.waiting, &node)
     }
-    // No watch is notified twice, because sending it events removes it from the index before the
-    // next key is looked up.
+    // A watch that matches several changed keys is notified only once. Notifying a watch removes it
+    // from the watch index, so the lookups for later keys do not find it.
     for key in keys { wake(table.tags(waitingFor: key), &node) }
   }
 
@@ -315,8 +318,8 @@ struct WatchCoordinator: Sendable {
       && !node.isReplayingLog
   }
 
-  /// Times out a wait for a single change. The client resumes from the response's revision, so that
-  /// revision must not skip unsent changes.
+  /// Ends a long poll that has timed out. The client resumes from the revision in the response, so
+  /// that revision must not be past any change that the client has not received.
   private mutating func expire(_ watch: Watch, _ tag: UInt64, _ node: inout ReplicaState) {
     let known = isCaughtUp(watch, &node) ? table.notifiedRevision : watch.position.revision
     let revision = node.isReplayingLog ? known : min(node.store.revision, known)
@@ -329,7 +332,8 @@ struct WatchCoordinator: Sendable {
   }
 
   /// Ends watches when this node stops or loses contact with the cluster, so that clients switch
-  /// nodes. Idle watches end with their next request.
+  /// nodes. If a client is not currently waiting for a notification, its watch ends when it
+  /// requests the next one.
   mutating func endUnservableWatches(_ node: inout ReplicaState) {
     guard let outage = outage(&node) else { return }
     for tag in table.listening where node.mustEndWatches || table[tag]?.waitsForLeader == false {
@@ -356,7 +360,8 @@ struct WatchCoordinator: Sendable {
 }
 
 extension ReplicaState {
-  /// Whether even watches that tolerate a missing leader must end.
+  /// Whether all watches must end, including those that normally stay open while there is no
+  /// leader.
   fileprivate var mustEndWatches: Bool {
     isStopping || isRemoved || missesEntries || supersededError != nil
   }

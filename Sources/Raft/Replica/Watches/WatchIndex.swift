@@ -12,7 +12,8 @@ struct WatchIndex: Sendable {
 
   private var keys = ChunkedMap<IndexKey, [UInt64]>()
   private var prefixes = ChunkedMap<IndexKey, [UInt64]>()
-  /// The number of watched prefixes of each length. Only these lengths are looked up.
+  /// Maps a prefix length to the number of watched prefixes of that length. When a key changes,
+  /// only its prefixes with these lengths need to be looked up.
   private var lengths = SortedMap<Int, Int>()
   /// Watches on arbitrary ranges. These are rare, so they are searched linearly.
   private var others: [(range: KeyRange, tag: UInt64)] = []

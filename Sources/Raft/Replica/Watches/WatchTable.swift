@@ -44,8 +44,8 @@ struct WatchTable: Sendable {
 
   func tags(waitingFor key: Bytes) -> [UInt64] { index.tags(for: key) }
 
-  /// Advances a caught-up watch to `notifiedRevision`. A watch that has not started, because the
-  /// state was invalid, keeps its position.
+  /// Advances a caught-up watch to `notifiedRevision`. If the watch could not start yet because
+  /// this node's store was invalid, its position is left unchanged.
   mutating func advanceToNotifiedRevision(_ tag: UInt64) {
     guard let watch = watches[tag], watch.hasStarted, watch.position.revision < notifiedRevision,
       watch.position.key == nil
@@ -105,8 +105,9 @@ struct WatchTable: Sendable {
   }
   private var hasReportedOutage = false
 
-  /// Returns true once when the node has had no leader past `leaderlessDeadline`, so that waiting
-  /// watches can be ended. Idle watches fail on their next request.
+  /// Returns true once per outage, when `leaderlessDeadline` has passed without a leader. The
+  /// caller then ends the watches whose clients are waiting. The other watches fail when their
+  /// clients request the next notification.
   mutating func shouldReportOutage(at now: Instant) -> Bool {
     guard let leaderlessDeadline, leaderlessDeadline <= now, !hasReportedOutage else {
       return false

@@ -30,12 +30,13 @@ final class AuditLog: AuditSink, Sendable {
     pool.start()
   }
 
-  /// Throws unless the file can be written. A full disk does not keep a node from starting.
+  /// Throws if the audit log cannot be opened for writing. A full disk is tolerated, so that the
+  /// node can still start.
   static func check(_ path: String) throws(StartError) {
     let file = open(path, O_CREAT | O_APPEND | O_WRONLY | O_CLOEXEC | O_NONBLOCK, 0o600)
     let code = errno
     if file >= 0 { close(file) }
-    // ENXIO: a FIFO whose reader has not started yet.
+    // Tolerate ENXIO too, which means that the path is a FIFO whose reader has not started yet.
     guard file < 0, ![ENOSPC, EDQUOT, ENXIO].contains(code) else { return }
     throw .unusable(
       "audit.file",

@@ -19,7 +19,7 @@ import WriteAheadLog
 /// Bootstraps a replica automatically: either creates a new cluster with the other initial members
 /// (the founders), or requests to join a running cluster (decision 66).
 struct NodeBootstrapper: Sendable {
-  private let replicas: ReplicaSet
+  private let replicas: ReplicaDiscoverySettings
   private let files: PosixFileSystem
   private let backups: BackupSettings?
   private let log: Logger
@@ -27,14 +27,18 @@ struct NodeBootstrapper: Sendable {
   private static let pollInterval = Duration.milliseconds(250)
   private static let timeout = Duration.seconds(2)
 
-  init(_ replicas: ReplicaSet, _ files: PosixFileSystem, backups: BackupSettings?, log: Logger) {
+  init(
+    _ replicas: ReplicaDiscoverySettings, _ files: PosixFileSystem, backups: BackupSettings?,
+    log: Logger
+  ) {
     (self.replicas, self.files, self.backups, self.log) = (replicas, files, backups, log)
   }
 
   private var directory: CertificateDirectory { CertificateDirectory(in: files.root) }
 
-  /// Issues certificates for an empty volume. A volume with data keeps its CA, which may have been
-  /// rotated, and starts even if the secret is invalid.
+  /// Issues TLS certificates if the data directory is empty. A node that already has data keeps its
+  /// existing CA, which may have been rotated. Such a node starts even if `cluster.secret` is
+  /// invalid.
   func installCertificates() throws {
     guard try !Paths.exists(files.root + "/identity") else { return checkSecret() }
     let ca = try replicas.secret.loadCA()
@@ -62,8 +66,8 @@ struct NodeBootstrapper: Sendable {
     }
   }
 
-  /// The bootstrap state machine for an unformatted directory, or nil if this replica is not a
-  /// founder.
+  /// Returns the bootstrap state machine for an unformatted data directory, or nil if this node is
+  /// not an initial member (listed in `cluster.founders`).
   func founder(newDisk: DiskIncarnation) throws -> ClusterBootstrapper? {
     guard replicas.isFounder else { return nil }
     return try ClusterBootstrapper(
@@ -77,8 +81,8 @@ struct NodeBootstrapper: Sendable {
     var reported: String?
     while true {
       var found = await poll(replicas.founders)
-      // Poll the additional replicas only if all founders responded; otherwise no cluster is
-      // created anyway.
+      // Poll the other replicas for an existing cluster only if all initial members responded.
+      // Until then no new cluster can be created, so the check is unnecessary.
       if found.notes.isEmpty { found.add(await poll(replicas.successors)) }
       let earlierBackups = earlierBackups()
       let reason: String
@@ -124,7 +128,8 @@ struct NodeBootstrapper: Sendable {
     }
   }
 
-  /// Why the backup directory suggests that there has been a cluster; nil if it does not.
+  /// Describes any evidence in the backup directory that a cluster existed before. Returns nil if
+  /// there is none.
   private func earlierBackups() -> String? {
     guard let directory = backups?.directory else { return nil }
     do throws(FileSystemError) {
@@ -171,12 +176,13 @@ struct NodeBootstrapper: Sendable {
   /// This is a struct rather than a tuple of node ID and `Result` to avoid a Swift 6.3.1 optimizer
   /// bug, which zeroes the ID when a child task returns such a tuple from both branches of a
   /// do-catch.
-  private struct PollResult: Sendable {
+  private struct PeerPollResponses: Sendable {
     var responses = SortedMap<NodeID, ClusterBootstrapper.PollResponse>()
-    /// Diagnostics for replicas that responded as neither a founder nor a member.
+    /// Diagnostic messages for replicas that reported neither a bootstrap state nor membership in a
+    /// cluster.
     var notes = SortedMap<NodeID, String>()
 
-    mutating func add(_ other: PollResult) {
+    mutating func add(_ other: PeerPollResponses) {
       for (node, response) in other.responses { responses[node] = response }
       for (node, note) in other.notes { notes[node] = note }
     }
@@ -186,17 +192,17 @@ struct NodeBootstrapper: Sendable {
     }
   }
 
-  private func poll(_ members: [MemberEndpoints]) async -> PollResult {
-    await withTaskGroup(of: PollResult.self) { group in
+  private func poll(_ members: [MemberEndpoints]) async -> PeerPollResponses {
+    await withTaskGroup(of: PeerPollResponses.self) { group in
       for member in members where member.id != replicas.id { group.addTask { await poll(member) } }
-      return await group.reduce(into: PollResult()) { $0.add($1) }
+      return await group.reduce(into: PeerPollResponses()) { $0.add($1) }
     }
   }
 
-  private func poll(_ member: MemberEndpoints) async -> PollResult {
+  private func poll(_ member: MemberEndpoints) async -> PeerPollResponses {
     let isFounder = member.id.number <= replicas.founders.count
     let liveness = await probe(member, triesPeerPort: !isFounder)
-    var poll = PollResult()
+    var poll = PeerPollResponses()
     var note: String? = "\(liveness)"
     switch liveness {
     case .absent: break
@@ -234,7 +240,8 @@ struct NodeBootstrapper: Sendable {
     }
   }
 
-  /// The error message without its remedy, which is meant for kvctl users.
+  /// Returns the error's message without the suggested fix, because that advice is written for
+  /// kvctl users.
   private static func cause(of error: any Error) -> String {
     guard let error = error as? ClientError else { return "\(error)" }
     guard error.cause != .tlsRejected else {
@@ -243,9 +250,9 @@ struct NodeBootstrapper: Sendable {
     return String(error.message.prefix { $0 != ";" })
   }
 
-  /// Adds this replica as a voter if a running cluster lacks it, and returns once it is a member.
-  /// If removed later, it stays removed until its next start.
-  /// - Parameter identity: returns the node's current disk and cluster.
+  /// Joins a running cluster as a voter if this node is not yet a member, and returns once it is
+  /// one. If the node is removed later, it does not rejoin until it restarts.
+  /// - Parameter identity: Returns the node's current disk incarnation and cluster ID.
   func enroll(_ identity: @Sendable () -> (disk: DiskIncarnation, cluster: ClusterID?)?) async {
     let others = replicas.founders.filter { $0.id != replicas.id }
     var reported: String?
@@ -277,9 +284,9 @@ struct NodeBootstrapper: Sendable {
         try await cluster.addMember(replicas.own, on: disk, as: .voter)
       } catch {
         let reason = Self.cause(of: error)
-        // Log each reason once. An initial member logs only a cluster mismatch: `nextStep(of:)`
-        // already logs its bootstrap progress, and once it has joined, unreachable peers do not
-        // affect its membership.
+        // Log each reason for failing to join only once. An initial member logs only a cluster
+        // mismatch here. During bootstrap, `nextStep(of:)` already logs its progress, and
+        // afterwards it remains a member even if its peers are unreachable.
         guard reason != reported, !replicas.isFounder || error is CommandFailure else { continue }
         reported = reason
         log.notice("cannot join the cluster yet: \(reason)")

@@ -20,7 +20,7 @@ struct BackupSettings: Hashable, Sendable {
       throw .invalidValue(.backupTo, directory, "an absolute path, such as /var/backups/quoin")
     }
     let (every, keep) = (values[.backupEvery] ?? "24h", values[.backupKeep] ?? "7")
-    guard let span = HistoryLimit.age(every) else {
+    guard let span = HistoryRetentionLimit.age(every) else {
       throw .invalidValue(.backupEvery, every, "a duration such as 30m, 6h or 1d")
     }
     guard let count = Int(keep), count > 0 else {

@@ -5,7 +5,7 @@ import NodeConfig
 /// transfers and does not affect elections.
 enum LeadershipPreference: Hashable, Sendable {
   case none
-  /// The node transfers leadership away and holds no address.
+  /// The node transfers leadership away if it is elected, and never holds a floating IP.
   case witness
   /// The node requests leadership after being a healthy follower for this long.
   case preferred(after: TimeSpan)

@@ -18,7 +18,7 @@ package struct NodeConfiguration: Sendable {
   let peer: ListenAddress
   /// The settings for automatic bootstrap, or nil if an operator creates the cluster and adds this
   /// node manually.
-  let replicas: ReplicaSet?
+  let replicas: ReplicaDiscoverySettings?
   /// The host names that clients may use in requests.
   let names: AllowedHosts
   /// The user to switch to when started as root, if any.
@@ -28,7 +28,7 @@ package struct NodeConfiguration: Sendable {
   let services: ServiceAddressSettings
   let leadership: LeadershipPreference
   let consensus: Settings
-  let history: HistoryLimit
+  let history: HistoryRetentionLimit
   /// The configured `memory.limit`, or nil to use a default based on the host's memory.
   let memory: MemoryLimit?
   let etcd: EtcdSettings
@@ -39,9 +39,10 @@ package struct NodeConfiguration: Sendable {
   package let logFormat: LogFormat
   /// The path of the audit log, or nil if auditing is off.
   let auditFile: String?
-  /// The settings that a joining node inherits.
+  /// The settings that a new node copies from this one when it joins the cluster.
   let sharedSettings: [(key: String, value: String)]
-  /// Adds metrics that only the owner of the process can provide, such as those of its heap.
+  /// A callback through which the program that runs the node adds process-wide metrics, such as
+  /// heap statistics.
   package var processMetrics: (@Sendable (inout MetricsPage) -> Void)?
   /// The version string reported in status and metrics. kvnode appends its Git commit ID.
   package var version = ProcessMetadata.version
@@ -56,7 +57,7 @@ package struct NodeConfiguration: Sendable {
   }
 
   init(_ values: ConfigurationValues) throws(ConfigurationError) {
-    replicas = try ReplicaSet(values)
+    replicas = try ReplicaDiscoverySettings(values)
     let number = if let replicas { "\(replicas.id.number)" } else { try values.required(.nodeID) }
     guard let id = UInt64(number), id > 0 else {
       throw .invalidValue(.nodeID, number, "a positive integer that is unique in the cluster")
@@ -118,18 +119,20 @@ package struct NodeConfiguration: Sendable {
       _ = try StartError.withContext("cluster.secret") {
         try (secret.loadCA(), secret.rootPassword())
       }
-      // A replica's certificates do not exist before its first start.
+      // Skip the remaining checks if there is no CA yet. With automatic bootstrap, the certificates
+      // are created at the node's first start.
       guard security.options.directory.hasCA else { return }
     }
     try StartError.withContext("TLS") { try security.check() }
   }
 
   private static func history(_ values: ConfigurationValues) throws(ConfigurationError)
-    -> HistoryLimit
+    -> HistoryRetentionLimit
   {
-    guard let items = values.list(.historyKeep) else { return HistoryLimit() }
-    guard let limit = HistoryLimit(items: items) else {
-      throw .invalidValue(.historyKeep, items.joined(separator: ", "), HistoryLimit.expected)
+    guard let items = values.list(.historyKeep) else { return HistoryRetentionLimit() }
+    guard let limit = HistoryRetentionLimit(items: items) else {
+      throw .invalidValue(
+        .historyKeep, items.joined(separator: ", "), HistoryRetentionLimit.expected)
     }
     return limit
   }

@@ -4,8 +4,8 @@ import NodeConfig
 /// The node's TLS modes and certificate options.
 struct SecuritySettings: Hashable, Sendable {
   /// The TLS mode for client connections, or nil to use the mode stored in the data directory.
-  let clients: TLSModes.Mode?
-  let members: TLSModes.Mode?
+  let clients: TLSModes.EnforcementLevel?
+  let members: TLSModes.EnforcementLevel?
   let options: TLSOptions
 
   /// - Parameter hosts: names and addresses under which the node is reached.

@@ -5,7 +5,8 @@ import NodeConfig
 /// How this node holds the cluster's virtual IP (`vip.mode`).
 enum VIPConfiguration: Hashable, Sendable {
   case none
-  /// The holder binds a loopback address. For single-host clusters.
+  /// The node holds the virtual IP by binding a loopback address. Used for clusters that run on a
+  /// single host.
   case loopback(ListenAddress)
   /// vipguard adds the address to a network interface.
   case interface(Binding, name: String, guardSocket: String)

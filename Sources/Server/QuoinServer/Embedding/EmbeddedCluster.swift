@@ -88,7 +88,8 @@ public final class EmbeddedCluster: Sendable {
 
   /// Stops all nodes. The data stays in the directory.
   ///
-  /// - Throws: the first error of a node, after all have stopped.
+  /// - Throws: The first error that any node reported. It is thrown only after all nodes have
+  ///   stopped.
   public func stop() async throws {
     let stops = cluster.nodes.map(beginStopping)
     for stop in stops { _ = await stop.result }

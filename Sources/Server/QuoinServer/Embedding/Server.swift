@@ -31,12 +31,13 @@ public final class Server: Sendable {
   ) async throws -> Server {
     let values = try ConfigurationValues(file: configurationFile, settings: settings)
     let configuration = try NodeConfiguration(values)
-    try ProcessUser.check(configuration)
+    try RootPrivilegeDropper.check(configuration)
     return try await Server(configuration, logger: logger, ownsProcess: false)
   }
 
   /// Starts a node.
-  /// - Parameter ownsProcess: the process exits with the node, so its threads are not waited for.
+  /// - Parameter ownsProcess: Pass true if the process exits when the node stops. Shutdown then
+  ///   does not wait for the node's worker threads.
   package init(_ configuration: NodeConfiguration, logger: Logger?, ownsProcess: Bool) async throws
   {
     ProcessMetadata.recordStartTime()
@@ -54,12 +55,13 @@ public final class Server: Sendable {
     }
   }
 
-  /// Stops the node; a leader transfers its leadership first.
+  /// Stops the node. A leader transfers its leadership first.
   ///
-  /// When this returns, the node's threads, ports and directory lock are released, so it can be
-  /// started again. It waits for that even if the task is cancelled, and may be called repeatedly.
+  /// This method returns only after the node's threads, ports and directory lock are released, even
+  /// if the calling task is cancelled. The node can then be started again. It is safe to call this
+  /// more than once.
   ///
-  /// - Throws: the error with which the node has failed, if it has.
+  /// - Throws: The node's fatal error, if it failed.
   public func stop() async throws {
     requestStop()
     try await task.value

@@ -21,7 +21,8 @@ final class AuthenticationState {
   private let log: Logger
   private var isMarked: Bool
   private var isEnabled: Bool
-  /// Whether the auth table is recent enough to be trusted if it shows authentication as disabled.
+  /// Whether this node's auth table is up to date. An outdated table is not trusted to turn
+  /// authentication off.
   private var isUpToDate: Bool
 
   init(

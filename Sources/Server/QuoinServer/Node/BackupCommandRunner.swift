@@ -1,11 +1,11 @@
 import ChildProcesses
 import NIOCore
 
-/// Runs `backup.command` after the backup directory changes. Runs never overlap, and are repeated
-/// until a run that started after the latest change succeeds.
+/// Runs `backup.command` after the backup directory changes, one invocation at a time. The command
+/// is repeated until it succeeds with no change to the directory since it started.
 struct BackupCommandRunner {
   /// Counts the changes of the backup directory.
-  struct DirectoryVersion: Equatable {
+  struct DirectoryChangeCount: Equatable {
     var files = 0
     var heartbeats = 0
   }
@@ -15,13 +15,16 @@ struct BackupCommandRunner {
 
   private let program: String
   private let directory: String
-  private var running: (process: ChildProcess, version: DirectoryVersion, deadline: NIODeadline)?
-  private var copied = DirectoryVersion()
+  private var running:
+    (process: ChildProcess, version: DirectoryChangeCount, deadline: NIODeadline)?
+  private var copied = DirectoryChangeCount()
   private var lastRunEnd = NIODeadline.distantPast
-  /// The delay before a run if only the heartbeat file changed. It doubles while the cluster is
-  /// idle, to avoid needless runs of an expensive command.
+  /// How long to wait before running `backup.command` if only the backup's heartbeat (timestamp)
+  /// file has changed. The delay doubles while the cluster is idle, because the command may be
+  /// expensive.
   private var idleDelay = Self.baseDelay
-  /// The number of runs that may still start during shutdown, or nil before shutdown begins.
+  /// How many more times `backup.command` may be started during shutdown. Nil before shutdown
+  /// begins.
   private var attemptsLeft: Int?
 
   private static let baseDelay = TimeAmount.seconds(5)
@@ -35,7 +38,7 @@ struct BackupCommandRunner {
   var isRunning: Bool { running != nil }
 
   /// Records the result of a finished run of the command, and starts a new run if one is due.
-  mutating func poll(_ version: DirectoryVersion, now: NIODeadline) {
+  mutating func poll(_ version: DirectoryChangeCount, now: NIODeadline) {
     collect(now)
     guard !isRunning, version != copied, attemptsLeft != 0, now >= due(version) else { return }
     attemptsLeft? -= 1
@@ -51,21 +54,23 @@ struct BackupCommandRunner {
 
   /// Begins shutdown, given the final `version` of the backup directory. A command that is still
   /// copying an older version is killed after one second, to leave time to copy the final version.
-  mutating func beginShutdown(_ version: DirectoryVersion, now: NIODeadline) {
+  mutating func beginShutdown(_ version: DirectoryChangeCount, now: NIODeadline) {
     attemptsLeft = 3
     if let run = running, run.version != version {
       running?.deadline = min(run.deadline, now + .seconds(1))
     }
   }
 
-  /// After `beginShutdown`, whether the final copy succeeded or ran out of attempts.
-  func isFinished(_ version: DirectoryVersion) -> Bool {
+  /// Whether `backup.command` has either copied the final `version` of the backup directory or used
+  /// up its attempts. Call this only after `beginShutdown`.
+  func isFinished(_ version: DirectoryChangeCount) -> Bool {
     !isRunning && (copied == version || attemptsLeft == 0)
   }
 
-  /// Kills any run in progress.
-  /// - Returns: why `version` was not copied, or nil if it was.
-  mutating func abandon(_ version: DirectoryVersion) -> String? {
+  /// Kills `backup.command` if it is running.
+  /// - Returns: The reason that this `version` of the backup directory was not copied, or nil if it
+  ///   was copied.
+  mutating func abandon(_ version: DirectoryChangeCount) -> String? {
     guard let run = running else {
       return copied == version
         ? nil : failure ?? "there was no time to run backup.command before the node shut down"
@@ -75,7 +80,7 @@ struct BackupCommandRunner {
     return "\(program) did not finish in time and was killed, because the node is shutting down"
   }
 
-  private func due(_ version: DirectoryVersion) -> NIODeadline {
+  private func due(_ version: DirectoryChangeCount) -> NIODeadline {
     if attemptsLeft != nil { return failure == nil ? lastRunEnd : lastRunEnd + .milliseconds(500) }
     if failure != nil { return lastRunEnd + Self.baseDelay * 2 }
     return version.files == copied.files ? lastRunEnd + idleDelay : lastRunEnd

@@ -12,14 +12,15 @@ import RaftTypes
 import Replica
 import WriteAheadLog
 
-/// Commits member addresses that changed while there was no leader. The node dials the overrides
-/// from `kvctl recover address`, and proposes them if it becomes leader. The override file is
-/// deleted once a newer membership commits. Confined to the node's event loop.
+/// Updates the membership after members' addresses changed while the cluster had no leader. `kvctl
+/// recover address` writes the new addresses to an override file. This node connects to those
+/// addresses and, if it becomes leader, proposes them as a membership change. The file is deleted
+/// once a newer membership commits. Confined to the node's event loop.
 final class MemberAddressUpdater {
-  private let moved: MovedMembers
+  private let moved: MemberAddressOverrides
   private let files: PosixFileSystem
   private let loop: any EventLoop
-  private let gateway: ClientGateway
+  private let gateway: ClientAPIBackend
   private let log: Logger
   private var next: Scheduled<Void>?
   private var isStopped = false
@@ -29,7 +30,7 @@ final class MemberAddressUpdater {
   private static let pollInterval = TimeAmount.milliseconds(200)
 
   init(
-    _ moved: MovedMembers, _ files: PosixFileSystem, _ gateway: ClientGateway,
+    _ moved: MemberAddressOverrides, _ files: PosixFileSystem, _ gateway: ClientAPIBackend,
     on loop: any EventLoop, log: Logger
   ) {
     self.moved = moved
@@ -66,7 +67,7 @@ final class MemberAddressUpdater {
     if !pending.isEmpty, core.isLeader {
       let call = ClientCall(
         .changeMembership(.move(pending)), timeoutMilliseconds: 1000, caller: .cluster)
-      return gateway.port.submit(call, from: DiscardingReceiver(), tag: 0)
+      return gateway.port.submit(call, from: NoOpReplyReceiver(), tag: 0)
     }
     guard pending.isEmpty || index != initialIndex else { return }
     stop()
@@ -74,12 +75,15 @@ final class MemberAddressUpdater {
     let (files, log) = (files, log)
     // Keep disk I/O off the event loop.
     NIOThreadPool.singleton.submit { _ in
-      do { try MovedMembers.remove(files) } catch { log.warning("\(files.root): \(error)") }
+      do { try MemberAddressOverrides.remove(files) } catch {
+        log.warning("\(files.root): \(error)")
+      }
     }
   }
 
-  /// The reply is not needed: the change is retried until it appears in the membership.
-  private final class DiscardingReceiver: ReplyReceiver {
+  /// Discards the reply to a member address change. The reply is not needed, because the change is
+  /// retried until it appears in the membership.
+  private final class NoOpReplyReceiver: ClientReplyReceiver {
     func deliver(_ reply: ClientReply, tag: UInt64) {}
   }
 }

@@ -22,16 +22,16 @@ final class Node: RunningNode {
   private let configuration: NodeConfiguration
   private let loop: any EventLoop
   private let log: Logger
-  private let replica: ReplicaLoop<PosixFileSystem, PeerHub>
-  private let hub: PeerHub
+  private let replica: ReplicaLoop<PosixFileSystem, PeerConnectionManager>
+  private let hub: PeerConnectionManager
   private let server: HTTPServer
   private let etcd: EtcdServer
-  private let gateway: ClientGateway
+  private let gateway: ClientAPIBackend
   private let address: any VIPDriver
-  private let services: ServiceAddressHost?
+  private let services: LocalServiceAddressManager?
   private let storage: StorageWorker<PosixFileSystem>
   private let snapshots: SnapshotWorkers<PosixFileSystem>
-  private let scans: StoreJobWorkers
+  private let scans: KVStoreBackgroundThreads
   private let files: PosixFileSystem
   private let ended: EventLoopPromise<NodeExitReason>
   private let damaged: [LogPosition]
@@ -43,7 +43,7 @@ final class Node: RunningNode {
   private let audit: AuditLog?
 
   init(
-    _ configuration: NodeConfiguration, _ disk: RecoveredDisk, on loop: any EventLoop,
+    _ configuration: NodeConfiguration, _ disk: RecoveredNodeStorage, on loop: any EventLoop,
     ended: EventLoopPromise<NodeExitReason>, security: NodeTLSManager, log: Logger
   ) throws {
     self.configuration = configuration
@@ -54,7 +54,8 @@ final class Node: RunningNode {
     damaged = disk.recovery.damaged
     memory = MemoryPressureMonitor(configuration.memory, total: MemoryUsage.total)
     let identity = disk.recovery.identity
-    let target = NIOLoopBoundBox<ReplicaLoop<PosixFileSystem, PeerHub>?>(nil, eventLoop: loop)
+    let target = NIOLoopBoundBox<ReplicaLoop<PosixFileSystem, PeerConnectionManager>?>(
+      nil, eventLoop: loop)
     let mailbox = ReplicaMailbox(
       deliver: { inputs in
         loop.execute { for input in inputs { target.value?.enqueue(input) } }
@@ -64,9 +65,9 @@ final class Node: RunningNode {
     snapshots = SnapshotWorkers(
       on: disk.files, storage: storage, mailbox: mailbox,
       chunkBytes: settings.limits.chunkBytes, log: log)
-    scans = StoreJobWorkers(mailbox)
+    scans = KVStoreBackgroundThreads(mailbox)
     var random = SystemRandomNumberGenerator()
-    hub = PeerHub(
+    hub = PeerConnectionManager(
       on: loop,
       as: Handshake.Identity(
         cluster: identity.cluster, node: identity.node, incarnation: identity.incarnation,
@@ -74,8 +75,9 @@ final class Node: RunningNode {
       seed: random.next(), logger: log)
     for member in disk.moved?.places ?? [] { hub.addressOverrides[member.id] = member.peerAddress }
     let port = ReplicaPort(node: identity.node)
-    gateway = ClientGateway(port)
-    let requests = ClientRequestDispatcher(port: port, environment: EventLoopEnvironment(loop))
+    gateway = ClientAPIBackend(port)
+    let requests = ClientRequestDispatcher(
+      port: port, environment: EventLoopTimeAndRandomSource(loop))
     audit = configuration.auditFile.map { AuditLog($0, log: log) }
     authentication = AuthenticationState(
       disk.store.rights, for: requests, directory: disk.files.root, on: loop, log: log)
@@ -102,22 +104,22 @@ final class Node: RunningNode {
       context.values = { [weak replicaLoop] in
         replicaLoop?.replica.state.store.registrations(under: $0) ?? []
       }
-      return ServiceAddressHost(context) { [weak replicaLoop] in replicaLoop?.enqueue($0) }
+      return LocalServiceAddressManager(context) { [weak replicaLoop] in replicaLoop?.enqueue($0) }
     }
-    replica.services = services
     target.value = replica
-    gateway.replica = replica
     relocation = disk.moved.map { [gateway] in
       MemberAddressUpdater($0, disk.files, gateway, on: loop, log: log)
     }
     connectComponents(disk)
   }
 
-  private func connectComponents(_ disk: RecoveredDisk) {
+  private func connectComponents(_ disk: RecoveredNodeStorage) {
+    gateway.replica = replica
+    replica.services = services
     gateway.snapshots = snapshots
     gateway.security = security
     gateway.version = configuration.version
-    gateway.reporter = StatusReporter(gateway, configuration.leadership, on: loop)
+    gateway.reporter = ProcessStatusReporter(gateway, configuration.leadership, on: loop)
     gateway.epochs = RecoveryEpochService(disk, on: loop, log: log)
     gateway.epochs?.didChange = { [weak gateway] in
       gateway?.replica?.enqueue(.superseded($0))
@@ -130,7 +132,7 @@ final class Node: RunningNode {
     server.sharedSettings = configuration.sharedSettings
     (gateway.etcd, gateway.scans, gateway.memoryLimit) = (etcd, scans, memory.effectiveLimit)
     if let settings = configuration.backups {
-      let backups = NodeBackups(
+      let backups = NodeBackupScheduler(
         settings, disk.recovery.identity, memoryLimit: memory.effectiveLimit, on: loop, log: log)
       backups.gateway = gateway
       backups.state = { [weak replica] in replica?.replica.backup }
@@ -214,8 +216,9 @@ final class Node: RunningNode {
       self.gateway.epochs?.stop() ?? self.loop.makeSucceededVoidFuture()
     }.flatMap {
       let backedUp = self.gateway.backups?.stop() ?? self.loop.makeSucceededVoidFuture()
-      // Peer connections are closed, so the remaining steps delay no other node. The log is flushed
-      // first, because a snapshot must not be ahead of it.
+      // The peer connections are now closed, so the rest of the shutdown cannot delay other nodes.
+      // Flush the log before writing the shutdown snapshot, because a snapshot must not be ahead of
+      // the on-disk log.
       let written = self.loop.makePromise(of: Void.self)
       let last = self.replica.replica.shutdownSnapshot
       let shutdown = self.replica.replica.cleanShutdown
@@ -246,43 +249,44 @@ extension Node: ReplicaLoopDelegate {
   }
 }
 
-extension Node: PeerHubDelegate {
-  func peerHub(_ hub: PeerHub, received frame: PeerFrame, from peer: NodeID) {
+extension Node: PeerConnectionDelegate {
+  func peerHub(_ hub: PeerConnectionManager, received frame: PeerFrame, from peer: NodeID) {
     replica.enqueue(.frame(frame, from: peer))
   }
-  func peerHubFinishedReading(_ hub: PeerHub) {}
-  func peerHubChangedGuardedSockets(_ hub: PeerHub) {
+  func peerHubFinishedReading(_ hub: PeerConnectionManager) {}
+  func peerHubChangedGuardedSockets(_ hub: PeerConnectionManager) {
     let noticeRecipients = ReleaseNoticeRecipients(
       sockets: { [weak hub] in hub?.guardedSockets ?? [] },
       encode: { [weak hub] in hub?.encodeReleaseNotice($0) ?? [] })
     address.setNoticeRecipients(noticeRecipients)
     services?.setNoticeRecipients(noticeRecipients)
   }
-  func peerHub(_ hub: PeerHub, connectedTo peer: NodeID) {
+  func peerHub(_ hub: PeerConnectionManager, connectedTo peer: NodeID) {
     gateway.reporter?.rejections[peer] = nil
     gateway.epochs?.forget(peer)
     log.info("connected to node \(peer.number)")
   }
   func peerHub(
-    _ hub: PeerHub, identified peer: NodeID, on disk: DiskIncarnation,
+    _ hub: PeerConnectionManager, identified peer: NodeID, on disk: DiskIncarnation,
     supporting level: FeatureLevel
   ) {
     replica.enqueue(.peerLevel(peer, level))
     replica.enqueue(.peerDisk(peer, disk))
   }
-  func peerHub(_ hub: PeerHub, foundDuplicateOf node: NodeID, at address: String) {
+  func peerHub(_ hub: PeerConnectionManager, foundDuplicateOf node: NodeID, at address: String) {
     replica.enqueue(.duplicateNode(node, at: address))
   }
-  func peerHub(_ hub: PeerHub, foundOtherEpoch observation: EpochMismatchReport) {
+  func peerHub(_ hub: PeerConnectionManager, foundOtherEpoch observation: RecoveryEpochMismatch) {
     gateway.epochs?.observe(observation, in: replica.replica.state.core.membership)
   }
-  func peerHub(_ hub: PeerHub, admittedTo cluster: ClusterID) {
+  func peerHub(_ hub: PeerConnectionManager, admittedTo cluster: ClusterID) {
     preconditionFailure("Node: taken in by \(cluster), though it belongs to a cluster")
   }
-  func peerHub(_ hub: PeerHub, disconnectedFrom peer: NodeID, _ loss: PeerDisconnect) {
+  func peerHub(_ hub: PeerConnectionManager, disconnectedFrom peer: NodeID, _ loss: PeerDisconnect)
+  {
     replica.enqueue(.linkLost(peer, loss))
   }
-  func peerHub(_ hub: PeerHub, cannotReach peer: NodeID, _ failure: PeerLinkError) {
+  func peerHub(_ hub: PeerConnectionManager, cannotReach peer: NodeID, _ failure: PeerLinkError) {
     gateway.reporter?.record(failure, of: peer)
     if case .unreachable = failure { gateway.epochs?.forget(peer) }
     switch failure {
@@ -322,7 +326,7 @@ extension ReplicaError {
 }
 
 extension ReplicaSettings {
-  init(_ configuration: NodeConfiguration, _ disk: RecoveredDisk) {
+  init(_ configuration: NodeConfiguration, _ disk: RecoveredNodeStorage) {
     let identity = disk.recovery.identity
     self.init(
       id: identity.node, incarnation: identity.incarnation, cluster: identity.cluster,

@@ -8,7 +8,7 @@ import PeerSockets
 enum NodeListeners {
   /// Fails with a `StartError` that names the setting whose address cannot be bound.
   static func start(
-    _ hub: PeerHub, _ server: HTTPServer, _ configuration: NodeConfiguration,
+    _ hub: PeerConnectionManager, _ server: HTTPServer, _ configuration: NodeConfiguration,
     on loop: any EventLoop, log: Logger
   ) -> EventLoopFuture<Void> {
     let (peer, client) = (configuration.peer, configuration.client)
@@ -34,8 +34,8 @@ enum NodeListeners {
     }.nonisolated()
   }
 
-  /// Installers often map the host name to a loopback address in /etc/hosts. A listener on that
-  /// name is unreachable from other hosts.
+  /// Logs a warning if a listener's host name resolved to a loopback address, which other hosts
+  /// cannot reach. OS installers often add such a mapping to /etc/hosts.
   private static func warn(
     _ key: String, _ endpoint: ListenAddress, at bound: SocketAddress?, _ log: Logger
   ) {

@@ -35,7 +35,7 @@ final class NodeRunner: Sendable {
   private let files: PosixFileSystem
   private let bootstrap: NodeBootstrapper?
   private let group: MultiThreadedEventLoopGroup
-  private let workers = WorkerGroup()
+  private let workers = WorkerThreadGroup()
   /// Whether the process exits when the node stops. If so, shutdown does not wait for the worker
   /// threads, because exiting ends them sooner.
   private let ownsProcess: Bool
@@ -151,8 +151,8 @@ final class NodeRunner: Sendable {
     }
     switch result {
     case .success: try await close(node)
-    // Do not close a node that failed during shutdown: closing would write a final snapshot, which
-    // could be ahead of a log whose last writes failed.
+    // Skip `close` if the node failed during shutdown. Closing writes a final snapshot, and if the
+    // last log writes failed, that snapshot could contain entries that are missing from the log.
     case .failure: if !ownsProcess, !isStopping { try? await close(node) }
     }
     return try result.get()
@@ -190,7 +190,8 @@ final class NodeRunner: Sendable {
     )
   }
 
-  /// Prepares the directory for rebuilding the node; false if the node has stopped.
+  /// Prepares the data directory for restarting the node within this process. Returns false if the
+  /// node should stay stopped.
   private func prepare(after exitReason: NodeExitReason) throws -> Bool {
     try StartError.withContext("the data directory \(configuration.data)") {
       switch exitReason {
@@ -214,8 +215,8 @@ final class NodeRunner: Sendable {
 
   /// Recovers the state from disk and creates the node.
   ///
-  /// This is a separate function so that the `RecoveredDisk` is released on return. Otherwise its
-  /// copy of the store would keep old data in memory even after compaction.
+  /// This is a separate function so that the `RecoveredNodeStorage` is released on return.
+  /// Otherwise its copy of the store would keep old data in memory even after compaction.
   private func build(
     _ security: NIOLoopBound<NodeTLSManager>, ended: EventLoopPromise<NodeExitReason>
   ) async throws -> NIOLoopBound<any RunningNode> {
@@ -225,8 +226,9 @@ final class NodeRunner: Sendable {
       try StartError.withContext("the data directory \(self.configuration.data)") {
         () -> ClusterBootstrapper? in
         if disk == nil { return try self.bootstrap?.founder(newDisk: newIncarnation) }
-        // If the directory is emptied later, it must not reuse this disk incarnation.
-        try FoundingFile.remove(from: self.files)
+        // Remove the bootstrap state file, which stores the disk incarnation (data directory
+        // identity). If the node's data is wiped later, the node must get a new incarnation.
+        try BootstrapStateFile.remove(from: self.files)
         return nil
       }
     }
@@ -249,7 +251,7 @@ final class NodeRunner: Sendable {
   }
 
   /// Reads the snapshot and the log; nil if the directory is empty.
-  private func recover() throws -> RecoveredDisk? {
+  private func recover() throws -> RecoveredNodeStorage? {
     // Take the start time while holding the directory lock, which guarantees that any earlier node
     // using this directory has already stopped.
     let startTime = BootClock.now()
@@ -283,15 +285,15 @@ final class NodeRunner: Sendable {
       // Ignore the clean-shutdown record of a copied data directory, because the node may have run
       // again on the original directory after the copy was made.
       let isCopy = self.state.withLockedValue { $0.lock?.isCopied == true }
-      return RecoveredDisk(
+      return RecoveredNodeStorage(
         files: files, log: wal, recovery: recovery, store: store ?? Store(), startTime: startTime,
-        moved: try MovedMembers.read(files), shutdown: isCopy ? nil : shutdown,
-        epochs: try EpochRecord.read(files, of: recovery.identity.cluster))
+        moved: try MemberAddressOverrides.read(files), shutdown: isCopy ? nil : shutdown,
+        epochs: try RecoveryEpochFile.read(files, of: recovery.identity.cluster))
     }
   }
 }
 
-/// Why a node stops or must be rebuilt.
+/// The reason that a node stops or must be restarted within this process.
 enum NodeExitReason: Sendable {
   /// A stop was requested.
   case stopped
@@ -300,12 +302,13 @@ enum NodeExitReason: Sendable {
   case admitted(ClusterID, DiskIncarnation)
   /// The disk lacks entries that the node had acknowledged.
   case staleDisk
-  /// During bootstrap, this initial member must persist its commitment to the proposed cluster.
+  /// During bootstrap, this initial member must record on disk that it accepts the proposal for the
+  /// new cluster.
   case commit(ClusterBootstrapper, BootstrapProposal)
-  /// All initial members have committed to the proposed cluster, so this node can write its initial
-  /// log.
+  /// All initial members have accepted the proposal for the new cluster, so this node can write its
+  /// initial log.
   case found(ClusterBootstrapper, BootstrapProposal)
-  /// All founders have committed to a cluster restored from a backup.
+  /// All initial members have agreed to create the cluster by restoring a backup.
   case restore(BackedUpState, Membership)
 }
 
@@ -322,7 +325,7 @@ protocol RunningNode: AnyObject {
 
 /// An opened write-ahead log and the state recovered from disk. Unchecked `Sendable`: the log is
 /// created at startup and then used only by the storage thread.
-struct RecoveredDisk: @unchecked Sendable {
+struct RecoveredNodeStorage: @unchecked Sendable {
   let files: PosixFileSystem
   let log: WriteAheadLog<PosixFileSystem>
   let recovery: Recovery
@@ -331,8 +334,8 @@ struct RecoveredDisk: @unchecked Sendable {
   /// When this run of the node started.
   let startTime: Instant
   /// The operator's overrides of member addresses, if any.
-  let moved: MovedMembers?
-  /// Nil unless the last stop was clean.
+  let moved: MemberAddressOverrides?
+  /// The record written at the node's last shutdown, or nil if that shutdown was not clean.
   let shutdown: CleanShutdownRecord?
-  let epochs: EpochRecord
+  let epochs: RecoveryEpochFile
 }

@@ -10,34 +10,36 @@ import RaftTypes
 import Replica
 import WriteAheadLog
 
-/// Runs the `RecoveryEpochMonitor`, which detects that a disaster recovery has superseded this
-/// node's cluster, and persists the monitor's record. Confined to the node's event loop.
+/// Runs the `RecoveryEpochMonitor`, which detects that a disaster recovery has replaced this node's
+/// cluster, and saves the monitor's state. Confined to the node's event loop.
 ///
-/// Being superseded takes effect before the record is written, whereas an operator's dismissal
-/// takes effect only afterwards. A failing disk therefore never keeps a superseded node serving.
+/// When a replacement is detected, the node is suspended without waiting for the disk. An
+/// operator's decision to ignore the replacement takes effect only after it is saved. A disk
+/// failure therefore never leaves a replaced node serving clients.
 final class RecoveryEpochService {
   private struct DismissRequest {
     let epoch: ClusterID
     let completion: (ClientError?) -> Void
   }
 
-  /// The maximum number of dismiss requests queued behind a disk write.
+  /// The maximum number of `dismiss` requests that may wait for a disk write to finish.
   private static let queueCapacity = 16
 
   private(set) var monitor: RecoveryEpochMonitor
-  /// Called when the node's superseded state or its warnings may have changed.
+  /// Called when the monitor's warnings, or its finding that a disaster recovery has replaced this
+  /// cluster, may have changed.
   var didChange: (SupersedingEpoch?) -> Void = { _ in }
   private let files: PosixFileSystem
   private let loop: any EventLoop
   private let log: Logger
-  private var saved: EpochRecord
+  private var saved: RecoveryEpochFile
   private var waiting: [DismissRequest] = []
-  /// The write in progress; there is one at a time.
+  /// The disk write of the monitor's state that is in progress, if any. Only one runs at a time.
   private var saving: EventLoopFuture<Void>?
   private var hasFailed = false
   private var isStopped = false
 
-  init(_ disk: RecoveredDisk, on loop: any EventLoop, log: Logger) {
+  init(_ disk: RecoveredNodeStorage, on loop: any EventLoop, log: Logger) {
     let identity = disk.recovery.identity
     monitor = RecoveryEpochMonitor(disk.epochs, node: identity.node, disk: identity.incarnation)
     saved = disk.epochs
@@ -47,7 +49,7 @@ final class RecoveryEpochService {
     if let supersession = monitor.supersession { log.error("this node \(supersession.warning)") }
   }
 
-  func observe(_ observation: EpochMismatchReport, in membership: Membership?) {
+  func observe(_ observation: RecoveryEpochMismatch, in membership: Membership?) {
     switch monitor.observe(observation, in: membership, at: BootClock.now()) {
     case .superseded(let supersession)?:
       log.error("this node \(supersession.warning)")
@@ -60,16 +62,18 @@ final class RecoveryEpochService {
 
   func forget(_ member: NodeID) { monitor.forget(member) }
 
-  /// Ends old alerts and retries a failed write; called once a second.
+  /// Expires old alerts about other recovery epochs, and retries saving the monitor's state if that
+  /// failed. Called once a second.
   func update() {
     monitor.expire(at: BootClock.now())
     save()
   }
 
-  /// Dismisses another recovery epoch at the operator's request.
+  /// Handles an operator's request to ignore another recovery epoch (a cluster generation created
+  /// by disaster recovery).
   ///
-  /// - Parameter completion: called with nil once the dismissal is durable and in effect, or with
-  ///   the error.
+  /// - Parameter completion: Called with nil once the decision is durable and in effect, or with an
+  ///   error if it failed.
   func dismiss(_ epoch: ClusterID, _ completion: @escaping (ClientError?) -> Void) {
     guard !isStopped, waiting.count < Self.queueCapacity else {
       let message = "this node is stopping, or its disk does not respond; repeat the command"
@@ -91,7 +95,7 @@ final class RecoveryEpochService {
     var accepted: [DismissRequest] = []
     var rejected: [(DismissRequest, ClientError)] = []
     for dismissal in waiting {
-      do throws(EpochRecord.DismissalError) {
+      do throws(RecoveryEpochFile.IgnoreEpochError) {
         try record.dismiss(dismissal.epoch)
         accepted.append(dismissal)
       } catch {
@@ -105,7 +109,7 @@ final class RecoveryEpochService {
     for (dismissal, error) in rejected { dismissal.completion(error) }
   }
 
-  private func write(_ record: EpochRecord, for dismissals: [DismissRequest]) {
+  private func write(_ record: RecoveryEpochFile, for dismissals: [DismissRequest]) {
     let done = loop.makePromise(of: Void.self)
     saving = done.futureResult
     NIOThreadPool.singleton.runIfActive(eventLoop: loop) { [files] in try record.write(files) }
@@ -122,7 +126,7 @@ final class RecoveryEpochService {
       }
   }
 
-  private func didSave(_ record: EpochRecord, _ dismissed: [ClusterID]) {
+  private func didSave(_ record: RecoveryEpochFile, _ dismissed: [ClusterID]) {
     (saved, hasFailed) = (record, false)
     for epoch in dismissed {
       // The error can be ignored, because `save()` already dismissed this epoch successfully on a

@@ -8,9 +8,10 @@ import PeerSockets
 import RaftTypes
 import Replica
 
-/// A node with an empty disk. It rejects client requests with setup instructions, and presents its
-/// disk incarnation to members until one admits it. Only a configured founder also takes part in
-/// creating a cluster (pitfall 69).
+/// A node with an empty data directory that is waiting to be added to a cluster. It rejects client
+/// requests with an error that contains setup instructions, and reports its disk incarnation to
+/// members that connect. It takes part in creating a new cluster only if it is listed in
+/// `cluster.founders` (pitfall 69).
 final class UninitializedNode: RunningNode {
   private let configuration: NodeConfiguration
   private let loop: any EventLoop
@@ -18,8 +19,8 @@ final class UninitializedNode: RunningNode {
   private let log: Logger
   private let disk: DiskIncarnation
   private let server: HTTPServer
-  private let port: UninitializedNodePort
-  private let hub: PeerHub
+  private let port: UninitializedNodeResponder
+  private let hub: PeerConnectionManager
   private var isAdmitted = false
   private var founder: ClusterBootstrapper?
   private var polling: Task<Void, Never>?
@@ -33,9 +34,9 @@ final class UninitializedNode: RunningNode {
     self.ended = ended
     self.log = log
     self.disk = disk
-    port = UninitializedNodePort(configuration, disk)
+    port = UninitializedNodeResponder(configuration, disk)
     server = HTTPServer(on: loop, port: port, names: configuration.names)
-    hub = PeerHub(
+    hub = PeerConnectionManager(
       on: loop,
       as: Handshake.Identity(cluster: nil, node: configuration.id, incarnation: disk),
       seed: disk.number, logger: log)
@@ -58,7 +59,7 @@ final class UninitializedNode: RunningNode {
   func listen() -> EventLoopFuture<Void> {
     NodeListeners.start(hub, server, configuration, on: loop, log: log).assumeIsolated().map {
       guard self.configuration.replicas == nil else { return }
-      self.log.warning("\(self.configuration.data) is empty. \(UninitializedNodePort.remedy)")
+      self.log.warning("\(self.configuration.data) is empty. \(UninitializedNodeResponder.remedy)")
     }.nonisolated()
   }
 
@@ -66,36 +67,39 @@ final class UninitializedNode: RunningNode {
 
   func close() -> EventLoopFuture<Void> {
     polling?.cancel()
-    // No long requests run here, so drain briefly and rebuild the node soon.
+    // Allow only 100 ms for client requests to finish, so that the node restarts quickly. An
+    // uninitialized node has no long-running requests.
     return server.drain(within: .milliseconds(100)).assumeIsolated().flatMap { self.hub.close() }
       .nonisolated()
   }
 }
 
-extension UninitializedNode: PeerHubDelegate {
-  func peerHub(_ hub: PeerHub, admittedTo cluster: ClusterID) {
+extension UninitializedNode: PeerConnectionDelegate {
+  func peerHub(_ hub: PeerConnectionManager, admittedTo cluster: ClusterID) {
     guard !isAdmitted else { return }
     isAdmitted = true
     log.notice("joined cluster \(cluster) with disk ID \(disk)")
     if let founder, let proposal = founder.proposal(of: cluster) {
-      // This node committed to creating this cluster, so it writes the initial log entries itself.
-      // Otherwise those entries might exist on only one disk.
+      // This node accepted the bootstrap proposal for this cluster, so it writes the initial log
+      // entries itself instead of waiting for replication. Otherwise those entries might exist on
+      // only one disk.
       return ended.succeed(.found(founder, proposal))
     }
     ended.succeed(.admitted(cluster, disk))
   }
   // An uninitialized node ignores the remaining events: it dials no peers, and is replaced by a
   // `Node` as soon as a member connects and admits it.
-  func peerHub(_ hub: PeerHub, received frame: PeerFrame, from peer: NodeID) {}
-  func peerHubFinishedReading(_ hub: PeerHub) {}
-  func peerHubChangedGuardedSockets(_ hub: PeerHub) {}
-  func peerHub(_ hub: PeerHub, connectedTo peer: NodeID) {}
-  func peerHub(_ hub: PeerHub, disconnectedFrom peer: NodeID, _ loss: PeerDisconnect) {}
-  func peerHub(_ hub: PeerHub, cannotReach peer: NodeID, _ failure: PeerLinkError) {}
+  func peerHub(_ hub: PeerConnectionManager, received frame: PeerFrame, from peer: NodeID) {}
+  func peerHubFinishedReading(_ hub: PeerConnectionManager) {}
+  func peerHubChangedGuardedSockets(_ hub: PeerConnectionManager) {}
+  func peerHub(_ hub: PeerConnectionManager, connectedTo peer: NodeID) {}
+  func peerHub(_ hub: PeerConnectionManager, disconnectedFrom peer: NodeID, _ loss: PeerDisconnect)
+  {}
+  func peerHub(_ hub: PeerConnectionManager, cannotReach peer: NodeID, _ failure: PeerLinkError) {}
   func peerHub(
-    _ hub: PeerHub, identified peer: NodeID, on disk: DiskIncarnation,
+    _ hub: PeerConnectionManager, identified peer: NodeID, on disk: DiskIncarnation,
     supporting level: FeatureLevel
   ) {}
-  func peerHub(_ hub: PeerHub, foundDuplicateOf node: NodeID, at address: String) {}
-  func peerHub(_ hub: PeerHub, foundOtherEpoch observation: EpochMismatchReport) {}
+  func peerHub(_ hub: PeerConnectionManager, foundDuplicateOf node: NodeID, at address: String) {}
+  func peerHub(_ hub: PeerConnectionManager, foundOtherEpoch observation: RecoveryEpochMismatch) {}
 }

@@ -3,7 +3,8 @@ import Determinism
 import NIOCore
 import NodeRuntime
 
-/// One run of an operator's program, watched from the event loop without blocking it.
+/// A child process that runs an operator-supplied program. The event loop monitors it without
+/// blocking.
 final class HookProcess {
   enum Outcome { case succeeded, failed, timedOut }
 

@@ -24,7 +24,7 @@ package enum ProcessMetadata {
     page.begin("quoin_build_info", "Always 1, labelled with the version.", type: "gauge")
     page.sample("quoin_build_info", labels: "version=\"\(version)\"", 1)
     page.gauge("quoin_start_time_seconds", "Unix time when the process started.", Double(start))
-    // The names that Prometheus's client libraries use.
+    // Use the same process metric names as Prometheus's client libraries.
     page.gauge("process_start_time_seconds", "Unix time when the process started.", Double(start))
     page.begin("process_cpu_seconds_total", "CPU time, user and system.", type: "counter")
     page.sample("process_cpu_seconds_total", Double(BootClock.processTime.nanoseconds) / 1e9)

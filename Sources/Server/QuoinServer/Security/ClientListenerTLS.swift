@@ -64,7 +64,7 @@ final class ClientListenerTLS: ClientTLSProvider {
 
   func updateCA(_ text: String, signature: String, _ completion: @escaping (ClientError?) -> Void) {
     NIOThreadPool.singleton.runIfActive(eventLoop: loop) { [certificates] in
-      try certificates.apply(CAUpdate(text: text, signature: signature), at: Date())
+      try certificates.apply(CARotationStep(text: text, signature: signature), at: Date())
     }.assumeIsolated().whenComplete { [report] result in
       switch result {
       case .success(let notes):

@@ -31,7 +31,8 @@ struct LoadedTLSState: Sendable {
     }
     guard modes != .off else {
       (self.modes, certificates, events) = (modes, known, [])
-      // The status file is informational, so a full disk must not stop the node.
+      // Ignore a failure to write the TLS status file. It is only informational, and a full disk
+      // must not stop the node.
       try? directory.recordApplied(modes, plain: plain)
       return
     }

@@ -18,7 +18,7 @@ final class NodeTLSManager {
   private let log: Logger
   private var modes = TLSModes.off
   private var certificates: NodeCertificates?
-  private weak var hub: PeerHub?
+  private weak var hub: PeerConnectionManager?
   private weak var server: HTTPServer?
   private var reloadTask: RepeatedTask?
   private var lastError: String?
@@ -51,7 +51,7 @@ final class NodeTLSManager {
   func stop() { reloadTask?.cancel() }
 
   /// Applies the TLS settings to the servers of a newly built node.
-  func secure(_ hub: PeerHub, _ server: HTTPServer) {
+  func secure(_ hub: PeerConnectionManager, _ server: HTTPServer) {
     self.hub = hub
     self.server = server
     apply()

@@ -6,23 +6,27 @@ import NetworkTypes
 import NodeRuntime
 import VirtualIP
 
-/// The backends of one balancer as this node sees them: configured, registered and checked.
-/// Standbys keep theirs current too, so that a successor forwards as the holder did.
+/// Tracks and health-checks the backends of one load balancer. Backends are either configured
+/// directly or registered under a key prefix. Nodes that do not hold the balancer's address track
+/// them too, so that traffic is forwarded the same way after a failover.
 final class BackendPool {
   var changed: () -> Void = {}
   private(set) var forwarding: PortForwardingRule
-  /// Failing if no backend accepts connections. The message names the inactive ones.
+  /// The pool's health, which is `failing` if no backend accepts connections. Its message lists
+  /// inactive backends.
   private(set) var health = ServiceHealth(.healthy)
 
   private var balancer: LoadBalancerConfig
   private let family: IPAddress.Family
-  private let context: ServiceAddressHost.Context
+  private let context: LocalServiceAddressManager.SharedDependencies
   private var backends: [LoadBalancerConfig.Backend] = []
   private var checkers: [String: HealthChecker] = [:]
   private var next: Scheduled<Void>?
 
-  init(_ balancer: LoadBalancerConfig, on address: IPAddress, _ context: ServiceAddressHost.Context)
-  {
+  init(
+    _ balancer: LoadBalancerConfig, on address: IPAddress,
+    _ context: LocalServiceAddressManager.SharedDependencies
+  ) {
     (self.balancer, family, self.context) = (balancer, address.family, context)
     forwarding = PortForwardingRule(
       port: balancer.port, isUDP: false, seed: 0, targets: [], buckets: [])
@@ -94,7 +98,7 @@ final class BackendPool {
     forwarding = PortForwardingRule(
       port: balancer.port, isUDP: balancer.isUDP, seed: balancer.seed,
       targets: usable.map { PortForwardingRule.Target($0.address, port: $0.port) },
-      buckets: BackendBucketTable.assign(
+      buckets: LoadBalancerHashTable.assign(
         PortForwardingRule.bucketCount, to: usable, seed: balancer.seed))
     let problems = backends.compactMap { backend -> String? in
       guard isAllowed(backend) else { return "\(backend.endpoint) outside addresses.networks" }
@@ -110,7 +114,8 @@ final class BackendPool {
 }
 
 extension Store {
-  /// The values under a balancer's prefix, as far as they are short enough to name a backend.
+  /// Returns the backend registrations stored under a load balancer's key prefix. Values of 64
+  /// bytes or more are skipped, because they are too long to describe a backend.
   func registrations(under prefix: String) -> [String] {
     let query = RangeQuery(
       range: .prefix(Array(prefix.utf8)[...]), limit: UInt32(2 * LoadBalancerConfig.maxBackends),

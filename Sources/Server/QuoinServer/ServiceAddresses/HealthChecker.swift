@@ -128,7 +128,7 @@ final class HealthChecker {
       }
   }
 
-  /// A connection error without the internals of NIO and BoringSSL.
+  /// Describes a connection error, omitting the internal details of NIO and BoringSSL.
   private static func cause(of error: any Error) -> String {
     switch error {
     case let error as IOError: String(cString: strerror(error.errnoCode))

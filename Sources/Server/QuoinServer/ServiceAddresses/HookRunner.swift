@@ -8,14 +8,14 @@ import NIOPosix
 import NodeRuntime
 import VirtualIP
 
-/// Runs the operator's hook program for one service address, serially and in request order. Queued
-/// runs continue after the address is removed.
+/// Runs the operator's hook program for one service address, one invocation at a time and in
+/// request order. Queued invocations still run after the address is removed.
 ///
-/// Each claim is recorded in a file until its release hook has run, so that after a crash the
-/// restarted node can run the missing release hooks.
+/// When the node acquires the address, it writes a file that is deleted after the release hook has
+/// run. After a crash, the remaining files show which release hooks still need to run.
 final class HookRunner {
   /// A hook and the address assignment that it runs for.
-  struct ClaimRecord: Codable, Sendable {
+  struct AssignmentHook: Codable, Sendable {
     let hook: String
     let address: String
     let service: String
@@ -24,20 +24,21 @@ final class HookRunner {
     let timeoutMilliseconds: UInt64
   }
 
-  private let context: ServiceAddressHost.Context
+  private let context: LocalServiceAddressManager.SharedDependencies
   /// Completes when all queued hook runs have finished.
   private(set) var idle: EventLoopFuture<Void>
 
-  init(_ context: ServiceAddressHost.Context) {
+  init(_ context: LocalServiceAddressManager.SharedDependencies) {
     self.context = context
     idle = context.loop.makeSucceededVoidFuture()
   }
 
-  /// The claims that an earlier process has not released. Reads the disk.
-  static func unreleased(in directory: String) -> [ClaimRecord] {
+  /// Reads from disk the records of addresses that this node acquired before it restarted and whose
+  /// release hooks have not run.
+  static func unreleased(in directory: String) -> [AssignmentHook] {
     let names = (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
     return names.compactMap { FileManager.default.contents(atPath: "\(directory)/\($0)") }
-      .compactMap { try? JSONDecoder().decode(ClaimRecord.self, from: $0) }
+      .compactMap { try? JSONDecoder().decode(AssignmentHook.self, from: $0) }
       .filter { ServiceAddress.isName($0.hook) }
   }
 
@@ -45,7 +46,7 @@ final class HookRunner {
   ///
   /// - Parameter completion: called with the failure message, or nil on success.
   func run(
-    _ action: HookSchedule.Action, _ claim: ClaimRecord,
+    _ action: AddressHookScheduler.Action, _ claim: AssignmentHook,
     completion: @escaping (String?) -> Void = { _ in }
   ) {
     idle = idle.assumeIsolated().flatMap { [self] in
@@ -58,16 +59,19 @@ final class HookRunner {
         context.log.info("\(text) succeeded")
       }
       completion(failure.map { "the \(action) hook \($0)" })
-      // Delete the claim record even if the release hook failed. A later retry would be unsafe,
-      // because another node may hold the address by then.
+      // Delete the on-disk record even if the release hook failed, so that the hook is not retried
+      // after a restart. A retry would be unsafe, because another node may hold the address by
+      // then.
       return action == .release
         ? record(claim, isHeld: false) : context.loop.makeSucceededVoidFuture()
     }.nonisolated()
   }
 
-  private func execute(_ action: HookSchedule.Action, _ claim: ClaimRecord) -> EventLoopFuture<
-    String?
-  > {
+  private func execute(_ action: AddressHookScheduler.Action, _ claim: AssignmentHook)
+    -> EventLoopFuture<
+      String?
+    >
+  {
     guard let programs = context.programs else {
       return context.loop.makeSucceededFuture(
         "cannot run: addresses.programs is not set on this host")
@@ -91,7 +95,7 @@ final class HookRunner {
     return result.futureResult
   }
 
-  private func record(_ claim: ClaimRecord, isHeld: Bool) -> EventLoopFuture<Void> {
+  private func record(_ claim: AssignmentHook, isHeld: Bool) -> EventLoopFuture<Void> {
     let (directory, log) = (context.claimsDirectory, context.log)
     return NIOThreadPool.singleton.runIfActive(eventLoop: context.loop) {
       let file = URL(filePath: "\(directory)/\(claim.address)")

@@ -12,24 +12,26 @@ import Replica
 import VirtualIP
 import WriteAheadLog
 
-/// One service address on this host: its `GuardClient`, health checks, hooks, managed unit and load
-/// balancer.
+/// Manages one service address (floating IP) on this host, including its vipguard connection,
+/// health checks, hooks, systemd unit and load balancer.
 final class HostedAddress {
-  let host: GuardClient
-  /// Called once when it is retired and nothing of it is left.
+  let host: VIPGuardClient
+  /// Called once after the address has been removed from the cluster's address table and this host
+  /// has released it.
   var ended: () -> Void = {}
 
   private var service: ServiceAddress
-  private let context: ServiceAddressHost.Context
+  private let context: LocalServiceAddressManager.SharedDependencies
   private let submit: (ReplicaInput) -> Void
   private let hooks: ServiceAddressHooks
   private let conflicts: AddressConflictDetector
   private var checker: HealthChecker?
-  private var unit: ManagedUnitClient?
+  private var unit: SystemdUnitLeaseClient?
   private var pool: BackendPool?
-  /// What the guard was last told to forward.
+  /// The port forwarding rule most recently sent to the vipguard helper.
   private var forwarding: PortForwardingRule?
-  /// Why a claim failed. This node is not a candidate until the task runs.
+  /// The reason that this node recently failed to acquire or keep the address. The node reports
+  /// that it cannot hold the address until the timer `task` clears this value.
   private var rejection: (reason: String, task: Scheduled<Void>)?
   private var nextReport: Scheduled<Void>?
   private var claimState = AddressClaimState()
@@ -38,12 +40,13 @@ final class HostedAddress {
   private var isRetired = false
 
   init(
-    _ entry: ServiceAddressEntry, _ context: ServiceAddressHost.Context, hooks runner: HookRunner,
+    _ entry: ServiceAddressEntry, _ context: LocalServiceAddressManager.SharedDependencies,
+    hooks runner: HookRunner,
     submit: @escaping (ReplicaInput) -> Void
   ) {
     (service, self.context, self.submit) = (entry.service, context, submit)
     hooks = ServiceAddressHooks(runner, context)
-    host = GuardClient(guardSocket: context.guardSocket, on: context.loop, log: context.log) {
+    host = VIPGuardClient(guardSocket: context.guardSocket, on: context.loop, log: context.log) {
       .assignmentReleased($0.number)
     }
     conflicts = AddressConflictDetector(isNew: entry.hold == nil, host, on: context.loop)
@@ -61,7 +64,8 @@ final class HostedAddress {
     host.connect()
   }
 
-  /// The table has changed.
+  /// Applies the latest configuration and assignment of this address from the cluster's address
+  /// table.
   func update(_ entry: ServiceAddressEntry) {
     isRetired = false
     let holder = entry.hold?.node
@@ -75,8 +79,9 @@ final class HostedAddress {
     reportHealth()
   }
 
-  /// A running unit is left alone until the address is known to be free: it may be serving there,
-  /// for example under keepalived.
+  /// Takes control of the address's systemd unit once the address is assigned to a member or known
+  /// to be unused. Taking control stops the unit, so doing it earlier could interrupt a service
+  /// that still uses the address, for example under keepalived.
   private func controlUnit() {
     if isAssigned || conflicts.state == .clear { unit?.takeControl() }
   }
@@ -96,21 +101,24 @@ final class HostedAddress {
     }
     guard hasOtherUnit else { return }
     _ = unit?.close()
-    unit = service.options.unit.map { ManagedUnitClient($0, at: service.address, context) }
+    unit = service.options.unit.map { SystemdUnitLeaseClient($0, at: service.address, context) }
     unit?.changed = hooks.changed
     unit?.failed = { [weak self] in self?.giveUp(because: $0) }
-    // The guard cannot confirm that the unit stopped, so its release notice must not let a
-    // successor start early.
+    // If the address has a systemd unit, vipguard must not notify peers when it releases the
+    // address. It cannot confirm that the unit has stopped, so the next holder could start its own
+    // unit while this one is still running.
     host.sendsReleaseNotice = unit == nil
   }
 
-  /// It was removed from the table, and ends once it has been released.
+  /// Handles the address's removal from the cluster's address table. This object stops as soon as
+  /// the host has released the address.
   func retire() {
     isRetired = true
     endIfRetired()
   }
 
-  /// Releases everything. Completes once the unit has stopped and the release hook is queued.
+  /// Stops the health checks and releases the address. The future completes once the systemd unit
+  /// has stopped and the release hook is queued.
   func stop() -> EventLoopFuture<Void> {
     checker?.stop()
     pool?.stop()
@@ -124,8 +132,8 @@ final class HostedAddress {
       host.stop()
       _ = claimState.ended()
       hooks.released()
-      // The guard sends its release notice on this node's connections, which must stay open until
-      // then.
+      // If the release notice was withheld until the systemd unit stopped, give vipguard 100 ms to
+      // send it. It uses this node's peer connections, so they must not be closed yet.
       return context.loop.scheduleTask(in: .milliseconds(isNoticeDeferred ? 100 : 0)) {}
         .futureResult
     }.nonisolated()
@@ -145,7 +153,9 @@ final class HostedAddress {
       leaseEnd = until
       host.renew(Term(number), until: until)
       unit?.renew(Term(number), until: until)
-    // Only the guard's confirmation counts here: the replica keeps its own clock for the rest.
+    // Ignore the future from `host.release`, which also completes on lease expiry. Only a release
+    // that vipguard confirms is reported to the replica, because the replica tracks lease expiry
+    // itself.
     case .release(let number):
       _ = unit?.stop()
       host.release(Term(number))
@@ -153,8 +163,8 @@ final class HostedAddress {
   }
 
   private static func handshake(
-    _ service: ServiceAddress, _ context: ServiceAddressHost.Context
-  ) -> Result<GuardRequest, GuardConnection.ConnectionError> {
+    _ service: ServiceAddress, _ context: LocalServiceAddressManager.SharedDependencies
+  ) -> Result<GuardRequest, VIPGuardConnection.ConnectionError> {
     var addresses: [GuardHello.InterfaceAddress] = []
     for address in service.addresses {
       guard context.networks.contains(where: { $0.contains(address) }) else {
@@ -182,7 +192,7 @@ final class HostedAddress {
     return .success(.serve(hello))
   }
 
-  private func handle(_ event: GuardClient.Event) {
+  private func handle(_ event: VIPGuardClient.Event) {
     switch event {
     case .ready(let statuses):
       if statuses.contains(where: { $0.tier != .fence }) {
@@ -210,7 +220,8 @@ final class HostedAddress {
       guard let term else { return }
       context.log.error("lost \(service.address): \(loss)")
       endAssignment(.released(term.number), .refused(term.number))
-    // The replica heeds the first if it asked for the release, and the second after `giveUp`.
+    // Send both events. The replica acts on `.released` if it requested the release, and on
+    // `.refused` if this host initiated the release through `giveUp`.
     case .released(let term): endAssignment(.released(term.number), .refused(term.number))
     case .disconnected:
       if claimState.number != nil { endAssignment(.guardGone) }
@@ -218,15 +229,17 @@ final class HostedAddress {
     }
   }
 
-  /// Releases the address, although the log still assigns it to this node.
+  /// Releases the address after a local failure, even though the cluster still assigns it to this
+  /// node.
   private func giveUp(because reason: String) {
     context.log.error("releasing \(service.address): \(reason)")
     suspendCandidacy(because: reason)
     if let term = host.term { host.release(term) }
   }
 
-  /// Notifies the replica only after the unit has stopped, because the replica then reports to the
-  /// leader.
+  /// Cleans up after this node loses or fails to acquire the address. `events` are sent to the
+  /// replica only after the systemd unit has stopped, because the replica then tells the leader
+  /// that the address was released.
   private func endAssignment(_ events: ServiceAddressEvent...) {
     if claimState.ended() != nil {
       context.log.notice("has released \(service.address) (\(service.name))")
@@ -281,7 +294,8 @@ final class HostedAddress {
     checker?.start()
   }
 
-  /// Another host may be able to do what this one cannot; it offers itself again after a while.
+  /// Reports this node as unable to hold the address for the next 10 s, so that the leader can try
+  /// another host.
   private func suspendCandidacy(because reason: String) {
     rejection?.task.cancel()
     let task = context.loop.schedule(after: .seconds(10)) { [weak self] in
@@ -314,7 +328,9 @@ final class HostedAddress {
     var health: ServiceHealth? =
       results.first { $0.state != .healthy } ?? results.last ?? ServiceHealth(.healthy)
     if conflicts.state == .probing || unit?.isPending == true {
-      // Unknown makes the leader wait for this node. `failing` would let it assign the address.
+      // While the initial checks are pending, report the health as unknown (nil) unless the hook
+      // program is missing. The leader waits for a node with unknown health, whereas `failing`
+      // would let it assign the address right away.
       health = missingHook.map { ServiceHealth(.unable, $0) }
     }
     if let problem { health = ServiceHealth(.unable, problem) }
@@ -323,7 +339,8 @@ final class HostedAddress {
 }
 
 extension IPNetwork {
-  /// RFC 3021 exempts /31.
+  /// Whether `address` is the network or broadcast address of this IPv4 subnet. A /31 subnet has
+  /// neither (RFC 3021).
   fileprivate func isReserved(_ address: IPAddress) -> Bool {
     guard address.family == .v4, length < 31 else { return false }
     let mask = UInt32.max >> length

@@ -7,19 +7,20 @@ import NodeRuntime
 import VirtualIP
 
 /// Runs the claim, verify and release hooks of one service address at the times set by its
-/// `HookSchedule`.
+/// `AddressHookScheduler`.
 final class ServiceAddressHooks {
   var changed: () -> Void = {}
-  private(set) var schedule = HookSchedule()
+  private(set) var schedule = AddressHookScheduler()
 
   private let runner: HookRunner
-  private let context: ServiceAddressHost.Context
-  /// The hook and arguments used to claim the address, or nil if there is no such claim. Kept
-  /// across reconfiguration, so that the release runs the same hook as the claim.
-  private var held: HookRunner.ClaimRecord?
+  private let context: LocalServiceAddressManager.SharedDependencies
+  /// The hook program and arguments that were used when this node acquired the address, if any.
+  /// They are kept when the configuration changes, so that the same program is run to release the
+  /// address.
+  private var held: HookRunner.AssignmentHook?
   private var timer: Scheduled<Void>?
 
-  init(_ runner: HookRunner, _ context: ServiceAddressHost.Context) {
+  init(_ runner: HookRunner, _ context: LocalServiceAddressManager.SharedDependencies) {
     self.runner = runner
     self.context = context
   }
@@ -40,7 +41,7 @@ final class ServiceAddressHooks {
   func claimed(_ service: ServiceAddress, assignment: UInt64) {
     guard let hook = service.hook else { return }
     let timeout = service.options.hookTimeout ?? ServiceAddressOptions.defaultHookTimeout
-    let claim = HookRunner.ClaimRecord(
+    let claim = HookRunner.AssignmentHook(
       hook: hook, address: "\(service.address)", service: service.name, fencingToken: assignment,
       timeoutMilliseconds: timeout.milliseconds)
     held = claim
@@ -59,19 +60,19 @@ final class ServiceAddressHooks {
     setTimer()
   }
 
-  private func run(_ action: HookSchedule.Action, _ claim: HookRunner.ClaimRecord) {
+  private func run(_ action: AddressHookScheduler.Action, _ claim: HookRunner.AssignmentHook) {
     runner.run(action, claim) { [weak self] failure in
       self?.update { $0.finished(claim.fencingToken, failure: failure, at: $1) }
     }
   }
 
   private func runDueAction() {
-    var action: HookSchedule.Action?
+    var action: AddressHookScheduler.Action?
     update { action = $0.takeDueAction(at: $1)?.verb }
     if let action, let held { run(action, held) }
   }
 
-  private func update(_ change: (inout HookSchedule, Instant) -> Void) {
+  private func update(_ change: (inout AddressHookScheduler, Instant) -> Void) {
     let before = schedule.failure
     change(&schedule, BootClock.now())
     setTimer()

@@ -10,12 +10,12 @@ import RaftTypes
 import Replica
 import VirtualIP
 
-/// Holds the VIP in `command` mode: an operator's program moves it, for example through a cloud
-/// API.
+/// Manages the VIP in `command` mode, in which an operator's program moves the address, for example
+/// through a cloud API.
 ///
 /// The program runs as `PROGRAM claim|release ADDRESS TERM`, once per address, and is killed if it
-/// outlasts the lease. A frozen node is not fenced: the next holder's claim must take the address
-/// from it.
+/// is still running when the VIP lease expires. This mode cannot fence a frozen node, so the
+/// `claim` command must take the address away from the previous holder.
 final class CommandVIPDriver: VIPDriver {
   var submit: (ReplicaInput) -> Void = { _ in }
   private let binding: VIPConfiguration.Binding
@@ -27,7 +27,7 @@ final class CommandVIPDriver: VIPDriver {
   private var problem = VIPProblemReporter()
   private var nextCheck: Scheduled<Void>?
 
-  /// The term of the held or pending claim.
+  /// The Raft term in which this node holds or is acquiring the VIP, if any.
   private var term: Term?
   private var leaseEnd = Instant(nanoseconds: 0)
   private var expiry: Scheduled<Void>?
@@ -92,7 +92,7 @@ final class CommandVIPDriver: VIPDriver {
     return report
   }
 
-  func perform(_ action: AddressAction) -> EventLoopFuture<Void>? {
+  func perform(_ action: VIPHostAction) -> EventLoopFuture<Void>? {
     switch action {
     case .claim(let term, let until): claim(term, until: until)
     case .renew(let term, let until): if self.term == term { leaseEnd = max(leaseEnd, until) }
@@ -108,7 +108,8 @@ final class CommandVIPDriver: VIPDriver {
   private func claim(_ term: Term, until: Instant) {
     // Reject the claim while an earlier release command is still running, because that command
     // could remove the newly claimed VIP.
-    if let rejection = releasing == nil ? problem.reason.map(AddressRejection.unavailable) : .busy {
+    if let rejection = releasing == nil ? problem.reason.map(VIPClaimRejection.unavailable) : .busy
+    {
       return submit(.address(.refused(term, rejection)))
     }
     (self.term, leaseEnd, pendingClaims) = (term, until, binding.addresses.count)
@@ -136,8 +137,8 @@ final class CommandVIPDriver: VIPDriver {
   private func failClaim(_ reason: String) {
     guard let term else { return }
     log.warning("\(reason) in term \(term.number)")
-    // Report the failure only after the release command has finished: until then the VIP may be on
-    // this host, so the replica must treat the claim as pending.
+    // Report the failure only after the release command has finished. Until then the VIP may be on
+    // this host, so the replica must assume that the attempt to acquire it is still in progress.
     release()?.assumeIsolated().whenSuccess {
       self.submit(.address(.refused(term, .unavailable(reason))))
     }

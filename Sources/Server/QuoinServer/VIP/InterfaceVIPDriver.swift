@@ -12,12 +12,12 @@ import RaftTypes
 import Replica
 import VirtualIP
 
-/// Holds the VIP in `interface` mode, using a `GuardClient` and the node's listeners on the
+/// Holds the VIP in `interface` mode, using a `VIPGuardClient` and the node's listeners on the
 /// address.
 final class InterfaceVIPDriver: VIPDriver {
   var submit: (ReplicaInput) -> Void = { _ in }
   private let hello: GuardHello
-  private let host: GuardClient
+  private let host: VIPGuardClient
   private let times: Settings
   private let loop: any EventLoop
   private let server: HTTPServer
@@ -35,14 +35,14 @@ final class InterfaceVIPDriver: VIPDriver {
     on loop: any EventLoop, log: Logger
   ) {
     (self.hello, self.times, self.server, self.loop, self.log) = (hello, times, server, loop, log)
-    host = GuardClient(guardSocket: guardSocket, on: loop, log: log) { .addressReleased($0) }
+    host = VIPGuardClient(guardSocket: guardSocket, on: loop, log: log) { .addressReleased($0) }
     host.handshake = { .success(.hello(hello)) }
     host.onEvent = { [weak self] in self?.handle($0) }
   }
 
   /// Connects to vipguard and starts the VIP listeners. Waits up to `startTimeout` for vipguard's
-  /// first response, so that the first claim is based on the fencing mechanism that this host
-  /// actually supports.
+  /// first response, so that the node knows which fencing mechanism this host supports before it
+  /// first acquires the VIP.
   func start() -> EventLoopFuture<Void> {
     let response = loop.makePromise(of: Void.self)
     firstResponse = response
@@ -74,7 +74,7 @@ final class InterfaceVIPDriver: VIPDriver {
     if let term = host.held { host.send(.announce(term)) }
   }
 
-  func perform(_ action: AddressAction) -> EventLoopFuture<Void>? {
+  func perform(_ action: VIPHostAction) -> EventLoopFuture<Void>? {
     switch action {
     case .probe: host.send(.probe)
     case .claim(let term, let until):
@@ -96,7 +96,7 @@ final class InterfaceVIPDriver: VIPDriver {
     return nil
   }
 
-  private func handle(_ event: GuardClient.Event) {
+  private func handle(_ event: VIPGuardClient.Event) {
     switch event {
     case .ready(let statuses):
       for (entry, status) in zip(hello.addresses, statuses) { logTier(status.tier, of: entry) }
@@ -117,8 +117,8 @@ final class InterfaceVIPDriver: VIPDriver {
       submit(.address(.lost(term, loss)))
     case .disconnected(let held, let claiming):
       server.resetVirtualAddress()
-      // Report a pending claim as lost too: vipguard may have completed it and then, on disconnect,
-      // notified the peers that the VIP was released.
+      // Report the VIP as lost even if this node was still acquiring it. vipguard may have added
+      // the address and then, on disconnect, notified the peers that it was released.
       if let term = held ?? claiming { submit(.address(.lost(term, .guardGone))) }
       if let claiming { submit(.address(.refused(claiming, .unavailable(host.problem ?? "")))) }
     }
@@ -144,7 +144,8 @@ final class InterfaceVIPDriver: VIPDriver {
     )
   }
 
-  /// The weakest fencing tier of any address, which determines how long a successor waits.
+  /// The weakest fencing mechanism used for any of the VIPs. It determines how long the next leader
+  /// must wait before taking them over.
   private var tier: FencingTier? {
     host.statuses.map { $0.allSatisfy { $0.tier == .fence } ? .gate : .lifetime }
   }

@@ -55,7 +55,7 @@ final class LoopbackVIPDriver: VIPDriver {
     return report
   }
 
-  func perform(_ action: AddressAction) -> EventLoopFuture<Void>? {
+  func perform(_ action: VIPHostAction) -> EventLoopFuture<Void>? {
     guard let address, let endpoint else { return nil }
     switch action {
     case .release:

@@ -1,11 +1,11 @@
 import BinaryCodec
 import PeerProtocol
 
-/// The peers to which vipguard sends a release notice if this node dies.
+/// The peers that vipguard notifies when it releases this node's addresses after the node dies.
 struct ReleaseNoticeRecipients {
-  /// The peer sockets that the guard can currently write to.
+  /// Returns the open peer sockets on which vipguard can send an address release notice.
   var sockets: () -> [Int32] = { [] }
-  /// Encodes a release notice in the form that peers accept from a guard.
+  /// Encodes an address release notice in the format that peers accept from vipguard.
   var encode: (PeerFrame) -> [UInt8] = { frame in
     var writer = ByteWriter()
     frame.write(to: &writer)

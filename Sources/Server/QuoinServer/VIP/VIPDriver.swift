@@ -7,7 +7,7 @@ import Replica
 protocol VIPDriver: VIPActionHandler {
   /// Delivers the results of actions to the replica.
   var submit: (ReplicaInput) -> Void { get set }
-  /// Prepares for claims. Fails if the configuration cannot work on this host.
+  /// Prepares the driver to acquire the VIP. Fails if the configuration cannot work on this host.
   func start() -> EventLoopFuture<Void>
   /// Releases the VIP and stops the driver. No actions are performed afterwards.
   func stop() -> EventLoopFuture<Void>

@@ -4,10 +4,10 @@ public import Determinism
 public import NetworkTypes
 public import RaftTypes
 
-/// The configured service addresses and their assignments to nodes.
+/// The configured service addresses (floating IPs) and their assignments to nodes.
 ///
-/// Reassignment is a compare-and-swap: the entry names the assignment that it ends. If two leaders
-/// reassign an address concurrently, only one succeeds.
+/// Reassignment is a compare-and-swap: the log entry identifies the assignment that it expects to
+/// replace. If two leaders reassign an address concurrently, only one succeeds.
 public struct ServiceAddressTable: Sendable {
   public private(set) var entries = SortedMap<IPAddress, ServiceAddressEntry>()
   /// Nodes that must not be assigned any service address.
@@ -32,8 +32,9 @@ public struct ServiceAddressTable: Sendable {
       }
     case .move(let address, let node):
       let found: Void? = entries.update(address) { entry in
-        // If the address is already on the target node, record no move request, or it would move
-        // back there later.
+        // Record the move request in `wish` only if the address is not already on the target node.
+        // Otherwise the request would stay pending and pull the address back to that node after a
+        // later move.
         let isOnTarget = entry.hold.map { $0.node == node && !$0.isRecalled } ?? false
         entry.wish = isOnTarget ? nil : node
       }
@@ -58,9 +59,9 @@ public struct ServiceAddressTable: Sendable {
       return .refused(.tooManyServices(limit: UInt64(Limits.services)))
     }
     var entry = entries[service.address] ?? ServiceAddressEntry(service)
-    // Reject a definition that shares an address or systemd unit with another service address, or
-    // that changes its address group or unit. Either could leave the same address or unit active on
-    // two hosts at once.
+    // Reject the new definition if it shares an IP address or systemd unit with another service
+    // address. Also reject a change to an existing definition's address group or unit. Either could
+    // leave the same address or unit active on two hosts at once.
     let (old, new) = (entry.service.options, service.options)
     let hasConflict = entries.contains { address, other in
       let sharesUnit = new.unit != nil && other.service.options.unit?.name == new.unit?.name
@@ -105,7 +106,7 @@ public struct ServiceAddressTable: Sendable {
   }
 }
 
-extension ServiceAddressTable: StateTable {
+extension ServiceAddressTable: ReplicatedMetadataTable {
   static let name = SnapshotTableTag.services
   static let version: UInt8 = 1
 
@@ -126,7 +127,8 @@ extension ServiceAddressTable: StateTable {
     }
   }
 
-  /// Call `rehash` after restoring the last item.
+  /// Restores one item of the table from a snapshot. The caller must call `rehash` after the last
+  /// item.
   mutating func restoreItem(from reader: inout ByteReader) throws(BinaryDecodingError) {
     guard try reader.readBool() else {
       drained = []

@@ -4,7 +4,8 @@ internal import Determinism
 
 extension AuthTable {
   /// Applies the changes atomically.
-  /// - Parameter uniqueID: a never used number, assigned as the new password or auth version.
+  /// - Parameter uniqueID: a number that has never been used before. It becomes the new
+  ///   `passwordVersion` or `authVersion` of the affected users.
   mutating func apply(_ requested: [AuthChange], uniqueID: UInt64) -> CommandResult.Outcome {
     var next = self
     do throws(AuthChangeError) {

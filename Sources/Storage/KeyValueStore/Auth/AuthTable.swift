@@ -33,7 +33,7 @@ public struct AuthTable: Sendable {
   public internal(set) var changes: UInt64 = 0
   var users = SortedMap<String, User>()
   var roles = SortedMap<String, Role>()
-  /// Cached, because the hash is read more often than the table changes.
+  /// A hash of the whole table. It is cached because it is read more often than the table changes.
   public private(set) var stateHash: UInt64 = 0
 
   init() { rehash() }
@@ -64,8 +64,8 @@ public struct AuthTable: Sendable {
     public let changed: UInt64
   }
 
-  /// Whether the caller has unrestricted access: it has the root role, is the cluster itself, or is
-  /// anonymous while authentication is disabled.
+  /// Whether the caller has unrestricted access. This is true for users with the root role, for the
+  /// cluster's internal requests, and for anonymous callers while authentication is disabled.
   public func isRoot(_ caller: Caller?) -> Bool {
     switch caller {
     case nil: !isEnabled
@@ -74,8 +74,8 @@ public struct AuthTable: Sendable {
     }
   }
 
-  /// The users and roles visible to `caller`. Root and the cluster itself see all; other users see
-  /// only their own.
+  /// The users and roles visible to `caller`. Root users and the cluster's internal requests see
+  /// everything. Any other user sees only their own account and roles.
   func view(for caller: Caller?) -> AuthView {
     let name = caller?.name
     let own = name.flatMap { users[$0] }
@@ -91,7 +91,7 @@ public struct AuthTable: Sendable {
   }
 }
 
-extension AuthTable: StateTable {
+extension AuthTable: ReplicatedMetadataTable {
   static let name = SnapshotTableTag.rights
   static let version: UInt8 = 1
 
@@ -130,7 +130,8 @@ extension AuthTable: StateTable {
     }
   }
 
-  /// Call `rehash` after the last item. Rehashing after every item would make a restart quadratic.
+  /// Restores one item of the table from a snapshot. The caller must call `rehash` after the last
+  /// item, because rehashing after every item would take quadratic time.
   mutating func restoreItem(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let item = try reader.readUInt8()
     switch item {

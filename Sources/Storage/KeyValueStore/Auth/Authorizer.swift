@@ -74,7 +74,8 @@ struct Authorizer {
     case .read(let query, _), .awaitChange(let query, _): try checkRead(query.range)
     case .watch(let query): try checkRead(query.range)
     case .examine(let stateQuery, _): try check(stateQuery)
-    // Writes are authorized when they are applied.
+    // Writes need no check here, because their permissions are checked when their log entry is
+    // applied.
     case .write: break
     case .clusterStatus, .membership, .services(.overview): break
     case .transferLeadership, .takeSnapshot, .changeMembership, .raiseLevel, .services(.report):
@@ -89,8 +90,8 @@ struct Authorizer {
     // leases would be too slow.
     case .leases: try checkRead(.all)
     case .keys(let keys): for key in keys { try checkRead(.key(key)) }
-    // Queries for a write's status or for users and roles need no permission, because they return
-    // only data that the caller may see.
+    // `.operation` queries the status of a write, and `.rights` lists users and roles. Neither
+    // needs a permission, because both return only data that the caller may see.
     case .operation, .rights: break
     case .revision, .writing: break
     }

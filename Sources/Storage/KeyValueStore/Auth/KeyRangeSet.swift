@@ -37,8 +37,8 @@ struct KeyRangeSet: Sendable {
     }
   }
 
-  /// Merges `span` into the last span, which it must touch or overlap, or appends it if there is
-  /// none.
+  /// Merges `span` into the last stored span, or appends `span` if the set is empty. The two spans
+  /// must touch or overlap.
   private mutating func extend(by span: KeySpan) {
     guard let last = spans.popLast() else { return spans.append(span) }
     var merged = last

@@ -3,19 +3,21 @@ internal import ClientProtocol
 internal import Determinism
 internal import RaftTypes
 
-/// A deletion of too many keys to write a tombstone for each.
+/// The deletion of a key range that is too large to write one tombstone per key.
 ///
-/// The keys are split off the live tree in one operation and kept here with their version chains,
-/// so the cost does not depend on their number. A key that is written again starts a new, unlinked
-/// chain, so reads at older revisions must also search here (`StoreView.trees(at:in:)`). Compaction
-/// frees the keys one at a time, in key order.
+/// The keys are split off the tree of live keys in one operation and kept here with their older
+/// versions, so the cost does not depend on the number of keys. If a deleted key is written again,
+/// its new version does not link to the versions kept here. Reads at older revisions must therefore
+/// also search the range deletions (`StoreView.trees(at:in:)`). Compaction frees the keys one at a
+/// time, in key order.
 struct RangeDeletion: Sendable {
   /// The revision at which the keys were deleted.
   let revision: UInt64
   let range: KeyRange
   /// The number of writes that preceded this deletion in its transaction.
   private(set) var order: UInt16 = 0
-  /// The deleted keys. Never empty: the deletion is dropped with its last key.
+  /// The deleted keys. The tree is never empty, because compaction removes the whole
+  /// `RangeDeletion` when it frees the last key.
   var keys = RecordTree()
 
   func overlaps(_ bounds: KeyBounds) -> Bool {

@@ -5,8 +5,9 @@ internal import RaftTypes
 
 /// The range deletions that compaction has not removed yet, ordered by revision.
 ///
-/// If deletions in one transaction overlap, the first one holds the shared keys.
-struct RangeDeletionTable: StateTable {
+/// If one transaction deletes overlapping ranges, the keys in the overlap are stored in the first
+/// deletion.
+struct RangeDeletionTable: ReplicatedMetadataTable {
   static let name = SnapshotTableTag.deletions
   static let version: UInt8 = 1
 
@@ -48,8 +49,8 @@ struct RangeDeletionTable: StateTable {
 
   var itemCount: Int { deletions.count }
 
-  /// Writes only the ranges. The deleted keys can be numerous, so they follow all other records in
-  /// the snapshot.
+  /// Encodes each deletion for a snapshot, without its deleted keys. There can be many such keys,
+  /// so they are written separately, after all other records.
   func forEachItem(_ body: ((inout ByteWriter) -> Void) -> Void) {
     for deletion in deletions { body { deletion.write(to: &$0) } }
   }

@@ -84,7 +84,7 @@ extension Store {
   }
 
   /// Whether compaction allows a range deletion at `revision` to be dropped. Mirrors
-  /// `GarbageQueue.isDue`.
+  /// `ObsoleteVersionQueue.isDue`.
   func mayDropDeletion(of revision: UInt64) -> Bool {
     let compacted = contents.compacted.number
     return contents.keepsBoundaryDeletes ? revision < compacted : revision <= compacted

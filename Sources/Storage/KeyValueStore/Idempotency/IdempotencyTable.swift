@@ -10,7 +10,7 @@ internal import RaftTypes
 /// but advances at most one second per entry, so a leader with a wrong wall clock cannot expire all
 /// keys at once. A full table rejects new keys, because evicting a recent one could let a delayed
 /// retry be applied twice.
-struct IdempotencyTable: StateTable {
+struct IdempotencyTable: ReplicatedMetadataTable {
   enum CachedResponse: Sendable, Equatable {
     /// The encoded result.
     case encoded([UInt8])
@@ -32,9 +32,10 @@ struct IdempotencyTable: StateTable {
     case respond(CommandResult)
   }
 
-  /// The first feature level at which an idempotency key is never stored twice. Lower levels keep a
-  /// bug for compatibility: a `settle` command that targets its own idempotency key stores that key
-  /// twice, which blocks the expiry of all later keys and makes snapshots inconsistent.
+  /// The feature level (cluster-wide behavior version) that fixes duplicate idempotency keys. At
+  /// lower levels, a `settle` command, which resolves the outcome of a write, stores its
+  /// idempotency key twice if it targets that same key. The duplicate blocks the expiry of all
+  /// later keys and makes snapshots inconsistent. Those levels keep the bug for compatibility.
   static let uniqueKeysLevel = FeatureLevel(4)
 
   private var operations = ChunkedMap<ScopedIdempotencyKey, IdempotencyRecord>()
@@ -118,8 +119,9 @@ struct IdempotencyTable: StateTable {
           ? .encoded(encoded) : .tooLarge(result.revision)))
   }
 
-  /// The status of the write with this key. `sentAgo`, in milliseconds, determines whether a
-  /// missing record could have expired.
+  /// Returns the status of the write with the idempotency key `name`. `sentAgo` is the number of
+  /// milliseconds since the client sent the write. If the key is not found, this age determines
+  /// whether the key could already have expired.
   func status(of name: Bytes, sentAgo: UInt64, for user: String?, at level: FeatureLevel)
     -> IdempotentWriteStatus
   {
@@ -135,8 +137,8 @@ struct IdempotencyTable: StateTable {
     }
   }
 
-  /// Returns a final status for the write. An unknown write is recorded as not applied, so that it
-  /// is rejected if it arrives late.
+  /// Returns a final status for the write with the idempotency key `name`. If the write has not
+  /// been seen, its key is recorded as canceled, so that the write is rejected if it arrives later.
   mutating func resolve(_ name: Bytes, sentAgo: UInt64, by user: String?, at level: FeatureLevel)
     -> IdempotentWriteStatus
   {
@@ -181,9 +183,9 @@ struct IdempotencyTable: StateTable {
     self = table
   }
 
-  /// The record that expires next. Below feature level 4, the expiry queue can start with a
-  /// duplicate key whose record was already removed; any user's record with the same key is then
-  /// returned instead.
+  /// The record that expires next. Below feature level 4, a key can be in the expiry queue twice,
+  /// so the record for the first queued key may already be gone. In that case, this returns a
+  /// record with the same key, regardless of its owner.
   private var oldest: (ScopedIdempotencyKey, IdempotencyRecord)? {
     guard let name = expiryQueue.first ?? nil else { return nil }
     if let operation = operations[name] { return (name, operation) }
@@ -317,9 +319,10 @@ extension IdempotencyTable {
     add(name, IdempotencyRecord(fingerprint: fingerprint, time: time, response: response))
   }
 
-  /// Stores the most recently restored idempotency key a second time, reproducing a duplicate that
-  /// can occur below feature level 4. The overwritten record still counts toward the hash and
-  /// quota, so that the state matches nodes that applied the log.
+  /// Stores the most recently restored idempotency key a second time. This reproduces a bug below
+  /// feature level 4, where applying the log can store a key twice. Both copies count toward the
+  /// hash and quota, so that a node restored from a snapshot has the same state as nodes that
+  /// applied the log.
   mutating func restoreDuplicate() throws(BinaryDecodingError) {
     guard let name = expiryQueue.last ?? nil, let operation = operations[name] else {
       throw .inconsistent("duplicate idempotency key clock")

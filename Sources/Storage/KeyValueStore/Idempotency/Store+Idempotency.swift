@@ -3,7 +3,8 @@ internal import ClientProtocol
 internal import RaftTypes
 
 extension Store {
-  /// Executes a command at most once per idempotency key, and only if the lock it requires is held.
+  /// Executes a command at most once per idempotency key. A command that is conditional on a
+  /// distributed lock is executed only if that lock is held.
   mutating func execute(_ command: Command) -> CommandResult {
     guard let key = command.key else { return executeCheckingLock(command) }
     switch contents.idempotency.deduplicate(
@@ -14,8 +15,9 @@ extension Store {
       let result = executeCheckingLock(command)
       // Do not cache temporary rejections, such as a full quota: a retry may succeed.
       if case .refused(let rejection) = result.outcome, rejection.isTemporary { return result }
-      // A `settle` command that targets its own idempotency key has already stored that key. Do not
-      // cache its result, which would store the key twice.
+      // A `settle` command resolves the outcome of a write and stores that write's idempotency key.
+      // If the command itself was sent with the same key, do not cache its result, because that
+      // would store the key twice.
       if case .settle(key.name, _) = command.operation,
         contents.level >= IdempotencyTable.uniqueKeysLevel,
         contents.idempotency.contains(key.name, for: command.caller?.name, at: level)

@@ -5,11 +5,12 @@ internal import RaftTypes
 
 /// The leases and their attached keys.
 ///
-/// Leases expire by a replicated lease clock. The leader advances it by its monotonic clock and
-/// records the value in the log (`LeaseOperation.pass`). The next leader continues from there, so
-/// remaining TTLs survive leader changes and wall clocks have no effect. The lease clock never runs
-/// ahead of real time, so a lease lasts at least its TTL.
-struct LeaseTable: StateTable {
+/// Expiry is measured on a replicated lease clock. The leader advances the lease clock by the time
+/// elapsed on its local monotonic clock, and records the value in the log (`LeaseOperation.pass`).
+/// The next leader continues from that value, so remaining TTLs survive leader changes and wall
+/// clocks have no effect. The lease clock never runs ahead of real time, so a lease lasts at least
+/// its TTL.
+struct LeaseTable: ReplicatedMetadataTable {
   struct LeaseState: Sendable {
     /// The lease's TTL in milliseconds.
     let timeToLive: UInt64
@@ -31,7 +32,7 @@ struct LeaseTable: StateTable {
   /// A key that is deleted when its lease ends.
   private struct KeyAttachment: Comparable, Sendable {
     let lease: UInt64
-    /// A copy, because a slice would retain the whole log entry's buffer.
+    /// The key's bytes. They are copied because a slice would retain the whole log entry's buffer.
     let key: [UInt8]
 
     static func < (a: KeyAttachment, b: KeyAttachment) -> Bool {
@@ -45,12 +46,13 @@ struct LeaseTable: StateTable {
   private var attachments = ChunkedMap<KeyAttachment, Void>()
   /// The replicated lease clock, in milliseconds.
   private(set) var clock: UInt64 = 0
-  /// Lease IDs bucketed by the time at which to check them for expiry. A renewed lease is moved
-  /// lazily, when its bucket is due. This index is not replicated.
+  /// Lease IDs, grouped into buckets by the time of their next expiry check. A renewed lease stays
+  /// in its old bucket until that bucket is checked, and only then moves to a later one. This index
+  /// is not replicated.
   private var expiryBuckets = ChunkedMap<UInt64, [UInt64]>()
   private static let bucketDuration: UInt64 = 50
-  /// The leases that this node, as leader, proposed to expire and that still exist. Maps each lease
-  /// ID to the lease clock time of the proposal.
+  /// The leases whose expiry this node proposed as leader, but which have not been removed yet.
+  /// Maps each lease ID to the time of the proposal on the lease clock.
   private var proposedExpiries = ChunkedMap<UInt64, UInt64>()
   private var lastScanTime: UInt64 = 0
   private(set) var implicitCount = 0
@@ -220,9 +222,10 @@ struct LeaseTable: StateTable {
     firstBucket.map { $0 * Self.bucketDuration <= time } ?? false
   }
 
-  /// A partitioned leader advances the lease clock without committing it. When it leads again, the
-  /// clock rewinds to the logged value, so the leases it proposed to expire must be rescheduled at
-  /// their real expiry times.
+  /// Reschedules expiry checks if the lease clock has moved backward. A partitioned leader keeps
+  /// advancing its lease clock but cannot commit the values. If that node is elected again, its
+  /// clock restarts from the last logged value. The leases that it proposed to expire in the
+  /// meantime must then be checked again at their real expiry times.
   private mutating func rescheduleIfClockRewound(to time: UInt64) {
     defer { lastScanTime = time }
     guard time < lastScanTime else { return }
@@ -283,8 +286,8 @@ struct LeaseTable: StateTable {
     return count
   }
 
-  /// The first attached key at or after `start`. It may have been range-deleted;
-  /// `StoreView.firstKey` filters those out.
+  /// The first key attached to `lease` at or after `start`. The result may be a key that a range
+  /// deletion has already removed. `StoreView.firstKey` skips such keys.
   func firstAttached(to lease: LeaseID, from start: [UInt8]) -> [UInt8]? {
     var first: [UInt8]?
     visitKeys(of: lease, from: start) { key in

@@ -3,9 +3,9 @@ package import ClientProtocol
 internal import Determinism
 internal import RaftTypes
 
-// Looks up the keys attached to a lease. Each key listed in `LeaseTable` is checked against the
-// live tree: after a range deletion, the table lists deleted keys until compaction, except on a
-// node that restored a snapshot.
+// Looks up the keys attached to a lease. `LeaseTable` keeps listing keys that a range deletion
+// removed until they are compacted, whereas a table restored from a snapshot omits them. To get the
+// same result on every node, each listed key is checked against the tree of live keys.
 extension StoreView {
   /// The lease's first live key at or after `start`. A deleted range is skipped in one step.
   func firstKey(of lease: LeaseID, from start: Bytes) -> Bytes? {
@@ -59,7 +59,8 @@ extension StoreView {
     return all.sorted(by: <).map { LeaseID($0.id) }
   }
 
-  /// The put's lease ID if no such lease exists, otherwise nil. Feature level 1 accepts any ID.
+  /// Returns the lease ID in `put` if it refers to a lease that does not exist, otherwise nil.
+  /// Always returns nil at feature level 1, which does not validate lease IDs.
   func unknownLease(of put: Put) -> LeaseID? {
     guard level > .first, let lease = put.lease, leases.leases[lease.number] == nil else {
       return nil

@@ -8,7 +8,8 @@ struct HistoricalRangeIterator {
   private let bounds: KeyBounds
   private let revision: UInt64
   private let order: RangeQuery.Order
-  /// One cursor per relevant tree, sorted so that the last cursor is at the next key.
+  /// One cursor for each tree that may contain keys of the range. The array is sorted so that its
+  /// last cursor points to the next key to visit.
   private var cursors: [TreeCursor] = []
 
   init(_ state: StoreView, _ bounds: KeyBounds, at revision: Revision, order: RangeQuery.Order) {

@@ -51,8 +51,8 @@ extension RangeQuery {
 }
 
 extension TreeCursor {
-  /// Starts at the first record of `bounds` in `order`. If the range is empty, that record may lie
-  /// outside it.
+  /// Creates a cursor at the first record within `bounds`, in the given sort order. If there is no
+  /// such record, the cursor may point to a record outside `bounds`.
   init(_ tree: RecordTree, in bounds: KeyBounds, order: RangeQuery.Order) {
     switch order {
     case .ascending: self.init(tree, from: bounds.low)

@@ -3,8 +3,9 @@ internal import ClientProtocol
 internal import RaftTypes
 
 extension StoreView {
-  /// Whether the comparison holds for every key in its range, as in etcd. An empty range acts as
-  /// one key with version, revisions and lease 0, for which value comparisons fail.
+  /// Whether the comparison is true for every key in its range, as in etcd. A range without keys is
+  /// treated as a single key whose version, revisions and lease are all 0. A value comparison on
+  /// such a range always fails.
   func holds(_ comparison: Comparison) -> Bool {
     comparison.range.withBounds { bounds in
       if case .single = comparison.range.end {
@@ -18,16 +19,18 @@ extension StoreView {
   }
 
   /// Rejects a transaction that would visit so many keys that it stalls other clients.
-  /// - Parameter includingHistory: whether range reads at old revisions also count, as they do from
-  ///   feature level 4.
+  /// - Parameter includingHistory: whether to also count the keys visited by range reads at old
+  ///   revisions. True from feature level 4 on.
   func checkVisits(of transaction: Transaction, includingHistory: Bool) throws(StoreRejection) {
     let visits = visitedKeys(transaction, includingHistory)
     guard visits > Limits.comparedKeys, visits > live.count else { return }
     throw .comparesTooMuch(limit: UInt64(max(Limits.comparedKeys, live.count)))
   }
 
-  /// The number of keys visited on the transaction's most expensive path. This affects the
-  /// command's result, so it must not depend on tree shape or index trimming.
+  /// The number of keys that the transaction visits if it takes its most expensive branches. The
+  /// count decides whether the transaction is rejected, so it must be equal on all replicas. It
+  /// must therefore not depend on the B+tree's shape or on how far the revision index has been
+  /// trimmed.
   private func visitedKeys(_ transaction: Transaction, _ includingHistory: Bool) -> Int {
     func visits(in steps: [Transaction.Step]) -> Int {
       var count = 0

@@ -19,8 +19,9 @@ extension StoreView {
     return page(query, newest: revision, &budget)
   }
 
-  /// - Parameter newest: the revision of the live keys. Inside a transaction that has already
-  ///   written, this is the store's next revision.
+  /// Reads one page of a range and deducts its size from `budget`.
+  /// - Parameter newest: the revision to treat as current. Inside a transaction that has already
+  ///   written a key, this is the store's next revision.
   func page(_ query: RangeQuery, newest: Revision, _ budget: inout RangeResultBudget) -> RangeResult
   {
     guard let old = query.revision, old < newest else {
@@ -29,8 +30,9 @@ extension StoreView {
     return historicalPage(query, at: old, &budget)
   }
 
-  /// Whether the query is expensive and should run on a view in the background: a large page, a
-  /// range at an older revision, or a key many versions back.
+  /// Whether the query is expensive enough to run on a background thread. This applies to a large
+  /// page, a range read at an older revision, and a single-key read that must traverse many
+  /// versions.
   public func isScan(_ query: RangeQuery) -> Bool {
     if case .single = query.range.end { return isDeepInHistory(query) }
     if let old = query.revision, old < revision { return true }
@@ -82,7 +84,7 @@ extension StoreView {
       items: items, count: UInt64(items.count), more: false, readRevision: revision)
   }
 
-  /// A page of the live keys, reported as being at `revision`.
+  /// Reads one page of the current keys, and reports `revision` as the result's revision.
   private func newestPage(
     _ query: RangeQuery, at revision: Revision, _ budget: inout RangeResultBudget
   ) -> RangeResult {
@@ -108,9 +110,10 @@ extension StoreView {
     }
   }
 
-  /// A page of the state at an older, uncompacted revision.
+  /// Reads one page of a range at an older revision that has not been compacted.
   ///
-  /// Only the first page counts the range, because counting visits every changed key.
+  /// The total number of keys in the range is computed only for the first page, because counting
+  /// must visit every key changed since that revision.
   private func historicalPage(
     _ query: RangeQuery, at revision: Revision, _ budget: inout RangeResultBudget
   ) -> RangeResult {

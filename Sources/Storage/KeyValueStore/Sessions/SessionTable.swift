@@ -11,7 +11,7 @@ internal import RaftTypes
 /// gets `sessionExpired` and is never recreated, because its writes may already have been applied.
 ///
 /// Only the last response is cached, because a session has one request in flight at a time.
-struct SessionTable: StateTable {
+struct SessionTable: ReplicatedMetadataTable {
   static let name = SnapshotTableTag.sessions
   static let version: UInt8 = 1
 
@@ -93,8 +93,9 @@ struct SessionTable: StateTable {
     return .session(id)
   }
 
-  /// Removes expired sessions, at most once per second of log time. `deduplicate` and `apply` check
-  /// expiry exactly in between.
+  /// Removes expired sessions, at most once per second as measured by log entry timestamps. An
+  /// expired session cannot be used between these sweeps, because `deduplicate` and `apply` check
+  /// its exact expiry time.
   mutating func expire(from last: LogTime, to time: LogTime) {
     guard time.milliseconds / 1000 != last.milliseconds / 1000, !sessions.isEmpty else { return }
     for (_, session) in sessions.removeAll(where: { $1.isExpired(at: time) }) {
@@ -108,7 +109,7 @@ struct SessionTable: StateTable {
     for session in sessions.values { body { SnapshotFormat.write(session, to: &$0) } }
   }
 
-  /// Restores a session from a snapshot. IDs must ascend.
+  /// Restores a session from a snapshot. Sessions must be restored in ascending order of ID.
   mutating func restore(_ session: ClientSessionState) { replace(session) }
 
   // Refreshes and returns the session. An expired session is removed and yields nil.

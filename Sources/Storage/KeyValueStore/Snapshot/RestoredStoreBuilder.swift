@@ -8,15 +8,16 @@ struct RestoredStoreBuilder: ~Copyable, Sendable {
   private var contents = StoreView()
   private var live = TreeBuilder()
   private var tombstones = TreeBuilder()
-  private var garbage = GarbageQueue()
+  private var garbage = ObsoleteVersionQueue()
   private var index = RevisionIndex.Builder()
-  /// The number of range deletion sections started. Zero while reading live keys and tombstones.
+  /// The number of range deletions whose snapshot section has been reached so far. It is zero while
+  /// the live keys and tombstones are being read.
   private var deletions = 0
   // The most recently decoded record, kept until the next record shows whether its key has a newer
   // version.
-  private var last: TaggedVersionRecord?
+  private var last: DecodedKeyVersion?
 
-  private struct TaggedVersionRecord: @unchecked Sendable {
+  private struct DecodedKeyVersion: @unchecked Sendable {
     let record: VersionRecord
     let tag: UInt8
   }
@@ -67,7 +68,8 @@ struct RestoredStoreBuilder: ~Copyable, Sendable {
     try contents.idempotency.restoreDuplicate()
   }
 
-  /// Consumes all complete records. Returns false if there was none.
+  /// Decodes and adds every complete record in `reader`. Returns false if `reader` contains no
+  /// complete record.
   mutating func addRecords(from reader: inout ByteReader) throws(BinaryDecodingError) -> Bool {
     var all = reader
     let bytes = try all.readRaw(all.remaining)
@@ -108,7 +110,7 @@ struct RestoredStoreBuilder: ~Copyable, Sendable {
       else { throw .inconsistent("a record's revisions contradict each other") }
     }
     try finalizeLastRecord(before: record)
-    last = TaggedVersionRecord(record: record, tag: tag)
+    last = DecodedKeyVersion(record: record, tag: tag)
     contents.recordHash &+= record.stateHash
     if modRevision >= contents.compacted.number { index.add(record) }
     if tag == SnapshotFormat.RecordTag.live {
@@ -123,7 +125,8 @@ struct RestoredStoreBuilder: ~Copyable, Sendable {
     }
   }
 
-  /// Reads and verifies the trailer. Throws `truncated` if an incomplete record comes first.
+  /// Reads and verifies the snapshot's trailer. Throws `truncated` if `reader` is positioned at an
+  /// incomplete record instead of the trailer.
   mutating func readEnd(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let available = reader.remaining
     guard try reader.readUInt8() == SnapshotFormat.RecordTag.end else {

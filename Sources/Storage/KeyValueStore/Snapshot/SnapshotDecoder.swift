@@ -31,8 +31,9 @@ public struct SnapshotDecoder: ~Copyable, Sendable {
   /// Decodes the next chunk. The decoder must not be used after an error.
   public mutating func consume(_ chunk: Bytes) throws(SnapshotError) {
     var rest = chunk
-    // Complete the record that began in the previous chunk. Its length is unknown until it is
-    // parsed, so try prefixes of doubling size.
+    // Complete the record that began in the previous chunk. The record's length is unknown until it
+    // is parsed, so append some bytes of the new chunk and try to parse, doubling the number of
+    // bytes on each attempt.
     var prefixSize = Limits.firstChunk
     while !pending.isEmpty, !rest.isEmpty {
       let before = pending.count
@@ -114,7 +115,8 @@ public struct SnapshotDecoder: ~Copyable, Sendable {
   ) throws(BinaryDecodingError) {
     var start = reader
     var item = ByteReader(try reader.readSized(limit: table.itemBytes))
-    // The whole item is available, so truncation inside it is corruption, not a chunk boundary.
+    // All bytes of the item have been received. If decoding runs out of bytes, the item is corrupt,
+    // and waiting for the next chunk would not help.
     do throws(BinaryDecodingError) {
       try builder.addItem(of: table, version: version, from: &item)
       try item.finish()
@@ -125,8 +127,9 @@ public struct SnapshotDecoder: ~Copyable, Sendable {
     lastOperation = try start.readRaw(reader.offset - start.offset)
   }
 
-  /// Reads a second copy of the last idempotency record, if one follows. The table's item count
-  /// does not include it: see `IdempotencyTable.restoreDuplicate`.
+  /// Reads a duplicate of the last idempotency record, if one follows. Snapshots below feature
+  /// level 4 can contain such duplicates, which the table's item count omits. See
+  /// `IdempotencyTable.restoreDuplicate`.
   private mutating func readDuplicate(_ reader: inout ByteReader) throws(BinaryDecodingError) {
     guard let item = lastOperation else { return }
     var ahead = reader
@@ -137,8 +140,8 @@ public struct SnapshotDecoder: ~Copyable, Sendable {
     lastOperation = nil
   }
 
-  // Decodes one item or a run of records. Returns false at the end of the snapshot. Truncated data
-  // is retried with the next chunk.
+  // Decodes one item or several consecutive records. Returns false at the end of the snapshot. If
+  // the data is incomplete, the caller tries again when the next chunk arrives.
   private mutating func step(_ reader: inout ByteReader) throws(BinaryDecodingError) -> Bool {
     switch stage {
     case .header: try readHeader(&reader)

@@ -15,14 +15,14 @@ public struct SnapshotEncoder: Sequence, IteratorProtocol, @unchecked Sendable {
   private var writer = ByteWriter(capacity: Limits.chunkBytes)
   /// The offset of the next chunk in `writer`.
   private var readOffset = 0
-  private var versions: VersionIterator
-  /// The number of range deletion sections started.
+  private var versions: KeyVersionIterator
+  /// The number of range deletions whose snapshot section has been written or is being written.
   private var deletions = 0
   private var isAtEnd = false
 
   public init(_ view: StoreView) {
     self.view = view
-    versions = VersionIterator(view)
+    versions = KeyVersionIterator(view)
     writeHeader()
     if view.level > .first { writeTables() } else { writeLegacyTables() }
   }
@@ -95,7 +95,7 @@ public struct SnapshotEncoder: Sequence, IteratorProtocol, @unchecked Sendable {
       }
     } else if deletions < view.deletions.deletions.count {
       writer.write(SnapshotFormat.RecordTag.deletion)
-      versions = VersionIterator(view, of: view.deletions.deletions[deletions])
+      versions = KeyVersionIterator(view, of: view.deletions.deletions[deletions])
       deletions += 1
     } else {
       writer.write(SnapshotFormat.RecordTag.end)

@@ -168,8 +168,8 @@ enum SnapshotFormat {
     writer.write(record.lease)
   }
 
-  /// Decodes the record at `offset`, with its tag and end offset. Nil if it is incomplete or there
-  /// are no more records.
+  /// Decodes the record at `offset`, and returns it with its tag and the offset at which it ends.
+  /// Returns nil if the record is incomplete or there are no more records.
   static func record(
     in bytes: UnsafeRawBufferPointer, at offset: Int
   ) throws(BinaryDecodingError) -> (record: VersionRecord, tag: UInt8, end: Int)? {

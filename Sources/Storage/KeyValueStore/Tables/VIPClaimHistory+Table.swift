@@ -3,7 +3,7 @@ internal import ClientProtocol
 internal import Determinism
 internal import RaftTypes
 
-extension VIPClaimHistory: StateTable {
+extension VIPClaimHistory: ReplicatedMetadataTable {
   static let name = SnapshotTableTag.addresses
   static let version: UInt8 = 1
 

@@ -3,11 +3,12 @@ internal import ClientProtocol
 internal import Determinism
 internal import RaftTypes
 
-/// Maps log time to revisions at one-second resolution, for reads such as "ten minutes ago".
+/// Maps log entry timestamps to revisions at one-second resolution, for reads such as "ten minutes
+/// ago".
 ///
-/// Each second with writes gets one entry, added when the second ends. The times of revisions up to
-/// the first entry's are unknown.
-struct RevisionTimeTable: StateTable {
+/// The table has one entry for each second in which a write occurred, added when that second ends.
+/// The write time is known only for revisions newer than the one in the table's first entry.
+struct RevisionTimeTable: ReplicatedMetadataTable {
   struct Timestamp: Sendable {
     let second: UInt64
     /// The last revision written during `second`.
@@ -45,8 +46,8 @@ struct RevisionTimeTable: StateTable {
     return count == 0 ? nil : timestamps[count - 1]
   }
 
-  /// The timestamp of the second in which `revision` was written. Nil if it is too old or in the
-  /// current second.
+  /// The table entry for the second in which `revision` was written. Nil if the revision is too old
+  /// for the table, or was written in the current second, which has no entry yet.
   func timestamp(of revision: Revision) -> Timestamp? {
     let index = partitionPoint { $0.revision < revision.number }
     return index == 0 || index == timestamps.count ? nil : timestamps[index]

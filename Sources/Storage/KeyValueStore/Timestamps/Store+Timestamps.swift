@@ -2,8 +2,8 @@ public import ClientProtocol
 public import RaftTypes
 
 extension Store {
-  /// The store's revision at the end of the second containing `time`, and when it was written. Nil
-  /// if history does not reach back that far.
+  /// Returns the revision that was current at the end of the second containing `time`, together
+  /// with that revision's write time. Returns nil if the history does not reach back that far.
   public func moment(at time: LogTime) -> RevisionTimestamp? {
     let second = time.milliseconds / 1000
     guard second < contents.appliedTime.milliseconds / 1000 else {

@@ -82,8 +82,8 @@ extension BTreeNode {
     right.info.count = moved
   }
 
-  /// Moves the children from `start` on into the empty branch `right`, and returns the separator
-  /// before them.
+  /// Moves the children at index `start` and above into the empty branch node `right`. Returns the
+  /// separator key that preceded the first moved child.
   func moveChildren(from start: Int, to right: BTreeNode) -> SeparatorKey {
     let moved = count - start
     right.children.moveInitialize(from: children + start, count: moved)
@@ -94,8 +94,8 @@ extension BTreeNode {
     return (separators + start - 1).move()
   }
 
-  /// Appends the contents of the sibling `right`, given the separator between the two. Key prefixes
-  /// are stale until `rebuildPrefixes`.
+  /// Appends the contents of the sibling node `right`. `separator` is the key that separates the
+  /// two nodes. The cached key prefixes are stale until the caller calls `rebuildPrefixes`.
   func merge(_ right: BTreeNode, after separator: SeparatorKey) {
     if isLeaf {
       (records + count).initialize(from: right.records, count: right.count)

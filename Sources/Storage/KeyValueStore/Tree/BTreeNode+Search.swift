@@ -41,7 +41,8 @@ extension BTreeNode {
     return low
   }
 
-  // The end of the run of prefixes equal to `keyPrefix` that begins at `start`.
+  // Returns the first index after `start` whose cached key prefix differs from `keyPrefix`, or
+  // `limit` if there is none. The prefix at `start` must equal `keyPrefix`.
   @inline(__always)
   private func endOfEqualPrefixes(_ keyPrefix: UInt64, from start: Int, limit: Int) -> Int {
     let next = start &+ 1
@@ -49,9 +50,11 @@ extension BTreeNode {
     return keyPrefix == .max ? limit : countPrefixesBelow(keyPrefix &+ 1)
   }
 
-  // Counts the prefixes below `keyPrefix`: first among every eighth, then within one group of
-  // eight. Unlike binary search, this has no branch to mispredict and no dependent loads, so an
-  // uncached leaf costs one memory latency. Unused slots hold `UInt64.max` and are never counted.
+  // Counts the node's cached key prefixes that are less than `keyPrefix`. It compares every eighth
+  // prefix to find the right group of eight, then compares the prefixes in that group. Unlike
+  // binary search, this has no branch to mispredict and no dependent loads, so a leaf outside the
+  // CPU cache costs only one wait for memory. Unused array elements hold `UInt64.max` and are never
+  // counted.
   @inline(__always)
   private func countPrefixesBelow(_ keyPrefix: UInt64) -> Int {
     let keyPrefixes = keyPrefixes

@@ -3,8 +3,8 @@ struct BTreeNodeHeader {
   var count: Int
   /// The node's height in the tree: 0 for a leaf.
   let height: Int
-  /// The length of the prefix common to all keys in this subtree, derived from its separators.
-  /// Comparisons skip these bytes.
+  /// The number of leading bytes that all keys in this subtree share. It is computed from the two
+  /// separator keys that bound the subtree. Comparisons skip these bytes.
   var skip: Int
 }
 

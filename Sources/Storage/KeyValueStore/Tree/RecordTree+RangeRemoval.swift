@@ -14,8 +14,9 @@ extension RecordTree {
     return removed
   }
 
-  /// Keeps the records before `position` in `node` and returns the rest as a node of the same
-  /// height. Either may be empty. The caller must rebuild the key prefixes along the split.
+  /// Splits `node` at `position`. Earlier records stay in `node`, and the rest are returned in a
+  /// new node of the same height. Either node may end up empty. The caller must rebuild the cached
+  /// key prefixes of every node that was split.
   private static func split(_ node: inout BTreeNode, at position: KeyPosition) -> BTreeNode {
     if !isKnownUniquelyReferenced(&node) { node = node.copy() }
     let rest = BTreeNode.make(height: node.info.height, skip: 0)
@@ -49,8 +50,9 @@ extension RecordTree {
     collapse()
   }
 
-  /// Merges child `index` into its left sibling if both fit in one node, then recurses along their
-  /// boundary. Otherwise every range removal would add nodes.
+  /// Merges the child at `index` into its left sibling if both fit in one node. Then repeats this
+  /// one level down, for the two nodes that the merge made adjacent. Without merging, every range
+  /// removal would add nodes to the tree.
   private static func mergeAlongBoundary(
     _ index: Int, of node: BTreeNode, low: UnsafePointer<SeparatorKey>?,
     high: UnsafePointer<SeparatorKey>?

@@ -38,8 +38,8 @@ extension RecordTree {
     return removed
   }
 
-  /// Merges child `index` with its right sibling if both are small enough or one is empty. An empty
-  /// leaf can therefore only be its parent's sole child.
+  /// Merges the child at `index` with its right sibling if both are small enough or one is empty.
+  /// As a result, an empty leaf remains in the tree only if it has no sibling.
   private static func mergeChildren(
     _ index: Int, of node: BTreeNode, low: UnsafePointer<SeparatorKey>?,
     high: UnsafePointer<SeparatorKey>?

@@ -4,8 +4,8 @@ extension RecordTree {
   /// Whether `body` returns true for all records in `bounds` modified at or after `revision`.
   /// Visits them in key order and stops at the first failure.
   ///
-  /// Older records are skipped only in whole subtrees, so `body` may receive some and must return
-  /// true for them.
+  /// A subtree is skipped only if all its records are older than `revision`. `body` may therefore
+  /// also receive older records, and must return true for them.
   ///
   /// Records are scattered in memory, so each leaf's records are prefetched before the first is
   /// read.
@@ -16,7 +16,8 @@ extension RecordTree {
     return Self.allSatisfy(root, from: bounds.low, to: bounds.high, since: revision, body)
   }
 
-  // A nil bound means that the range extends past that side of the node.
+  // Checks the records of one subtree. `low` is nil if the range starts before the subtree, and
+  // `high` is nil if the range ends after it.
   private static func allSatisfy(
     _ node: BTreeNode, from low: KeyPosition?, to high: KeyPosition?, since revision: UInt64,
     _ body: (VersionRecord) -> Bool

@@ -53,7 +53,8 @@ extension RecordTree {
     max(0, (bounds.high.map { rank(of: $0) } ?? count) - rank(of: bounds.low))
   }
 
-  /// The count and size of the records in a range, computed in two descents regardless of its size.
+  /// The count and total size of the records in a range. This takes two root-to-leaf searches,
+  /// however large the range is.
   func stats(in bounds: KeyBounds) -> SubtreeStats {
     let end = bounds.high.map { stats(before: $0) } ?? root.stats
     let all = end - stats(before: bounds.low)
@@ -73,8 +74,8 @@ extension RecordTree {
   }
 }
 
-// Descends without reference counting, which would cost more than the comparisons. The tree keeps
-// the nodes alive.
+// Helpers for walking down the B+tree without retaining its nodes, because reference counting would
+// cost more than the key comparisons. The tree keeps the nodes alive.
 extension Unmanaged<BTreeNode> {
   @inline(__always)
   fileprivate var isLeaf: Bool { _withUnsafeGuaranteedRef { $0.isLeaf } }

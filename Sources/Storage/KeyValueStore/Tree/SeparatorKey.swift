@@ -39,8 +39,8 @@ final class SeparatorKey: ManagedBuffer<SeparatorKeyHeader, UInt8> {
       UnsafeRawBufferPointer(start: start, count: info.count), revision: info.revision)
   }
 
-  /// The length of the prefix shared by all keys between two separators, or 0 at the edges of the
-  /// tree.
+  /// The length of the prefix shared by all keys between the separators `low` and `high`. Returns 0
+  /// if either separator is nil, as at the left and right edges of the tree.
   static func commonPrefixLength(
     _ low: UnsafePointer<SeparatorKey>?, _ high: UnsafePointer<SeparatorKey>?
   ) -> Int {

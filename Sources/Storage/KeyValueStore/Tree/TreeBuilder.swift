@@ -3,14 +3,16 @@
 ///
 /// `@unchecked Sendable` is safe because nodes under construction are not shared.
 struct TreeBuilder: ~Copyable, @unchecked Sendable {
-  /// A node being filled, and its lower separator, which is nil at the tree's left edge.
+  /// A node that is still being filled, and the separator key to its left. The separator is nil for
+  /// the leftmost node of a tree level.
   private struct PartiallyFilledNode {
     var node: BTreeNode
     var low: SeparatorKey?
   }
 
   private var leaf = PartiallyFilledNode(node: BTreeNode.make(height: 0, skip: 0))
-  /// The rightmost branch of each height, from 1 up.
+  /// The branch node currently being filled at each tree level, starting with the level just above
+  /// the leaves.
   private var branches: [PartiallyFilledNode] = []
   private(set) var count = 0
 
@@ -32,7 +34,8 @@ struct TreeBuilder: ~Copyable, @unchecked Sendable {
   /// Returns the finished tree and resets the builder.
   mutating func finish() -> RecordTree {
     var edge = leaf
-    // Closing a node can add a level, so `branches.count` may grow during the loop.
+    // `close` adds a node to its parent and can make the tree taller, so `branches.count` may grow
+    // during the loop.
     var height = 0
     while height < branches.count {
       close(edge, before: nil)
@@ -59,7 +62,8 @@ struct TreeBuilder: ~Copyable, @unchecked Sendable {
       branches.append(
         PartiallyFilledNode(node: BTreeNode.make(height: level + 1, skip: 0), low: nil))
     } else if branches[level].node.isFull {
-      // The separator moves up a level, because it now separates two branches.
+      // The parent branch is full, so start a new one. The separator key now lies between the two
+      // branches, and therefore belongs in the tree level above them.
       let full = branches[level]
       branches[level] = PartiallyFilledNode(
         node: BTreeNode.make(height: level + 1, skip: 0), low: separator)

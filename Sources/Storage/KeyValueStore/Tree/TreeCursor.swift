@@ -1,5 +1,6 @@
-/// A bidirectional cursor over a tree's records. It stores its leaf and the separators around it,
-/// and finds the adjacent leaf by searching for a separator, at one descent per leaf.
+/// A bidirectional cursor over a tree's records. It stores the current leaf and the two separator
+/// keys that bound that leaf. To move to an adjacent leaf, it searches from the root for one of
+/// those separators.
 ///
 /// `@unchecked Sendable` is safe: the cursor retains the root, so copy-on-write prevents changes to
 /// any node it can reach.

@@ -11,13 +11,14 @@ struct VersionRecordMetadata {
     /// The create revision and the version number are stored in one 64-bit word each.
     case long = 2
     /// Stored like `long`. Marks a create revision and version number that were imported from
-    /// another store (`KeyOrigin`) instead of derived from the key's previous version.
+    /// another store (`ImportedKeyMetadata`) instead of derived from the key's previous version.
     case imported = 3
   }
 
   let modRevision: UInt64
-  // The low 25 bits of each word hold the key or value length. The top bits hold the tombstone and
-  // lease flags and the version encoding. The bits in between hold `order`.
+  // `keyBits` and `valueBits` are bit fields. Their low 25 bits hold the key length and the value
+  // length, respectively. Their top bits hold the tombstone flag, the lease flag and the version
+  // encoding. The remaining bits of both fields together hold `order`.
   private let keyBits: UInt32
   private let valueBits: UInt32
 
@@ -46,8 +47,8 @@ struct VersionRecordMetadata {
   var isTombstone: Bool { keyBits & Self.flagBit != 0 }
   var hasLease: Bool { valueBits & Self.flagBit != 0 }
   var versionEncoding: VersionEncoding { VersionEncoding(rawValue: versionWords) ?? .none }
-  /// The key's byte offset after `VersionRecordHeader`. Branch-free, because every search computes
-  /// it.
+  /// The offset of the key in bytes, measured from the end of `VersionRecordHeader`. The
+  /// calculation avoids branches because it runs in every search.
   var keyOffset: Int { Int(versionWords &+ valueBits >> 31) &* 8 }
   /// The combined size of the key and value in bytes.
   var byteCount: Int { Int(keyCount) + Int(valueCount) }
@@ -154,7 +155,8 @@ final class VersionRecord: ManagedBuffer<VersionRecordHeader, UInt8> {
     withUnsafeMutablePointerToHeader { $0.pointee.superseded }
   }
 
-  /// Links `old` as the previous version. Only valid before this record is shared.
+  /// Sets `old` as this record's previous version. Must be called before any view or other thread
+  /// can see this record.
   func supersede(_ old: consuming VersionRecord) {
     let link = Unmanaged.passRetained(old)
     withUnsafeMutablePointerToHeader { $0.pointee.superseded = link }

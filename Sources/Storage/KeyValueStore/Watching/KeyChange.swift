@@ -2,8 +2,8 @@ internal import ClientProtocol
 
 /// A put or deletion of one key in the store's history.
 ///
-/// `@unchecked Sendable` is safe: a record is immutable except for its link, which is followed only
-/// through the view it came from.
+/// `@unchecked Sendable` is safe: a record's only mutable field is the pointer to its previous
+/// version. That pointer is read only through the `StoreView` that produced this change.
 struct KeyChange: @unchecked Sendable {
   enum Kind {
     case put

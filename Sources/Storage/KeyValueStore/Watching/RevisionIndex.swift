@@ -13,7 +13,8 @@ struct RevisionIndex: Sendable {
 
   /// Builds the index from a snapshot's records, which arrive in key order.
   struct Builder: @unchecked Sendable {
-    // The revision is stored inline so that sorting rarely loads the records.
+    // The collected records. Each is paired with a copy of its revision, so that sorting rarely
+    // needs to dereference a record.
     private var records: [(revision: UInt64, record: VersionRecord)] = []
 
     mutating func add(_ record: VersionRecord) { records.append((record.info.modRevision, record)) }
@@ -30,7 +31,8 @@ struct RevisionIndex: Sendable {
     }
   }
 
-  // Removed items are set to nil, to release their records before the chunk is freed.
+  // The indexed records. The queue frees memory only in whole chunks, so a removed element is set
+  // to nil to release its record immediately.
   private var items = ChunkedQueue<IndexedRecord?>()
 
   var count: Int { items.count }
@@ -77,7 +79,8 @@ struct RevisionIndex: Sendable {
     return start..<(isSingleRecord ? start + 1 : firstPosition(from: revision + 1))
   }
 
-  /// A binary search: `predicate` must hold for all records after the first that satisfies it.
+  /// Finds the first position whose record satisfies `predicate`, by binary search. Once
+  /// `predicate` is true for a record, it must be true for all later records.
   func firstPosition(in positions: Range<Int>, where predicate: (VersionRecord) -> Bool) -> Int {
     var (low, high) = (positions.lowerBound, positions.upperBound)
     while low < high {

@@ -106,8 +106,8 @@ extension Store {
   }
 
   /// The keys written or deleted after `revision`, possibly with duplicates.
-  /// - Returns: nil if there are too many, `revision` is compacted, or a range deletion has
-  ///   occurred since.
+  /// - Returns: nil if there are more than `most` changes, if `revision` is compacted, or if a
+  ///   range deletion occurred after `revision`.
   public mutating func changedKeys(after revision: Revision, most: Int) -> [Bytes]? {
     guard revision >= contents.compacted, contents.deletions.since(revision.number).isEmpty else {
       return nil

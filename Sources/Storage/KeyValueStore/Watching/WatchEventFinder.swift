@@ -11,8 +11,8 @@ struct WatchEventFinder {
   private let first: UInt64
   private let limit: Int
   private var found: [KeyChange] = []
-  /// The last change kept when `found` was trimmed to `limit + 1` items. Later changes cannot be on
-  /// this page and are ignored.
+  /// An upper bound for the changes on this page. When `found` is trimmed to its first `limit + 1`
+  /// items, the last remaining item becomes the cutoff. Changes that sort after it are ignored.
   private var cutoff: KeyChange?
 
   init(
@@ -22,8 +22,9 @@ struct WatchEventFinder {
     (start, first) = (after, after.firstRevision.number)
   }
 
-  /// Returns the matching changes in order. If there are at most `limit`, they are complete through
-  /// the revision `searched`; otherwise more may follow.
+  /// Returns the matching changes in order, and the last revision searched. If the result has at
+  /// most `limit` changes, it includes every match up to that revision. A longer result may be
+  /// incomplete.
   mutating func run() -> (changes: [KeyChange], searched: Revision) {
     var searched = view.revision
     let position = view.index.firstPosition(from: first)
@@ -38,6 +39,7 @@ struct WatchEventFinder {
     return (found, searched)
   }
 
+  /// Collects changes by searching the B+trees for the watched key range.
   /// - Returns: false if the search was aborted because the range has too many changes.
   private mutating func searchTrees() -> Bool {
     let (view, bounds, first) = (view, bounds, first)
@@ -65,6 +67,7 @@ struct WatchEventFinder {
     return true
   }
 
+  /// Collects changes by scanning the revision index from position `start`.
   /// - Returns: the last revision searched.
   private mutating func searchIndex(from start: Int) -> Revision {
     var position = start
@@ -90,8 +93,9 @@ struct WatchEventFinder {
   }
 
   private mutating func addRecords(at positions: Range<Int>, of revision: UInt64) {
-    // A revision with more records than a transaction can write did not come from a transaction, so
-    // its events are always sent in key order.
+    // Events are sent in key order unless the watch asked for the order of the transaction's
+    // operations. A revision with more records than any transaction can write has no such order, so
+    // it always uses key order.
     let isInKeyOrder = !query.inOperationOrder || positions.count > Limits.recordsPerTransaction
     let sent = isInKeyOrder && revision == first ? start.key : nil
     let low = bounds.low
@@ -116,7 +120,8 @@ struct WatchEventFinder {
     }
   }
 
-  /// - Returns: false if the change lies beyond the page's cutoff.
+  /// Considers `record` for inclusion in the page.
+  /// - Returns: false if the change sorts after `cutoff` and therefore cannot be on this page.
   @discardableResult
   private mutating func add(_ record: VersionRecord, of deletion: RangeDeletion? = nil) -> Bool {
     let change = KeyChange(

@@ -15,15 +15,15 @@ extension Store {
     return isDue ? LogTime(milliseconds: contents.appliedTime.milliseconds + pause) : nil
   }
 
-  /// Frees a batch of dropped versions that views no longer need. Call periodically. Does not
-  /// affect replicated state, so it needs no log entry.
+  /// Frees the memory of a batch of compacted key versions that no `StoreView` can read any more.
+  /// Call this periodically. It does not affect replicated state, so it needs no log entry.
   public mutating func freeDropped() {
     if reclaimer.hasPending { reclaimer.reclaim(&contents.epoch, limit: Limits.collectedWhenIdle) }
     contents.index.trim(before: contents.compacted.number, limit: Limits.trimmedWhenIdle)
   }
 
-  /// Compacts the history before `revision`. It becomes unreadable immediately, and subsequent
-  /// entries each free a bounded number of its records.
+  /// Compacts the history before `revision`. That history becomes unreadable immediately, but is
+  /// freed gradually: each later log entry frees a bounded number of records.
   mutating func compact(to revision: Revision) -> CommandResult {
     guard revision <= contents.revision else {
       return result(.refused(.futureRevision(current: contents.revision)))
@@ -57,17 +57,17 @@ extension Store {
       guard let item = nextGarbage() else { break }
       drop(item)
     }
-    // Free memory twice as fast as versions are dropped, to clear any backlog that built up while a
-    // reader held an old view.
+    // Dropping a version only hides it; `reclaim` frees its memory. Allow twice the batch size
+    // here, to clear any backlog that built up while a reader held an old view.
     reclaimer.reclaim(&contents.epoch, limit: 2 * batchSize)
   }
 
-  private mutating func nextGarbage() -> GarbageQueue.ObsoleteVersion? {
+  private mutating func nextGarbage() -> ObsoleteVersionQueue.ObsoleteVersion? {
     garbage.pop(
       compacted: contents.compacted.number, keepsBoundaryDeletes: contents.keepsBoundaryDeletes)
   }
 
-  private mutating func drop(_ item: GarbageQueue.ObsoleteVersion) {
+  private mutating func drop(_ item: ObsoleteVersionQueue.ObsoleteVersion) {
     let dropped: VersionRecord
     switch item.target {
     case .superseded:
@@ -78,8 +78,9 @@ extension Store {
       reclaimer.append(item.record)
     case .tombstone:
       dropped = item.record
-      // Remove the tombstone from its tree, unless the key was recreated. In that case the key's
-      // first new version links to the tombstone, and both are freed together.
+      // Remove the tombstone from the tombstone tree if it is still there. If the key was
+      // recreated, the tombstone is referenced by the key's first new version instead, and is freed
+      // together with that version.
       let position = KeyPosition(dropped.key)
       if contents.tombstones.find(position) === dropped { _ = contents.tombstones.remove(position) }
     }

@@ -1,13 +1,14 @@
 internal import ClientProtocol
 
 extension Store {
-  /// Bumps the revision above any that can have been issued, after a snapshot restore or a disaster
-  /// recovery.
+  /// Raises the revision above every revision that the cluster could have issued before a snapshot
+  /// restore or a disaster recovery.
   ///
-  /// Clients may still hold lost revisions as fencing tokens, write conditions or watch positions,
-  /// so those must never be reused. The new revision is one million per second since 1970, far more
-  /// than a cluster can write, so each restore of the same backup starts higher. Keys keep their
-  /// revisions. Earlier history is marked compacted, so that a resuming watch detects the gap.
+  /// Clients may still use the revisions of lost writes as fencing tokens, write conditions or
+  /// watch positions, so those revisions must never be reused. The new revision is the Unix time in
+  /// seconds multiplied by one million. No cluster writes nearly that fast, so even a second
+  /// restore of the same backup starts above all earlier revisions. Keys keep their revisions.
+  /// Earlier history is marked compacted, so that a resuming watch detects the gap.
   ///
   /// Revisions stay below 2^53, as JavaScript clients require.
   /// - Parameter second: the current Unix time, which must be the same on every node.

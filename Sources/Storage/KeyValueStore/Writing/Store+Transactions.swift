@@ -51,7 +51,8 @@ extension Store {
     var wrote = false
     /// The remaining page capacity, shared by all range reads.
     var budget = RangeResultBudget.page
-    /// How many more keys may be deleted one by one.
+    /// The number of keys that this transaction may still delete with individual tombstones. Larger
+    /// deletes become a `RangeDeletion`.
     var tombstoneBudget: Int
 
     mutating func nextOrder() -> UInt16 {
@@ -94,8 +95,8 @@ extension Store {
     return TransactionResult(succeeded: plan.succeeded, steps: results)
   }
 
-  // Writing in key order keeps the garbage queue sorted and gives consecutive tree searches good
-  // locality.
+  // Executes a transaction's puts in key order. This keeps the queue of superseded versions sorted,
+  // and lets consecutive tree searches reuse cached nodes.
   private mutating func put(
     _ steps: [Transaction.Step], in order: [Int], _ context: inout TransactionContext
   ) -> [TransactionResult.StepResult] {

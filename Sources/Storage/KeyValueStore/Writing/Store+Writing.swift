@@ -78,7 +78,7 @@ extension StoreView {
   /// Whether the create revision and version of a key imported from another store are consistent
   /// with this store's revision. Every write uses a new revision, so the version cannot exceed the
   /// number of revisions since the key was created.
-  func admits(_ origin: KeyOrigin?) -> Bool {
+  func admits(_ origin: ImportedKeyMetadata?) -> Bool {
     guard let origin else { return true }
     return origin.createRevision > Revision(1) && origin.createRevision <= revision
       && (1...revision.next.number - origin.createRevision.number).contains(origin.version)

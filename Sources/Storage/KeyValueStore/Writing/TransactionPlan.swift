@@ -1,15 +1,15 @@
 internal import ClientProtocol
 
-/// The branches of a transaction and its nested transactions that will run, determined by
-/// evaluating their comparisons.
+/// Records which branch (success or failure) will run in a transaction and in each of its nested
+/// transactions. The plan is built by evaluating their comparisons.
 struct TransactionPlan {
   let succeeded: Bool
   /// The steps of the selected branch.
   let steps: [Transaction.Step]
   /// The plans of nested transactions, in step order.
   let inner: [TransactionPlan]
-  /// The step indexes sorted by key if all steps are puts. Nil otherwise, and for nested
-  /// transactions.
+  /// The indexes of `steps`, sorted by the key that each step writes. Set only for a top-level
+  /// transaction whose steps are all puts.
   let keyOrder: [Int]?
 
   init(
@@ -33,8 +33,9 @@ struct TransactionPlan {
     }
   }
 
-  // A transaction's puts and deletes never touch the same key, so all sizes can be computed from
-  // the initial state. Counting stops once the limit is exceeded.
+  // Adds the size of the previous values that the transaction would return to `bytes`, stopping
+  // once the limit is exceeded. The sizes can be read from the state before the transaction,
+  // because its puts and deletes never touch the same key.
   private func countPrevious(in state: StoreView, _ bytes: inout Int) throws(StoreRejection) {
     var nested = inner.makeIterator()
     for step in steps {

@@ -3,18 +3,19 @@ internal import ClientProtocol
 
 /// The keys that a transaction may put and the ranges that it may delete, across all branches.
 ///
-/// As in etcd, two puts of one key, or a put and a delete that covers it, are rejected, so that a
-/// key has one version per revision. The two branches of a nested transaction are exclusive and may
-/// write the same key. Deletes may overlap. The result does not depend on the state.
+/// A key can have only one version per revision. As in etcd, a transaction is therefore rejected if
+/// it puts a key twice, or both puts and deletes a key. The success and failure branches of a
+/// nested transaction may write the same key, because only one of them runs. Deletes may overlap.
+/// The check does not depend on the store's contents.
 struct TransactionWriteSet {
   /// The key or range written by one step. Only writes from different steps can conflict.
-  private struct StepWrite<Target> {
+  private struct WrittenKeyRange<Target> {
     let target: Target
     var step: Int
   }
 
-  private var puts: [StepWrite<Bytes>] = []
-  private var deletes: [StepWrite<KeyRange>] = []
+  private var puts: [WrittenKeyRange<Bytes>] = []
+  private var deletes: [WrittenKeyRange<KeyRange>] = []
   /// The branch's step indexes sorted by key, or nil unless every step is a put. Puts are
   /// independent, so they may run in this order.
   private(set) var successOrder: [Int]?
@@ -29,7 +30,8 @@ struct TransactionWriteSet {
     if failureOrder == nil { try add(transaction.failure) }
   }
 
-  // The fast path for bulk writes, which consist of puts only.
+  // Returns the branch's step indexes sorted by key, or nil unless every step is a put. This is the
+  // fast path for checking bulk writes for duplicate keys.
   private static func order(ofPuts branch: [Transaction.Step]) throws(StoreRejection) -> [Int]? {
     var keys: [Bytes] = []
     keys.reserveCapacity(branch.count)
@@ -55,8 +57,8 @@ struct TransactionWriteSet {
     let (firstPut, firstDelete) = (puts.count, deletes.count)
     for (number, step) in branch.enumerated() {
       switch step {
-      case .put(let put): puts.append(StepWrite(target: put.key, step: number))
-      case .delete(let delete): deletes.append(StepWrite(target: delete.range, step: number))
+      case .put(let put): puts.append(WrittenKeyRange(target: put.key, step: number))
+      case .delete(let delete): deletes.append(WrittenKeyRange(target: delete.range, step: number))
       case .range: break
       case .transaction(let inner):
         let (put, delete) = (puts.count, deletes.count)
@@ -69,7 +71,7 @@ struct TransactionWriteSet {
   }
 
   private func rejectConflicts(
-    of puts: ArraySlice<StepWrite<Bytes>>, with deletes: ArraySlice<StepWrite<KeyRange>>
+    of puts: ArraySlice<WrittenKeyRange<Bytes>>, with deletes: ArraySlice<WrittenKeyRange<KeyRange>>
   ) throws(StoreRejection) {
     guard puts.count > 1 || !deletes.isEmpty else { return }
     let (sortedIndices, ties) = KeyOrder.sortedIndices(of: puts.map(\.target))
@@ -88,8 +90,8 @@ struct TransactionWriteSet {
 }
 
 extension KeyOrder {
-  /// The indexes of `keys` in key order, and the offsets in that list where a key may equal the
-  /// next one.
+  /// Sorts `keys` and returns their indexes in sorted order. `ties` lists the positions in that
+  /// order at which a key might equal the next key, so that the caller can check for duplicates.
   static func sortedIndices(of keys: [Bytes]) -> (sortedIndices: [Int], ties: [Int]) {
     struct SortEntry {
       let prefix: UInt64

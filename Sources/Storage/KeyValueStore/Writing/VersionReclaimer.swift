@@ -12,33 +12,37 @@ final class ReclamationEpoch: Sendable {}
 /// only when no view remains from the epoch in which it was dropped, or from an earlier one. This
 /// is node-local and does not affect replicated state.
 struct VersionReclaimer: Sendable {
-  // `@unchecked Sendable` is safe: only the store clears the link, once no view can read it.
-  private struct PendingUnlink: @unchecked Sendable {
+  // A record whose pointer to its previous version is waiting to be cleared. `@unchecked Sendable`
+  // is safe because only the store clears the pointer, and only after no view can read it.
+  private struct VersionPendingRemoval: @unchecked Sendable {
     let record: VersionRecord
   }
 
-  private struct RetiredEpoch {
+  private struct RetiredReclamationEpoch {
     /// Views created in this reclamation epoch or an earlier one may still read the versions in
     /// `pending`.
     var epoch: ReclamationEpoch
-    var pending = ChunkedQueue<PendingUnlink?>()
+    var pending = ChunkedQueue<VersionPendingRemoval?>()
   }
 
-  // Past reclamation epochs with versions still to be freed, oldest first. An epoch that no view
-  // references is merged with the next one when that retires, so the count exceeds the number of
-  // views by at most two.
-  private var retired: [RetiredEpoch] = []
+  // Past memory reclamation epochs that still have versions to free, oldest first. When an epoch
+  // ends, it is merged with the preceding one if that one is not the oldest and no view references
+  // it. The array therefore has at most two more elements than there are views.
+  private var retired: [RetiredReclamationEpoch] = []
   // The versions dropped during the current reclamation epoch and not yet freed. Completed items
   // are set to nil to release their records.
-  private var pending = ChunkedQueue<PendingUnlink?>()
+  private var pending = ChunkedQueue<VersionPendingRemoval?>()
 
   /// The number of versions waiting to be unlinked.
   var count: Int { retired.reduce(pending.count) { $0 + $1.pending.count } }
 
   var hasPending: Bool { !retired.isEmpty || !pending.isEmpty }
 
-  /// Schedules unlinking the version that `record` superseded, which new views can no longer read.
-  mutating func append(_ record: VersionRecord) { pending.append(PendingUnlink(record: record)) }
+  /// Schedules the previous version of `record` to be unlinked and freed. Views created from now on
+  /// cannot read that version.
+  mutating func append(_ record: VersionRecord) {
+    pending.append(VersionPendingRemoval(record: record))
+  }
 
   /// Frees at most `limit` compacted versions that no view can read any more.
   ///
@@ -54,13 +58,14 @@ struct VersionReclaimer: Sendable {
     Self.reclaim(&pending, &budget)
   }
 
-  // Defers the pending unlinks until all existing views are released.
+  // Sets aside the versions in `pending`, so that they are freed only after all views that exist
+  // now have been released.
   private mutating func deferPending(for epoch: inout ReclamationEpoch) {
     if !isKnownUniquelyReferenced(&epoch) {
       if retired.count > 1, isKnownUniquelyReferenced(&retired[retired.count - 1].epoch) {
         retired[retired.count - 1].epoch = epoch
       } else {
-        retired.append(RetiredEpoch(epoch: epoch))
+        retired.append(RetiredReclamationEpoch(epoch: epoch))
       }
       epoch = ReclamationEpoch()
     }
@@ -69,7 +74,9 @@ struct VersionReclaimer: Sendable {
     pending = ChunkedQueue()
   }
 
-  private static func reclaim(_ pending: inout ChunkedQueue<PendingUnlink?>, _ budget: inout Int) {
+  private static func reclaim(
+    _ pending: inout ChunkedQueue<VersionPendingRemoval?>, _ budget: inout Int
+  ) {
     while budget > 0, let unlink = pending.first ?? nil {
       _ = unlink.record.takeSuperseded()
       pending[0] = nil

@@ -1,0 +1,71 @@
+internal import BinaryCodec
+internal import JSONText
+
+extension ProtobufMessageSchema {
+  /// Converts a JSON document to a protobuf message, ignoring unknown fields.
+  func message(from json: inout JSONScanner) throws(JSONError) -> [UInt8] {
+    var writer = ProtobufWriter()
+    try read(&json, into: &writer)
+    return writer.bytes
+  }
+
+  private func read(_ json: inout JSONScanner, into writer: inout ProtobufWriter) throws(JSONError)
+  {
+    try json.beginObject()
+    while let name = try json.nextMember() {
+      guard let field = self[name] else {
+        try json.skipValue()
+        continue
+      }
+      if try json.readNull() { continue }
+      guard field.isRepeated else {
+        try field.read(&json, into: &writer)
+        continue
+      }
+      try json.beginArray()
+      while try json.nextElement() { try field.read(&json, into: &writer) }
+    }
+  }
+}
+
+extension ProtobufMessageSchema.Field {
+  fileprivate func read(
+    _ json: inout JSONScanner, into writer: inout ProtobufWriter
+  ) throws(JSONError) {
+    switch kind {
+    case .bytes: writer.writeElement(number, try json.readAnyBase64())
+    case .string: writer.writeElement(number, try json.readBytes())
+    case .int64: writer.writeElement(number, UInt64(bitPattern: Int64(try json.readInt())))
+    case .uint64, .uint32: writer.writeElement(number, try json.readUInt64())
+    case .bool: writer.writeElement(number, try json.readBool() ? UInt64(1) : 0)
+    case .enumeration(let names):
+      guard try json.peek() == .string else {
+        return writer.writeElement(number, UInt64(bitPattern: Int64(try json.readInt())))
+      }
+      let (offset, name) = (json.offset, try json.readString())
+      guard let index = names.firstIndex(where: { "\($0)" == name }) else {
+        throw .expected("a valid value for '\(self.name)'", at: offset)
+      }
+      writer.writeElement(number, UInt64(index))
+    case .message(let schema):
+      writer.writeElement(number, try schema().message(from: &json)[...])
+    }
+  }
+}
+
+extension JSONScanner {
+  /// Reads standard or URL-safe Base64, with or without padding.
+  fileprivate mutating func readAnyBase64() throws(JSONError) -> Bytes {
+    _ = try peek()
+    let (start, text) = (offset, try readBytes())
+    if let bytes = Base64.decode(text) { return bytes[...] }
+    var normalized = text.filter { $0 != UInt8(ascii: "=") }
+    for index in normalized.indices {
+      if normalized[index] == UInt8(ascii: "-") { normalized[index] = UInt8(ascii: "+") }
+      if normalized[index] == UInt8(ascii: "_") { normalized[index] = UInt8(ascii: "/") }
+    }
+    while normalized.count % 4 != 0 { normalized.append(UInt8(ascii: "=")) }
+    guard let bytes = Base64.decode(normalized[...]) else { throw .expected("Base64", at: start) }
+    return bytes[...]
+  }
+}

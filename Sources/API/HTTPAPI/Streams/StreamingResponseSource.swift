@@ -1,0 +1,40 @@
+internal import BinaryCodec
+
+/// Produces a streamed response, such as a file download or a watch.
+///
+/// The next chunk is requested only after the client has accepted the previous one, so a slow
+/// reader costs one chunk of memory and delays no other client. A source acquires no resources
+/// before the first call to `next`.
+protocol StreamingResponseSource: AnyObject {
+  /// Whether the response ends when the client closes its sending side, as a watch does. If false,
+  /// the response is still sent in full.
+  var endsOnHalfClose: Bool { get }
+  /// Requests the next chunk. `connection.receive` is called exactly once, on the event loop and
+  /// possibly before this method returns, unless `stop` is called first.
+  func next(for connection: any ResponseChunkReceiver)
+  /// Releases the source's resources, whichever side ended the response. Called once for each
+  /// source on which `next` was called.
+  func stop()
+}
+
+/// Forwards response chunks to a client.
+protocol ResponseChunkReceiver: AnyObject {
+  func receive(_ chunk: ResponseChunk)
+  /// Whether the connection uses TLS.
+  var isEncrypted: Bool { get }
+}
+
+/// The output of a `StreamingResponseSource`: a head followed by body chunks, or one ordinary
+/// response.
+enum ResponseChunk {
+  /// An ordinary, non-streamed response. Valid only as the first chunk.
+  case complete(HTTPExchange.Response)
+  /// - Parameter length: The length of the whole body, or nil if the body is terminated by `end`.
+  case begin(ResponseHead, length: Int?, Bytes)
+  case more(Bytes)
+  /// The final bytes of a body of unknown length.
+  case end(Bytes)
+  /// The body cannot be completed. Resetting the connection is the only way to signal this to the
+  /// client.
+  case aborted
+}

@@ -1,0 +1,107 @@
+internal import ClientProtocol
+internal import JSONText
+internal import RaftTypes
+
+extension JSONReplyParser {
+  static func serviceAddresses(
+    _ scanner: inout JSONScanner
+  ) throws(JSONError) -> ServiceAddressList {
+    var (addresses, nodes) = ([ServiceAddressList.Address]?.none, [ServiceAddressList.Node]())
+    try members(&scanner) { name, scanner throws(JSONError) in
+      switch name {
+      case "addresses": addresses = try array(&scanner, of: serviceAddress)
+      case "nodes": nodes = try array(&scanner, of: serviceNode)
+      default: return false
+      }
+      return true
+    }
+    return ServiceAddressList(addresses: try required(addresses, "addresses"), nodes: nodes)
+  }
+
+  private static func serviceAddress(
+    _ scanner: inout JSONScanner
+  ) throws(JSONError) -> ServiceAddressList.Address {
+    var entry = ServiceAddressList.Address()
+    try members(&scanner) { name, scanner throws(JSONError) in
+      switch name {
+      case "address": entry.address = try scanner.readString()
+      case "name": entry.name = try scanner.readString()
+      case "policy": entry.policy = ServiceAddress.Policy(rawValue: try scanner.readString())
+      case "holder": entry.holder = try optionalNode(&scanner)
+      case "since_ms": entry.since = try optionalNumber(&scanner).map { LogTime(milliseconds: $0) }
+      case "reason": entry.reason = try optionalText(&scanner).flatMap(AssignmentReason.init)
+      case "moving": entry.isMoving = try scanner.readBool()
+      case "may_fail": entry.toleratedFailures = try scanner.readUInt64()
+      case "nodes":
+        entry.nodes = try array(&scanner) { scanner throws(JSONError) in
+          NodeID(try scanner.readUInt64())
+        }
+      case "interface": entry.interface = try optionalText(&scanner)
+      case "check": entry.check = try optionalText(&scanner)
+      case "hook": entry.hook = try optionalText(&scanner)
+      case "apart": entry.apart = try optionalText(&scanner)
+      case "failback_ms": entry.failback = try optionalNumber(&scanner).map { .milliseconds($0) }
+      case "definition":
+        try scanner.beginObject()
+        while let name = try scanner.nextMember() {
+          entry.definition[name] = String(decoding: try scanner.skipValue(), as: UTF8.self)
+        }
+      case "history": entry.history = try array(&scanner, of: pastHolder)
+      default: return false
+      }
+      return true
+    }
+    return entry
+  }
+
+  private static func pastHolder(
+    _ scanner: inout JSONScanner
+  ) throws(JSONError) -> ServiceAddressList.PastHolder {
+    var past = ServiceAddressList.PastHolder()
+    try members(&scanner) { name, scanner throws(JSONError) in
+      switch name {
+      case "node": past.node = NodeID(try scanner.readUInt64())
+      case "reason": past.reason = AssignmentReason(rawValue: try scanner.readString())
+      case "from_ms": past.from = LogTime(milliseconds: try scanner.readUInt64())
+      case "until_ms": past.until = LogTime(milliseconds: try scanner.readUInt64())
+      default: return false
+      }
+      return true
+    }
+    return past
+  }
+
+  private static func serviceNode(
+    _ scanner: inout JSONScanner
+  ) throws(JSONError) -> ServiceAddressList.Node {
+    var node = ServiceAddressList.Node()
+    try members(&scanner) { name, scanner throws(JSONError) in
+      switch name {
+      case "node": node.id = NodeID(try scanner.readUInt64())
+      case "drained": node.isDrained = try scanner.readBool()
+      case "heard_ms_ago":
+        node.sinceLastReport = try optionalNumber(&scanner).map { .milliseconds($0) }
+      case "health": node.health = try array(&scanner, of: serviceHealth)
+      default: return false
+      }
+      return true
+    }
+    return node
+  }
+
+  private static func serviceHealth(
+    _ scanner: inout JSONScanner
+  ) throws(JSONError) -> ServiceAddressList.Health {
+    var health = ServiceAddressList.Health()
+    try members(&scanner) { name, scanner throws(JSONError) in
+      switch name {
+      case "address": health.address = try scanner.readString()
+      case "state": health.state = ServiceHealth.State(rawValue: try scanner.readString())
+      case "remark": health.remark = try scanner.readString()
+      default: return false
+      }
+      return true
+    }
+    return health
+  }
+}

@@ -1,0 +1,154 @@
+package import AdminSupport
+internal import Certificates
+internal import Glibc
+package import KeyValueClient
+internal import PosixStorage
+
+/// A named cluster saved by `kvctl login`: its endpoints and trusted CA.
+package struct SavedClusterContext: Sendable {
+  /// The CA against which node certificates are verified.
+  package enum TrustAnchor: Equatable, Sendable {
+    /// The system trust store. Also used for plaintext endpoints.
+    case system
+    /// The cluster's own CA, in PEM.
+    case cluster(String)
+    /// PEM-encoded CA certificates from a user-specified file.
+    case custom(String)
+  }
+
+  package let name: String
+  package let endpoints: [Endpoint]
+  package let trust: TrustAnchor
+
+  package init(name: String, endpoints: [Endpoint], trust: TrustAnchor) throws(CommandFailure) {
+    try Self.check(name)
+    (self.name, self.endpoints, self.trust) = (name, endpoints, trust)
+  }
+
+  /// Reads a saved context.
+  package init(named name: String) throws(CommandFailure) {
+    try Self.check(name)
+    let directory = (Self.parent ?? "") + "/" + name
+    let endpoints = (UserConfigDirectory.read(directory + "/endpoints") ?? "").split(
+      separator: "\n"
+    )
+    .compactMap { Endpoint($0) }
+    guard !endpoints.isEmpty else {
+      throw CommandFailure(
+        "context \(name) not found; list contexts with kvctl context ls, or create one with "
+          + "kvctl login URL", status: .usage)
+    }
+    let trust =
+      UserConfigDirectory.read(directory + "/cluster-ca.pem").map(TrustAnchor.cluster)
+      ?? UserConfigDirectory.read(directory + "/ca.pem").map(TrustAnchor.custom)
+    try self.init(name: name, endpoints: endpoints, trust: trust ?? .system)
+  }
+
+  private static func check(_ name: String) throws(CommandFailure) {
+    let isPlain = name.allSatisfy { $0.isLetter || $0.isNumber || "._-:".contains($0) }
+    guard isPlain, (1...253).contains(name.utf8.count), name.first != "." else {
+      throw CommandFailure(
+        "'\(name)' is not a valid context name: use letters, digits and . _ - :", status: .usage)
+    }
+  }
+
+  private static var parent: String? { UserConfigDirectory.path.map { $0 + "/contexts" } }
+  private static var currentFile: String? { UserConfigDirectory.path.map { $0 + "/context" } }
+
+  package static var names: [String] {
+    (parent.flatMap { try? PosixFileSystem(root: $0, access: .readOnly).list("") } ?? []).sorted()
+  }
+
+  /// The name of the context that commands use by default.
+  package static var current: String? {
+    currentFile.flatMap(UserConfigDirectory.read)?.split(separator: "\n").first.map(String.init)
+  }
+
+  /// Sets the current context. With nil, commands use this machine's cluster.
+  package static func use(_ name: String?) throws(CommandFailure) {
+    try UserConfigDirectory.write(
+      name.map { $0 + "\n" } ?? "", to: UserConfigDirectory.make() + "/context")
+  }
+
+  /// The endpoints as URLs.
+  package var urls: [String] { endpoints.map { ($0.isSecure ? "https://" : "http://") + "\($0)" } }
+
+  /// Saves the context and makes it the current one.
+  package func save() throws(CommandFailure) {
+    let directory = try UserConfigDirectory.make("contexts", name)
+    for file in ["endpoints", "cluster-ca.pem", "ca.pem"] { unlink("\(directory)/\(file)") }
+    switch trust {
+    case .system: break
+    case .cluster(let text): try UserConfigDirectory.write(text, to: directory + "/cluster-ca.pem")
+    case .custom(let text): try UserConfigDirectory.write(text, to: directory + "/ca.pem")
+    }
+    try UserConfigDirectory.write(urls.map { $0 + "\n" }.joined(), to: directory + "/endpoints")
+    try Self.use(name)
+  }
+
+  /// Deletes the context and its login token.
+  package func remove() throws(CommandFailure) {
+    try LoginTokenFile.save(nil, for: endpoints)
+    if Self.current == name { try Self.use(nil) }
+    let directory = (Self.parent ?? "") + "/" + name
+    for file in ["endpoints", "cluster-ca.pem", "ca.pem"] { unlink("\(directory)/\(file)") }
+    rmdir(directory)
+  }
+
+  /// Configures `dialer` with this context's trusted CA and the given client certificate.
+  package func activate(certificate: String?, key: String?, dialer: Dialer) throws(CommandFailure) {
+    guard endpoints.contains(where: \.isSecure) else { return }
+    var base = ClientEncryption()
+    switch trust {
+    case .system: break
+    case .cluster(let text): base = ClientEncryption(clusterCA: text)
+    case .custom(let text): base.authority = text
+    }
+    dialer.encrypt(
+      try ClientCertificates(ca: nil, certificate: certificate, key: key, defaults: base))
+  }
+}
+
+extension SavedClusterContext.TrustAnchor {
+  /// Determines which CA signed the certificate of the node at `endpoint`.
+  ///
+  /// - Parameter confirm: throws unless the user trusts a CA with this fingerprint.
+  package init(
+    at endpoint: Endpoint, fingerprint: String?, confirm: (String) throws -> Void
+  ) async throws {
+    let presented = try await ServerCertificateFetcher.fetch(
+      endpoint, serverName: CertificateAuthority.clusterName, within: .seconds(5))
+    let offered = presented.dropFirst().compactMap(CACertificate.init(der:))
+    if let fingerprint {
+      let wanted = fingerprint.lowercased().filter { $0 != ":" }
+      guard let found = try offered.first(where: { try $0.fingerprint == wanted }) else {
+        throw CommandFailure(
+          "\(endpoint) does not have a CA with that fingerprint: compare it with kvctl ca show on "
+            + "a member; no password was sent")
+      }
+      self = .cluster(try found.text)
+    } else if await Self.isTrustedBySystem(endpoint) {
+      self = .system
+    } else if let first = offered.first {
+      try confirm(first.fingerprint)
+      self = .cluster(try first.text)
+    } else {
+      throw CommandFailure(
+        "\(endpoint) does not present its CA certificate; specify the CA file with --cacert")
+    }
+  }
+
+  private static func isTrustedBySystem(_ endpoint: Endpoint) async -> Bool {
+    let client = KeyValueClient(ClientConfiguration(endpoints: [endpoint], deadline: .seconds(1)))
+    return await client.isReachable()
+  }
+}
+
+extension ClientEncryption {
+  /// Trusts the cluster's own CA. Nodes may present a different certificate to other clients, so
+  /// SNI is used to request the certificate that this CA signed.
+  init(clusterCA: String) {
+    self.init(authority: clusterCA)
+    serverName = CertificateAuthority.clusterName
+  }
+}

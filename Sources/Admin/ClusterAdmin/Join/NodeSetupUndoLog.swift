@@ -1,0 +1,169 @@
+package import AdminSupport
+internal import Certificates
+internal import ClusterBootstrap
+internal import Glibc
+internal import PosixStorage
+internal import SystemPackage
+
+/// The changes that one run of `kvctl setup` makes to a machine. Each is recorded with the action
+/// that reverts it, and a failure runs those actions in reverse order.
+package final class NodeSetupUndoLog {
+  /// Whether rollback is disabled, because the cluster may already count this node toward its
+  /// quorum.
+  var isCommitted = false
+  /// Describes a change that a rollback cannot revert. Appended to the rollback's message.
+  var note: String?
+  private var undoActions: [() async throws -> Void] = []
+  /// Whether setup changed anything other than directories. A successful rollback is reported only
+  /// in that case.
+  private var hasChanges = false
+  private let monitor: any ProgressMonitor
+
+  private init(_ monitor: any ProgressMonitor) { self.monitor = monitor }
+
+  /// Runs `body`. If it throws, undoes what it has recorded and reports the outcome.
+  package static func run<Value>(
+    monitor: any ProgressMonitor, _ body: (NodeSetupUndoLog) async throws -> Value
+  ) async throws -> Value {
+    let transaction = NodeSetupUndoLog(monitor)
+    // Break the retain cycle between the undo actions and the transaction.
+    defer { transaction.undoActions = [] }
+    do { return try await body(transaction) } catch {
+      guard let outcome = await transaction.rollBack() else { throw error }
+      guard let failure = error as? CommandFailure else {
+        monitor.warn(outcome)
+        throw error
+      }
+      let cause = failure.message.replacing("; nothing was changed", with: "")
+      throw CommandFailure("\(cause); \(outcome)", status: failure.status, cause: failure.cause)
+    }
+  }
+
+  /// Runs the undo actions in reverse order, unless the transaction is committed.
+  /// - Returns: A description of the machine's resulting state, or nil if there is nothing to
+  ///   report.
+  private func rollBack() async -> String? {
+    guard !isCommitted else { return hasChanges ? "this machine's setup was kept" : nil }
+    var failures: [String] = []
+    for action in undoActions.reversed() {
+      do { try await action() } catch { failures.append("\(error)") }
+    }
+    guard hasChanges || !failures.isEmpty else { return nil }
+    let outcome =
+      failures.isEmpty
+      ? "the setup was undone"
+      : "some changes could not be reverted: " + failures.joined(separator: "; ")
+    return note.map { "\(outcome); \($0)" } ?? outcome
+  }
+
+  func checkIsNotInterrupted() throws(CommandFailure) {
+    if monitor.isInterrupted { throw CommandFailure("interrupted") }
+  }
+
+  func onUndo(_ action: @escaping () async throws -> Void) {
+    hasChanges = true
+    undoActions.append(action)
+  }
+
+  // MARK: Files
+
+  /// Writes a file, and creates its directory if that is missing.
+  func write(_ text: String, to path: String) throws(CommandFailure) {
+    let directory = FilePath(path).removingLastComponent().string
+    recordDirectory(directory)
+    mkdir(directory, 0o755)
+    try recordFile(path)
+    try ClusterCreation.write(text, to: path)
+  }
+
+  /// Records a file's state for rollback. Call before writing or removing the file.
+  func recordFile(_ path: String) throws(CommandFailure) {
+    guard let permissions = SavedPermissions(of: path) else {
+      return onUndo {
+        guard access(path, F_OK) == 0, unlink(path) != 0 else { return }
+        throw CommandFailure("cannot remove \(path): \(Errno(rawValue: errno))")
+      }
+    }
+    let text = try TextFileReader.contents(of: path)
+    onUndo {
+      if (try? TextFileReader.contents(of: path)) != text {
+        try ClusterCreation.write(text, to: path)
+      }
+      try permissions.restore(to: path)
+    }
+  }
+
+  /// Records a directory's state for rollback. Call this before creating, removing or changing the
+  /// owner of the directory or one of its parents. A rollback removes a newly created directory
+  /// only if it is empty.
+  func recordDirectory(_ path: String) {
+    if let permissions = SavedPermissions(of: path) {
+      undoActions.append {
+        mkdir(path, 0o700)
+        try permissions.restore(to: path)
+      }
+    } else if !FilePath(path).components.isEmpty {
+      recordDirectory(FilePath(path).removingLastComponent().string)
+      undoActions.append { _ = rmdir(path) }
+    }
+  }
+
+  /// Registers a rollback action that deletes the contents of the node directory at `path`. Call
+  /// this before starting a new node there. The rollback keeps the certificates, because the join
+  /// token that provided them works only once.
+  func recordNewNode(in path: String) {
+    recordDirectory(path)
+    undoActions.append { try Self.emptyNode(path, keeping: CertificateDirectory.name) }
+  }
+
+  /// Deletes the contents of a node's directory. Throws if a node is still running there, which can
+  /// happen if the node failed to stop or is not managed by systemd.
+  static func emptyNode(_ path: String, keeping kept: String? = nil) throws(CommandFailure) {
+    guard access(path, F_OK) == 0 else { return }
+    let lock: DirectoryLock
+    do { lock = try DirectoryLock(directory: path) } catch {
+      throw CommandFailure("\(error): stop it, and empty \(path)")
+    }
+    defer { withExtendedLifetime(lock) {} }
+    try DirectoryRemoval.empty(path) { $0 != kept && $0 != "lost+found" }
+  }
+
+  // MARK: systemd units
+
+  /// If the systemd unit is running now, registers a rollback action that starts it. Call this
+  /// before a change that may stop the unit.
+  func recordRunning(_ unit: String) async throws(CommandFailure) {
+    switch try await SystemdController.state(of: unit) {
+    case .active: onUndo { try await SystemdController.control("start", unit) }
+    case .activating: onUndo { try await SystemdController.control("start", "--no-block", unit) }
+    case .inactive: break
+    }
+  }
+
+  /// If the systemd unit is stopped now, registers a rollback action that stops it. Call this
+  /// before starting the unit.
+  func recordStopped(_ unit: String) async throws(CommandFailure) {
+    guard try await SystemdController.state(of: unit) == .inactive else { return }
+    onUndo {
+      try await SystemdController.control("stop", unit)
+      // Ignore errors: `reset-failed` fails if systemd has already unloaded the unit, and then
+      // there is no failed state to clear.
+      try? await SystemdController.control("reset-failed", unit)
+    }
+  }
+
+  /// Enables the unit to start at boot.
+  func enable(_ unit: String) async throws(CommandFailure) {
+    let wasEnabled = try await SystemdController.isEnabled(unit)
+    try await SystemdController.control("enable", unit)
+    if !wasEnabled { onUndo { try await SystemdController.control("disable", unit) } }
+  }
+
+  /// Runs `change`, which edits systemd unit files, followed by `systemctl daemon-reload`. A
+  /// rollback reloads again.
+  func changeUnitFiles(_ change: () throws(CommandFailure) -> Void) async throws(CommandFailure) {
+    onUndo { try await SystemdController.control("daemon-reload") }
+    try change()
+    try await SystemdController.control("daemon-reload")
+  }
+}

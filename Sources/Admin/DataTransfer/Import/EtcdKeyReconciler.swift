@@ -1,0 +1,157 @@
+internal import AdminSupport
+internal import BinaryCodec
+internal import ClientProtocol
+internal import KeyValueClient
+
+/// Compares all of etcd's keys at one revision with the destination's, and writes those that
+/// differ. An import uses it for the initial copy, for repairs and for verification.
+struct EtcdKeyReconciler {
+  /// Counts keys, and keeps the first few for a message.
+  struct KeyCountWithExamples {
+    private(set) var count = 0
+    private var names: [String] = []
+
+    mutating func add(_ key: Bytes) {
+      count += 1
+      if names.count < Limits.shownKeys { names.append(WriteBatch.KeyWrite.quoted(key)) }
+    }
+
+    var text: String { names.joined(separator: ", ") + (count > names.count ? ", …" : "") }
+  }
+
+  /// The number of source keys that are now up to date in the destination.
+  private(set) var copied = 0
+  /// The keys that were missing or different in the destination.
+  private(set) var different = KeyCountWithExamples()
+  /// The keys found in the destination but not in the source. They are deleted if pruning is
+  /// enabled.
+  private(set) var extra = KeyCountWithExamples()
+  /// The number of source keys skipped for exceeding `SizeLimits`.
+  private(set) var oversized = 0
+
+  private let source: EtcdClusterReader
+  private let writer: ImportWriter
+  private let revision: UInt64
+  private let prunes: Bool
+  private let isVerifying: Bool
+  private let monitor: any ProgressMonitor
+
+  /// - Parameter isVerifying: the keys were copied before, so few differences are expected.
+  init(
+    _ source: EtcdClusterReader, at revision: UInt64, to writer: ImportWriter, prunes: Bool,
+    isVerifying: Bool, monitor: any ProgressMonitor
+  ) {
+    self.source = source
+    self.revision = revision
+    self.writer = writer
+    self.prunes = prunes
+    self.isVerifying = isVerifying
+    self.monitor = monitor
+  }
+
+  /// - Returns: false if `isInterrupted` ended the pass early.
+  mutating func run(isInterrupted: () -> Bool) async throws -> Bool {
+    defer { monitor.clear() }
+    var (start, size): (Bytes, AdaptivePageSize) = ([0], AdaptivePageSize())
+    while !isInterrupted() {
+      let page = try await page(from: start, &size)
+      let end = page.more ? page.items.last.map { $0.key + [0] } : nil
+      try await reconcile(try await differences(page.items, from: start, to: end))
+      monitor.update(
+        share: nil, "\(isVerifying ? "verified " : "")\(NumberFormat.grouped(copied)) keys")
+      guard let end else { return true }
+      start = end
+    }
+    return false
+  }
+
+  private func page(
+    from start: Bytes, _ size: inout AdaptivePageSize
+  ) async throws(ClientError) -> EtcdClusterReader.KeyValuePage {
+    while true {
+      do throws(ClientError) {
+        let page = try await source.page(from: start, at: revision, limit: size.keys)
+        let bytes = page.items.reduce(0) { $0 + $1.key.count + $1.value.count }
+        size.received(keys: page.items.count, bytes: bytes)
+        return page
+      } catch {
+        // Retry with a smaller page. Besides `tooLarge`, an oversized page can also cause a timeout
+        // or a closed connection.
+        guard [.tooLarge, .timeout, .connectionLost].contains(error.code), size.shrink() else {
+          throw error
+        }
+      }
+    }
+  }
+
+  /// Returns the items that are missing or different in the destination. Keys that exist only in
+  /// the destination are counted, and deleted if pruning is enabled.
+  /// - Parameter items: All source keys from `start` up to `end`. A nil `end` means no upper bound.
+  private mutating func differences(
+    _ items: [EtcdClusterReader.KeyValuePair], from start: Bytes, to end: Bytes?
+  ) async throws -> [EtcdClusterReader.KeyValuePair] {
+    // The range bounds come from source keys, which may be longer than the destination accepts.
+    // Truncating them selects the same keys, because no destination key is that long.
+    let (start, end) = (start.prefix(SizeLimits.boundBytes), end?.prefix(SizeLimits.boundBytes))
+    guard start != end else { return items }
+    let range = KeyRange(start: start, end: end.map { .before($0) } ?? .unbounded)
+    var (rest, differing, deletions) = (
+      items[...], [EtcdClusterReader.KeyValuePair](), [EtcdWatchStream.KeyChangeEvent]()
+    )
+    var destination = writer.client.range(RangeQuery(range: range)).makeAsyncIterator()
+    while let present = try await destination.next() {
+      while let item = rest.first, item.key.lexicographicallyPrecedes(present.key) {
+        differing.append(rest.removeFirst())
+      }
+      if let item = rest.first, item.key == present.key {
+        rest.removeFirst()
+        if writer.matches(item, present) { copied += 1 } else { differing.append(item) }
+        continue
+      }
+      extra.add(present.key)
+      if prunes { deletions.append(.delete(Bytes(Array(present.key)))) }
+      if deletions.count >= Limits.pageKeys {
+        try await writer.write(deletions)
+        deletions = []
+      }
+    }
+    try await writer.write(deletions)
+    return differing + rest
+  }
+
+  /// Writes the differing items to the destination. Leases cannot be read at a past revision, and a
+  /// key's lease may have ended or had its ID reused since `revision`. Such a key may still exist
+  /// under another lease, so its current version is read from the source.
+  private mutating func reconcile(_ differing: [EtcdClusterReader.KeyValuePair]) async throws {
+    let items = differing.filter { checkSize($0) }
+    let ended = try await writer.leases.grantMissing(items.compactMap(\.leaseID))
+    let (source, isVerifying) = (source, isVerifying)
+    let current = try await items.concurrentMap { item -> EtcdClusterReader.KeyValuePair? in
+      guard let lease = item.leaseID, isVerifying || ended.contains(lease) else { return item }
+      return try await source.item(item.key)
+    }
+    var (changes, unchanged) = ([EtcdWatchStream.KeyChangeEvent](), Set<Bytes>())
+    for (item, newest) in zip(items, current) {
+      guard let newest else {
+        changes.append(.delete(item.key))
+        continue
+      }
+      guard checkSize(newest) else { continue }
+      changes.append(.put(newest))
+      copied += 1
+      if newest.revision == item.revision { unchanged.insert(item.key) }
+    }
+    let skipped = Set(try await writer.write(changes))
+    copied -= skipped.count
+    for item in items where unchanged.contains(item.key) || skipped.contains(item.key) {
+      different.add(item.key)
+    }
+  }
+
+  private mutating func checkSize(_ item: EtcdClusterReader.KeyValuePair) -> Bool {
+    guard let rejection = item.sizeViolation else { return true }
+    monitor.warn("skipped \(rejection)")
+    oversized += 1
+    return false
+  }
+}

@@ -1,0 +1,27 @@
+internal import ArgumentParser
+internal import ClientProtocol
+internal import CommandSupervision
+internal import Glibc
+internal import KeyValueClient
+
+/// The options for terminating a user-supplied child command.
+struct ChildTerminationOptions: ParsableArguments {
+  @Option(
+    help: ArgumentHelp(
+      """
+      Time between SIGTERM and SIGKILL. Child processes left running when the command exits \
+      also get this long before SIGTERM.
+      """,
+      valueName: "time"))
+  var killAfter = DurationArgument(.seconds(5))
+
+  /// Runs the command under the lock, then exits with its status. Without a command, prints the
+  /// lock's token and holds the lock.
+  func run(_ command: [String], holding lock: HeldLock) async throws {
+    StopSignals.installHandlers()
+    if command.isEmpty { try Printer.print(lock.proof.headerText) }
+    let held = LockProtectedCommand(
+      command, holding: lock, gracePeriod: killAfter.duration, TerminalProgressMonitor())
+    Glibc.exit(try await held.run())
+  }
+}

@@ -1,0 +1,157 @@
+internal import BinaryCodec
+internal import ClientProtocol
+internal import Determinism
+internal import KeyValueStore
+internal import PeerProtocol
+internal import RaftCore
+internal import RaftTypes
+
+/// Builds this node's status, and the cluster's from the reports of all members.
+struct ClusterStatusCollector: Sendable {
+  private struct PendingRequest: Sendable {
+    let deadline: Instant
+    var reports: SortedMap<NodeID, NodeStatusReport>
+  }
+
+  var duplicates = DuplicateNodeTracker()
+  /// Why this node's backups fail.
+  var backupError: String?
+  var host: (details: NodeProcessInfo, warnings: [String])?
+  private var pending = SortedMap<RequestID, PendingRequest>()
+
+  var nextDeadline: Instant {
+    pending.isEmpty
+      ? .distantFuture : pending.values.reduce(.distantFuture) { min($0, $1.deadline) }
+  }
+
+  func expired(at now: Instant) -> [RequestID] {
+    pending.filter { now >= $0.1.deadline }.map(\.0)
+  }
+
+  /// Sends a status request to every other member.
+  /// - Returns: Whether the status is already complete, because there are no other members.
+  mutating func begin(
+    _ requestID: RequestID, id: UInt64, _ own: NodeStatusReport, _ node: inout ReplicaState
+  ) -> Bool {
+    pending[requestID] = PendingRequest(
+      deadline: node.now + node.settings.statusTimeout,
+      reports: SortedMap([(node.settings.id, own)]))
+    let query =
+      node.store.level > FeatureLevel(3)
+      ? NodeStatusReport.queryWithBackups : NodeStatusReport.query
+    for peer in node.otherMembers {
+      node.send(.statusRequest(PeerRPCMessage(id: id, bytes: query)), to: peer)
+    }
+    return node.otherMembers.isEmpty
+  }
+
+  /// Stores a peer's status report.
+  /// - Returns: Whether all members have now reported.
+  mutating func receive(
+    _ bytes: Bytes, from peer: NodeID, for requestID: RequestID, _ node: inout ReplicaState
+  ) -> Bool {
+    guard let report = try? NodeStatusReport(decoding: bytes), report.status.id == peer else {
+      return false
+    }
+    _ = pending.update(requestID) { $0.reports[peer] = report }
+    return pending[requestID]?.reports.count ?? 0 > node.otherMembers.count
+  }
+
+  /// Builds the cluster status from the reports received so far.
+  mutating func finish(
+    _ requestID: RequestID, _ own: NodeStatus, outdatedNodes: [NodeID], _ node: inout ReplicaState
+  ) -> ClusterStatus? {
+    guard let reports = pending.remove(requestID)?.reports else { return nil }
+    let members = node.core.membership?.members ?? SortedMap()
+    var nodes = members.values.map { member in
+      var status = reports[member.id]?.status ?? Self.unreachable(member)
+      status.standing = node.memberStatus(of: member.id)
+      return status
+    }
+    if members[own.id] == nil { nodes.append(own) }
+    let holder = reports.values.first { $0.holdsAddress }?.status.id
+    return ClusterStatus(
+      cluster: node.cluster ?? ClusterID(0, epoch: 0), term: node.core.term,
+      leader: node.core.leader, revision: node.store.revision,
+      vip: node.settings.virtualAddress.map { VirtualAddressStatus(address: $0, holder: holder) },
+      nodes: nodes, canLose: Self.spareVoters(reports, &node), level: node.store.level,
+      behindNewest: outdatedNodes)
+  }
+
+  /// The number of further voter failures that the cluster tolerates. Zero without the leader's
+  /// report, because only the leader tracks replication progress.
+  private static func spareVoters(
+    _ reports: SortedMap<NodeID, NodeStatusReport>, _ node: inout ReplicaState
+  ) -> Int {
+    guard let membership = node.core.membership, let id = node.core.leader, let leader = reports[id]
+    else { return 0 }
+    return Quorum.spare(in: membership) { voter in
+      guard let report = reports[voter], report.status.canStore else { return false }
+      // Do not count a voter in an older term. It may have restarted from an old copy of its data
+      // directory without the leader having detected that yet.
+      guard report.status.term >= leader.status.term else { return false }
+      // A leader running the first release does not report `upToDateVoters`. In that case, count
+      // the voters that have all committed entries.
+      return leader.upToDateVoters?.contains(voter)
+        ?? (report.status.lastIndex >= leader.status.commitIndex)
+    }
+  }
+
+  private static func unreachable(_ member: Member) -> NodeStatus {
+    NodeStatus(
+      id: member.id, pid: 0, clientAddress: member.clientAddress,
+      peerAddress: member.peerAddress, role: .unknown, term: .zero, lastIndex: .zero,
+      commitIndex: .zero, appliedIndex: .zero, snapshotIndex: .zero, stateHash: 0,
+      revision: Revision(0), keys: 0, diskBytes: 0, reachable: false)
+  }
+
+  func ownStatus(_ node: ReplicaState, addressProblem: String?) -> NodeStatus {
+    let id = node.settings.id
+    var status = NodeStatus(
+      id: id, pid: node.settings.pid, clientAddress: node.settings.clientAddress,
+      peerAddress: node.settings.peerAddress, role: node.statusRole, term: node.core.term,
+      lastIndex: node.core.log.last.index, commitIndex: node.core.commit,
+      appliedIndex: node.store.appliedIndex,
+      snapshotIndex: node.core.snapshot?.position.index ?? .zero, stateHash: node.store.stateHash,
+      revision: node.store.revision, keys: UInt64(node.store.statistics.keys),
+      diskBytes: node.diskBytes, reachable: true, standing: node.memberStatus(of: id))
+    status.details = host?.details
+    status.remarks = (host?.warnings ?? []) + duplicates.warnings(of: id, at: node.now)
+    if let addressProblem { status.remarks.append(addressProblem) }
+    if node.diskIsFull { status.remarks.append(NodeStatus.diskFullWarning) }
+    if node.diskIsHung, !node.diskIsFull { status.remarks.append(NodeStatus.diskHungWarning) }
+    if node.hasSnapshotFailed { status.remarks.append(NodeStatus.snapshotFailedWarning) }
+    status.makesBackups = node.settings.makesBackups
+    if node.isMemoryLow { status.remarks.append(NodeStatus.memoryFullWarning) }
+    if let backupError { status.remarks.append("has a backup problem: \(backupError.prefix(200))") }
+    if node.store.services.drained.contains(id) {
+      status.remarks.append(
+        "is drained; to return it to service, run kvctl node undrain \(id.number)")
+    }
+    let (log, own) = (
+      node.store.appliedTime.milliseconds / 60_000, node.wallClock.milliseconds / 60_000
+    )
+    if node.wallClock > .zero, log > own + 1 {
+      status.remarks.append(
+        "has a clock that is \(log - own) minutes behind the latest Raft log timestamp; "
+          + "check NTP on this node and on previous leaders"
+      )
+    }
+    return status
+  }
+}
+
+extension ReplicaState {
+  fileprivate func memberStatus(of node: NodeID) -> MemberStatus {
+    core.membership.map { MemberStatus(of: node, in: $0) } ?? .stranger
+  }
+
+  fileprivate var statusRole: NodeStatus.Role {
+    switch core.role {
+    case .leader: .leader
+    case .candidate: .candidate
+    case .preCandidate: .preCandidate
+    case .follower: core.membership?.isVoter(settings.id) == true ? .follower : .learner
+    }
+  }
+}

@@ -1,0 +1,546 @@
+internal import BinaryCodec
+internal import ClientProtocol
+internal import Determinism
+internal import KeyValueStore
+internal import PeerProtocol
+internal import RaftCore
+internal import RaftTypes
+
+/// Manages every call from arrival to response. A write's response always states whether it was
+/// applied, was not applied, or has an unknown outcome.
+struct ClientRequestCoordinator: Sendable {
+  /// Request processing that this coordinator delegates to another component of the replica.
+  enum SubsystemRequest: Sendable {
+    case snapshot
+    case level(RequestID, FeatureLevel?)
+    case status(RequestID)
+    /// A service address request, after a quorum has confirmed this node's leadership.
+    case serviceRequest(ServiceAddressRequest, InFlightCall.Requester)
+    /// The response to this node's own service address report.
+    case serviceResponse(ClientReply.Body)
+  }
+
+  private(set) var calls = InFlightCallTable()
+  /// A random offset added to request IDs sent to peers. IDs start at the same value in every
+  /// process, so without it a late response from before a restart could match a new request
+  /// (pitfall 60).
+  private let idOffset: UInt64
+  private var writes = PendingWrites()
+  /// Calls that wait for a leader.
+  private var queued: [RequestID] = []
+  private var nextRetry = Instant.distantFuture
+  private var leaderTracker = LeaderChangeTracker()
+  /// Reads that wait until an index is applied.
+  private(set) var waitingReads: [ReadReady] = []
+  /// Long reads in progress on another thread.
+  private var scans = 0
+  private var delegatedWork: [SubsystemRequest] = []
+  /// Leadership transfer requests that are waiting for heartbeat replies to show whether the target
+  /// is fit to lead.
+  private var pendingTransfers: [(requestID: RequestID, target: NodeID?, start: Instant)] = []
+  private var newestSnapshot = LogIndex.zero
+  /// The header of the latest write response relayed from a leader. This node may not have applied
+  /// that write yet.
+  private(set) var newestRelayed: ReplyHeader?
+  private(set) var failedWrites: UInt64 = 0
+
+  var leaderChanges: UInt64 { leaderTracker.changes }
+
+  init(idOffset: UInt64) { self.idOffset = idOffset }
+
+  var nextDeadline: Instant { min(calls.nextDeadline, nextRetry, leaderTracker.deadline) }
+  var hasDelegatedWork: Bool { !delegatedWork.isEmpty }
+
+  mutating func takeDelegatedWork() -> SubsystemRequest? {
+    delegatedWork.isEmpty ? nil : delegatedWork.removeFirst()
+  }
+
+  func remoteID(of requestID: RequestID) -> UInt64 { requestID &+ idOffset }
+  func requestID(ofRemote id: UInt64) -> RequestID { id &- idOffset }
+
+  // MARK: Routing
+
+  mutating func begin(
+    _ call: ClientCall, _ origin: InFlightCall.Requester, _ node: inout ReplicaState
+  ) {
+    guard calls.count < node.settings.limits.calls else {
+      return deliver(.failed(.tooManyRequests), to: origin, &node)
+    }
+    guard !node.isStopping else {
+      return deliver(.failed(.stopping(leader: node.leaderHint)), to: origin, &node)
+    }
+    let wanted = min(call.timeoutMilliseconds, node.settings.limits.timeoutMilliseconds)
+    let timeout = TimeSpan.milliseconds(UInt64(max(1, wanted)))
+    var call = InFlightCall(
+      call: call, origin: origin, deadline: node.now + timeout, stage: .proposed)
+    if case .write(let command) = call.call.request {
+      call.readOnly = Command.readOnlyTransaction(in: command).map(ReadOnlyTransaction.init)
+    }
+    route(calls.add(call), call, &node)
+  }
+
+  /// Handles a call locally, forwards it to the leader, or queues it until a leader is known.
+  private mutating func route(
+    _ requestID: RequestID, _ call: InFlightCall, _ node: inout ReplicaState
+  ) {
+    if call.call.caller != nil, call.mustWaitForTermStart(&node) {
+      return enqueue(requestID, &node)
+    }
+    if node.store.asksWhoCalls, let denial = call.denial(&node) {
+      return fail(requestID, ClientError(denial), &node)
+    }
+    switch call.call.request {
+    case .read(_, let consistency), .examine(_, let consistency):
+      read(requestID, call, consistency, &node)
+    case .write where call.readOnly != nil:
+      read(requestID, call, call.call.transactionConsistency, &node)
+    case .write(let command) where node.core.isLeader: write(requestID, command, call, &node)
+    case .clusterStatus:
+      calls.move(requestID, to: .collectingStatus)
+      delegatedWork.append(.status(requestID))
+    case .watch, .awaitChange: fail(requestID, .needsSubscription, &node)
+    case .membership where node.core.isLeader || node.core.leader == nil:
+      finish(requestID, node.membershipResponse, &node)
+    case .services where node.core.isLeader:
+      calls.move(requestID, to: .reading)
+      node.queue.reads.append(requestID)
+    case .takeSnapshot where node.core.isLeader:
+      // A snapshot already in progress may predate the request, so wait for one beyond the current
+      // end of the log.
+      calls.move(requestID, to: .snapshotting(node.core.log.last.index.next))
+      delegatedWork.append(.snapshot)
+    case .transferLeadership(let target) where node.core.isLeader:
+      transfer(requestID, to: target, since: node.now, &node)
+    case .changeMembership(let change) where node.core.isLeader:
+      if let error = call.moveRejection(&node) { return fail(requestID, error, &node) }
+      calls.move(requestID, to: .proposed)
+      node.queue.inputs.append(.changeMembership(change, requestID))
+    case .raiseLevel(let level) where node.core.isLeader:
+      calls.move(requestID, to: .proposed)
+      delegatedWork.append(.level(requestID, level))
+    case .write, .membership, .services, .takeSnapshot, .transferLeadership, .changeMembership,
+      .raiseLevel:
+      forward(requestID, call, &node)
+    }
+  }
+
+  /// Queues a request until a leader is known. The request must not have taken effect yet. If a
+  /// peer forwarded the request, it is rejected instead, so that no request is forwarded twice.
+  private mutating func enqueue(_ requestID: RequestID, _ node: inout ReplicaState) {
+    guard let call = calls[requestID] else { return }
+    if let error = node.supersededError { return fail(requestID, error, &node) }
+    if case .peer = call.origin { return fail(requestID, .notLeader(node.leaderHint), &node) }
+    if case .queued = call.stage {} else { calls.move(requestID, to: .queued(since: node.now)) }
+    queued.append(requestID)
+    nextRetry = min(nextRetry, node.now + node.settings.consensus.heartbeat)
+  }
+
+  private mutating func retryQueued(_ node: inout ReplicaState) {
+    let waiting = queued
+    queued.removeAll(keepingCapacity: true)
+    nextRetry = .distantFuture
+    for requestID in waiting {
+      guard let call = calls[requestID], case .queued(let since) = call.stage else { continue }
+      if node.now >= since + node.settings.leaderTimeout {
+        fail(requestID, .noQuorum, &node)
+      } else if node.core.leader == nil {
+        enqueue(requestID, &node)
+      } else {
+        route(requestID, call, &node)
+      }
+    }
+  }
+
+  mutating func roleChanged(_ node: inout ReplicaState) {
+    leaderTracker.observe(
+      node.core.leader, at: node.now, gracePeriod: node.settings.consensus.electionMost)
+    if node.core.leader != nil, !queued.isEmpty { nextRetry = node.now }
+  }
+
+  mutating func wasRejected(_ rejection: RejectedRequest, _ node: inout ReplicaState) {
+    switch rejection.reason {
+    case .notLeader: enqueue(rejection.ticket, &node)
+    case .overloaded: fail(rejection.ticket, .leaderOverloaded, &node)
+    }
+  }
+
+  // MARK: Writes
+
+  private mutating func write(
+    _ requestID: RequestID, _ command: Bytes, _ call: InFlightCall, _ node: inout ReplicaState
+  ) {
+    guard !node.diskIsFull else { return fail(requestID, .diskFull, &node) }
+    if node.isMemoryLow, (try? Command(decoding: command))?.operation.addsData == true {
+      return fail(requestID, .memoryFull(at: node.store.level), &node)
+    }
+    guard !Command.isSigned(command) else { return fail(requestID, .callerNotAllowed, &node) }
+    var signed = command
+    if let caller = call.call.caller, node.store.level > FeatureLevel(2) {
+      signed = Command.signed(command, by: caller)
+    }
+    calls.move(requestID, to: .proposed)
+    node.queue.proposals.append(Proposal(ticket: requestID, payload: .command(signed)))
+  }
+
+  /// Records the log position assigned to a call's proposal.
+  /// - Returns: False if the proposal belongs to no pending call.
+  mutating func wasAppended(_ appended: AppendedProposal) -> Bool {
+    guard calls.stage(of: appended.ticket) != nil else { return false }
+    calls.move(appended.ticket, to: .appended(appended.position))
+    writes.add(appended)
+    return true
+  }
+
+  /// Completes the pending write that was committed at `position`, and retries any writes that the
+  /// entry overwrote.
+  mutating func settle(
+    _ position: LogPosition, _ result: CommandResult?, _ node: inout ReplicaState
+  ) {
+    guard !writes.isEmpty else { return }
+    var lost: [RequestID] = []
+    var applied: RequestID?
+    writes.settle(position) { outcome in
+      switch outcome {
+      case .applied(let requestID): applied = requestID
+      case .overwritten(let requestID): lost.append(requestID)
+      }
+    }
+    if let applied {
+      if let result {
+        finish(applied, .written(result), &node)
+      } else if case .changeMembership? = calls[applied]?.call.request {
+        finish(applied, node.membershipResponse, &node)
+      } else if case .raiseLevel? = calls[applied]?.call.request {
+        finish(applied, .levelRaised(node.store.level), &node)
+      }
+    }
+    // Retry the overwritten writes. Their original entries can never be committed, so they cannot
+    // be applied twice.
+    for requestID in lost { enqueue(requestID, &node) }
+  }
+
+  // MARK: Reads
+
+  private mutating func read(
+    _ requestID: RequestID, _ call: InFlightCall, _ consistency: Consistency,
+    _ node: inout ReplicaState
+  ) {
+    guard node.core.stateIsSound else { return fail(requestID, .corruptState, &node) }
+    if consistency == .stale {
+      guard !node.isIsolated else { return fail(requestID, .isolated, &node) }
+      // Serve the stale read locally only if this node knows which index it must apply first (see
+      // `MonotonicReadBarrier`), and the user does not appear to lack permission. Otherwise fall
+      // back to a linearizable read.
+      if let floor = node.readFloor.index, node.isReplayingLog || !call.mayLackPermission(&node) {
+        return handleReadReady(ReadReady(ticket: requestID, index: floor), &node)
+      }
+    }
+    guard node.core.leader != nil else { return enqueue(requestID, &node) }
+    calls.move(requestID, to: .reading)
+    if consistency == .lease {
+      node.queue.leaseReads.append(requestID)
+    } else {
+      node.queue.reads.append(requestID)
+    }
+  }
+
+  mutating func handleReadReady(_ read: ReadReady, _ node: inout ReplicaState) {
+    guard node.core.stateIsSound else { return fail(read.ticket, .corruptState, &node) }
+    let index = max(read.index, calls.minIndex(of: read.ticket) ?? .zero)
+    guard index <= node.store.appliedIndex else {
+      calls.move(read.ticket, to: .ready(index))
+      return waitingReads.append(ReadReady(ticket: read.ticket, index: index))
+    }
+    serve(read.ticket, &node)
+  }
+
+  mutating func serveWaitingReads(_ node: inout ReplicaState) {
+    guard !waitingReads.isEmpty else { return }
+    let applied = node.store.appliedIndex
+    let due = waitingReads.filter { $0.index <= applied }
+    waitingReads.removeAll { $0.index <= applied }
+    for read in due { serve(read.ticket, &node) }
+  }
+
+  /// Fails waiting reads after the state was found to be corrupt.
+  mutating func failWaitingReads(_ node: inout ReplicaState) {
+    for read in waitingReads { fail(read.ticket, .corruptState, &node) }
+    waitingReads = []
+  }
+
+  private mutating func serve(_ requestID: RequestID, _ node: inout ReplicaState) {
+    guard let call = calls.remove(requestID) else { return }
+    if node.store.asksWhoCalls, let denial = call.readDenial(&node) {
+      return deliver(.failed(ClientError(denial)), to: call.origin, &node)
+    }
+    if let transaction = call.readOnly?.transaction {
+      guard node.store.isScan(transaction) else {
+        return deliver(.written(node.store.evaluate(transaction)), to: call.origin, &node)
+      }
+      calls.restore(call, as: requestID)
+      return scan(requestID, .transaction(requestID, transaction), until: call.deadline, &node)
+    }
+    if case .examine(let request, _) = call.call.request {
+      return deliver(node.store.respond(request, for: call.call.caller), to: call.origin, &node)
+    }
+    if case .services(let request) = call.call.request {
+      return delegatedWork.append(.serviceRequest(request, call.origin))
+    }
+    guard case .read(let query, _) = call.call.request else {
+      preconditionFailure("ClientRequestCoordinator: \(requestID) is not a read, but \(call.stage)")
+    }
+    guard !node.store.isScan(query) else {
+      calls.restore(call, as: requestID)
+      return scan(requestID, .range(requestID, query), until: call.deadline, &node)
+    }
+    do throws(StoreRejection) {
+      deliver(.range(try node.store.read(query)), to: call.origin, &node)
+    } catch {
+      deliver(.failed(ClientError(error)), to: call.origin, &node)
+    }
+  }
+
+  private mutating func scan(
+    _ requestID: RequestID, _ work: BackgroundKVStoreJob.StoreOperation, until deadline: Instant,
+    _ node: inout ReplicaState
+  ) {
+    guard scans < node.settings.limits.scans else { return fail(requestID, .tooManyScans, &node) }
+    scans += 1
+    calls.move(requestID, to: .scanning)
+    node.offload(work, until: deadline)
+  }
+
+  mutating func scanned(_ requestID: RequestID, _ reply: ClientReply, _ node: inout ReplicaState) {
+    scans -= 1
+    precondition(scans >= 0, "ClientRequestCoordinator: more scans finished than started")
+    guard calls.stage(of: requestID) == .scanning else { return }
+    guard node.core.stateIsSound else { return fail(requestID, .corruptState, &node) }
+    guard let call = calls.remove(requestID) else { return }
+    deliver(reply, to: call.origin, &node)
+  }
+
+  // MARK: Forwarding
+
+  private mutating func forward(
+    _ requestID: RequestID, _ call: InFlightCall, _ node: inout ReplicaState
+  ) {
+    if case .peer = call.origin { return enqueue(requestID, &node) }
+    guard let leader = node.core.leader, leader != node.settings.id else {
+      return enqueue(requestID, &node)
+    }
+    calls.move(requestID, to: .forwarded(leader))
+    let bytes = call.call.encoded()[...]
+    node.send(.forward(PeerRPCMessage(id: remoteID(of: requestID), bytes: bytes)), to: leader)
+  }
+
+  mutating func receiveForwarded(
+    _ call: PeerRPCMessage, from peer: NodeID, _ node: inout ReplicaState
+  ) {
+    do throws(BinaryDecodingError) {
+      begin(try ClientCall(decoding: call.bytes), .peer(peer, id: call.id), &node)
+    } catch {
+      deliver(.failed(.unreadableCall(error)), to: .peer(peer, id: call.id), &node)
+    }
+  }
+
+  /// Passes the leader's response on to the client.
+  mutating func relay(_ response: PeerRPCMessage, from peer: NodeID, _ node: inout ReplicaState) {
+    let requestID = requestID(ofRemote: response.id)
+    guard calls.stage(of: requestID) == .forwarded(peer) else { return }
+    let reply: ClientReply
+    do throws(BinaryDecodingError) { reply = try ClientReply(decoding: response.bytes) } catch {
+      return fail(requestID, .unreadableResponse(error), &node)
+    }
+    switch reply.body {
+    case .failed(let error) where error.code == .notLeader && error.outcome == .notApplied:
+      return enqueue(requestID, &node)
+    // Delay the response until this node has written the snapshot too, because the client may
+    // download it from this node next.
+    case .snapshotTaken(let position, _) where position.index > newestSnapshot:
+      return calls.move(requestID, to: .snapshotting(position.index))
+    case .written where reply.stamp.index > newestRelayed?.index ?? .zero:
+      newestRelayed = reply.stamp
+    case _: break
+    }
+    guard let call = calls.remove(requestID) else { return }
+    deliver(
+      ClientReply(stamp: reply.stamp, body: call.adjustedForResend(reply.body)), to: call.origin,
+      &node)
+  }
+
+  /// Requeues a forwarded call whose frame was never sent.
+  mutating func notSent(_ frame: PeerFrame, to peer: NodeID, _ node: inout ReplicaState) {
+    guard case .forward(let call) = frame else { return }
+    let requestID = requestID(ofRemote: call.id)
+    if calls.stage(of: requestID) == .forwarded(peer) { enqueue(requestID, &node) }
+  }
+
+  /// Handles a closed peer connection. Unsent forwarded calls are retried. Calls already sent fail
+  /// instead, because the leader may have applied them (pitfall 60).
+  mutating func linkLost(_ peer: NodeID, _ loss: PeerDisconnect, _ node: inout ReplicaState) {
+    for frame in loss.unsent { notSent(frame, to: peer, &node) }
+    for (requestID, call) in calls.all where call.stage == .forwarded(peer) {
+      fail(requestID, .linkLost(during: call), &node)
+    }
+  }
+
+  /// Handles requests that were forwarded to a former leader. Idempotent requests are resent to the
+  /// new leader. All others fail with an unknown outcome.
+  private mutating func resolveForwarded(newLeader leader: NodeID, _ node: inout ReplicaState) {
+    for (requestID, call) in calls.all {
+      guard case .forwarded(let peer) = call.stage, peer != leader else { continue }
+      guard !call.hasEffect || call.isRenewal else {
+        fail(requestID, .leaderChanged(during: call, node.leaderHint), &node)
+        continue
+      }
+      if call.hasEffect { calls.markResent(requestID) }
+      enqueue(requestID, &node)
+      nextRetry = node.now
+    }
+  }
+
+  /// Cancels the internal requests (service address health reports) that this node sent to former
+  /// leaders. No response is delivered for them.
+  /// - Returns: Whether any request was canceled.
+  mutating func cancelOwnCalls(newLeader leader: NodeID) -> Bool {
+    let count = calls.count
+    for (requestID, call) in calls.all where call.origin == .selfIssued {
+      if case .forwarded(let peer) = call.stage, peer != leader { _ = calls.remove(requestID) }
+    }
+    return calls.count < count
+  }
+
+  // MARK: Administration
+
+  private mutating func transfer(
+    _ requestID: RequestID, to target: NodeID?, since start: Instant, _ node: inout ReplicaState
+  ) {
+    guard node.core.isLeader else { return enqueue(requestID, &node) }
+    if let target, node.core.membership?.isVoter(target) != true {
+      return fail(requestID, .notVoter(target), &node)
+    }
+    switch LeaderTransferEligibility(of: target, since: start, &node) {
+    case .accepted: break
+    case .rejected: return fail(requestID, .unfitSuccessor(target), &node)
+    case .pending:
+      calls.move(requestID, to: .proposed)
+      return pendingTransfers.append((requestID, target, start))
+    }
+    if let target, target == node.settings.id {
+      return finish(requestID, .transferred(to: target), &node)
+    }
+    calls.move(requestID, to: .transferring)
+    node.queue.inputs.append(.transfer(to: target))
+  }
+
+  mutating func transferEnded(_ outcome: TransferOutcome, _ node: inout ReplicaState) {
+    for (requestID, call) in calls.all where call.stage == .transferring {
+      switch outcome {
+      case .handedOver(let target): finish(requestID, .transferred(to: target), &node)
+      case .unanswered(let target): fail(requestID, .transferUnconfirmed(by: target), &node)
+      case .abandoned, .notLeader: fail(requestID, .transferAbandoned(node.leaderHint), &node)
+      }
+    }
+  }
+
+  mutating func wasRejected(_ rejection: RejectedMembershipChange, _ node: inout ReplicaState) {
+    guard let error = ClientError(rejection, leader: node.leaderHint) else {
+      return enqueue(rejection.ticket, &node)
+    }
+    fail(rejection.ticket, error, &node)
+  }
+
+  var awaitsSnapshot: Bool { calls.all.contains { $0.value.awaitedSnapshot != nil } }
+
+  mutating func snapshotWritten(_ position: LogPosition, bytes: UInt64, _ node: inout ReplicaState)
+  {
+    newestSnapshot = max(newestSnapshot, position.index)
+    for (requestID, call) in calls.all {
+      guard let wanted = call.awaitedSnapshot, wanted <= position.index else { continue }
+      finish(requestID, .snapshotTaken(position, bytes: bytes), &node)
+    }
+  }
+
+  mutating func failSnapshots(_ error: ClientError, _ node: inout ReplicaState) {
+    for (requestID, call) in calls.all where call.awaitedSnapshot != nil {
+      fail(requestID, error, &node)
+    }
+  }
+
+  /// Resolves the pending calls affected when the leader's snapshot replaces the log up to `index`.
+  mutating func snapshotInstalled(through index: LogIndex, _ node: inout ReplicaState) {
+    newestSnapshot = max(newestSnapshot, index)
+    for requestID in writes.forget(through: index) { fail(requestID, .logReplaced, &node) }
+    // Retry snapshot requests that wait for an index covered by the installed snapshot. This node
+    // will never apply the `snapshotMark` entry that would complete them.
+    for (requestID, call) in calls.all where call.awaitedSnapshot.map({ $0 <= index }) == true {
+      enqueue(requestID, &node)
+    }
+    serveWaitingReads(&node)
+  }
+
+  // MARK: Completion
+
+  mutating func handleDeadlines(_ node: inout ReplicaState) {
+    let expired = calls.expired(at: node.now)
+    for requestID in expired {
+      guard let call = calls[requestID] else { continue }
+      fail(
+        requestID, .timeout(of: call, electionTimeout: node.settings.consensus.electionMost), &node)
+    }
+    // Drop expired reads, because the index they wait for may never be applied.
+    if !expired.isEmpty { waitingReads.removeAll { calls.stage(of: $0.ticket) == nil } }
+    if let leader = leaderTracker.successor(at: node.now) {
+      resolveForwarded(newLeader: leader, &node)
+    }
+    if node.now >= nextRetry { retryQueued(&node) }
+    guard !pendingTransfers.isEmpty else { return }
+    let pending = pendingTransfers
+    pendingTransfers = []
+    for (requestID, target, start) in pending where calls.stage(of: requestID) == .proposed {
+      transfer(requestID, to: target, since: start, &node)
+    }
+  }
+
+  /// Fails all calls at shutdown.
+  mutating func failAll(_ node: inout ReplicaState) {
+    for (requestID, call) in calls.all {
+      fail(requestID, .stopping(during: call, leader: node.leaderHint), &node)
+    }
+  }
+
+  mutating func fail(_ requestID: RequestID, _ error: ClientError, _ node: inout ReplicaState) {
+    var error = error
+    if error.code == .noQuorum, error.outcome == .notApplied, node.isRemoved {
+      error = .notMember
+    } else if error == .noQuorum, node.readFloor.index == nil, calls[requestID]?.isStaleRead == true
+    {
+      error = .staleStateWithoutLeader
+    }
+    finish(requestID, .failed(error), &node)
+  }
+
+  mutating func finish(_ requestID: RequestID, _ body: ClientReply.Body, _ node: inout ReplicaState)
+  {
+    guard let call = calls.remove(requestID) else { return }
+    if case .failed = body, call.isWrite { failedWrites += 1 }
+    deliver(call.adjustedForResend(body), to: call.origin, &node)
+  }
+
+  mutating func deliver(
+    _ body: ClientReply.Body, to origin: InFlightCall.Requester, _ node: inout ReplicaState
+  ) {
+    deliver(ClientReply(stamp: node.header, body: body), to: origin, &node)
+  }
+
+  private mutating func deliver(
+    _ reply: ClientReply, to origin: InFlightCall.Requester, _ node: inout ReplicaState
+  ) {
+    switch origin {
+    case .local(let tag): node.effects.responses.append(OutboundClientReply(tag: tag, reply: reply))
+    case .selfIssued: delegatedWork.append(.serviceResponse(reply.body))
+    case .peer(let peer, let id):
+      node.send(.forwardReply(PeerRPCMessage(id: id, bytes: reply.encoded()[...])), to: peer)
+    }
+  }
+}

@@ -1,0 +1,51 @@
+internal import Determinism
+import Glibc
+internal import Replica
+internal import WriteAheadLog
+
+/// Passes batches of tasks to the `WALTaskExecutor`, posts the results, and retries while the disk
+/// is full.
+///
+/// Unchecked `Sendable`: only the storage thread calls it.
+final class WALTaskRunner<Files: FileSystem & Sendable>: @unchecked Sendable {
+  private var executor: WALTaskExecutor<Files>
+  private let spares: WALSegmentPreallocator<Files>
+  private let mailbox: ReplicaMailbox
+  private let growth: LogGrowthCounter
+  private let times: LogWriteLatencies
+
+  /// Microseconds between two checks for space on a full disk.
+  private static var diskFullRetryDelay: UInt32 { 50_000 }
+
+  init(
+    _ log: WriteAheadLog<Files>, spares: WALSegmentPreallocator<Files>, mailbox: ReplicaMailbox,
+    growth: LogGrowthCounter,
+    times: LogWriteLatencies
+  ) {
+    self.times = times
+    self.growth = growth
+    executor = WALTaskExecutor(log)
+    self.spares = spares
+    self.mailbox = mailbox
+  }
+
+  func perform(_ tasks: [WALTask], _ worker: WorkerThread<WALTask>) {
+    guard executor.failure == nil else { return }
+    var tasks = tasks
+    while true {
+      let (before, startTime) = (executor.appendedBytes, BootClock.now())
+      // Post the results before any bookkeeping, to minimize commit latency.
+      mailbox.post(executor.perform(tasks))
+      let added = executor.appendedBytes - before
+      growth.add(added)
+      if added > 0 { times.record(BootClock.now().since(startTime)) }
+      if let error = executor.failure { return mailbox.fail("storage failed: \(error)") }
+      // Submit spare-segment jobs even when the disk is full, because a job that deletes a segment
+      // may free the needed space.
+      if let job = executor.nextSpareJob() { spares.submit(job, for: worker) }
+      guard executor.isFull, !worker.isStopping else { return }
+      usleep(Self.diskFullRetryDelay)
+      tasks = worker.takePending()
+    }
+  }
+}

@@ -1,0 +1,41 @@
+internal import NIOConcurrencyHelpers
+
+/// Tracks one node's worker threads, so that a program that embeds the node can stop them and wait
+/// until they no longer access the data directory.
+package final class WorkerThreadGroup: Sendable {
+  private struct State {
+    var stops: [ObjectIdentifier: @Sendable () -> Void] = [:]
+    var waiters: [CheckedContinuation<Void, Never>] = []
+  }
+
+  @TaskLocal static var current: WorkerThreadGroup?
+  private let state = NIOLockedValueBox(State())
+
+  package init() {}
+
+  /// Runs `body`, and adds the workers that it creates to the group.
+  package func collect<Result>(_ body: () throws -> Result) rethrows -> Result {
+    try Self.$current.withValue(self, operation: body)
+  }
+
+  /// Stops every worker thread once its queued jobs are done, and returns when all have finished.
+  package func stop() async {
+    for stop in state.withLockedValue({ $0.stops.values }) { stop() }
+    await withCheckedContinuation { waiter in
+      state.withLockedValue { state in
+        if state.stops.isEmpty { waiter.resume() } else { state.waiters.append(waiter) }
+      }
+    }
+  }
+
+  func add(_ worker: WorkerThread<some Sendable>) {
+    state.withLockedValue { $0.stops[ObjectIdentifier(worker)] = { worker.stop() } }
+  }
+
+  func remove(_ worker: WorkerThread<some Sendable>) {
+    state.withLockedValue { state in
+      state.stops[ObjectIdentifier(worker)] = nil
+      while state.stops.isEmpty, let waiter = state.waiters.popLast() { waiter.resume() }
+    }
+  }
+}

@@ -1,0 +1,115 @@
+package import BinaryCodec
+internal import ClientProtocol
+package import ClientServices
+import EtcdAPI
+import Glibc
+package import HTTPAPI
+import KeyValueStore
+import NIOCore
+import NodeRuntime
+import RaftCore
+import RaftTypes
+import Replica
+import WriteAheadLog
+
+extension ClientAPIBackend: EtcdNodeDelegate {
+  var cluster: ClusterID? { replica?.replica.state.settings.cluster }
+
+  var oldestRevision: Revision { replica?.replica.state.store.oldestRevision ?? Revision(1) }
+
+  var leader: NodeID? { port.leader }
+
+  var ownStatus: NodeStatus { condition.status }
+
+  var isEncrypted: Bool { security?.requiresClientTLS ?? false }
+
+  var view: AccessControlledView { AccessControlledView(replica?.view ?? Store().view()) }
+
+  var memory: (used: UInt64, limit: UInt64) { (MemoryUsage.used ?? 0, memoryLimit) }
+
+  func offload<Value: Sendable>(
+    _ work: @escaping @Sendable () -> Value, _ completion: @escaping (Value) -> Void
+  ) {
+    guard let loop = replica?.eventLoop else { return }
+    // Keep `completion` in a box that is emptied on the event loop, so that the objects it captures
+    // are never released on the worker thread.
+    let waiting = NIOLoopBoundBox<((Value) -> Void)?>(completion, eventLoop: loop)
+    scans?.run {
+      let value = work()
+      loop.execute { waiting.value.take()?(value) }
+    }
+  }
+
+  func snapshot(of view: StoreView) -> (any SnapshotByteSource)? {
+    guard let (descriptor, _) = replica?.replica.backup,
+      descriptor.position.index == view.appliedIndex
+    else { return nil }
+    return StreamedSnapshot(descriptor, view)
+  }
+
+  func didSendSnapshot() { backupTime = time(nil) }
+}
+
+private struct StreamedSnapshot: SnapshotByteSource {
+  let estimatedSize: Int
+  private var framer: SnapshotFramer
+  private let view: StoreView
+  /// Created lazily by the first call to `next()`, because initializing the encoder encodes all
+  /// tables, which is expensive.
+  private var encoder: SnapshotEncoder?
+  private var hasEnded = false
+
+  init(_ descriptor: SnapshotDescriptor, _ view: StoreView) {
+    estimatedSize = view.statistics.keyValueBytes + view.statistics.historyBytes
+    framer = SnapshotFramer(descriptor)
+    self.view = view
+  }
+
+  mutating func next() -> [UInt8]? {
+    guard encoder != nil else {
+      encoder = SnapshotEncoder(view)
+      return framer.header
+    }
+    if let raw = encoder?.next() { return framer.chunk(raw[...]) }
+    defer { hasEnded = true }
+    return hasEnded ? nil : framer.footer
+  }
+}
+
+extension EtcdServer: EtcdJSONGateway {
+  package func respond(
+    _ path: String, _ body: Bytes, _ credential: Credential?
+  ) -> (any EtcdGatewayResponseSource)? {
+    startGatewayCall(path, body, credential).map { EtcdJSONResponseSource($0) }
+  }
+
+  package func describe(_ subject: EtcdInfoEndpoint) -> (status: Int, document: Bytes) {
+    switch subject {
+    case .version: (200, version)
+    case .health: health(withLeader: true)
+    case .nodeHealth: health(withLeader: false)
+    }
+  }
+}
+
+/// Supplies the HTTP server with the response to a request made through the etcd-compatible JSON
+/// gateway.
+private final class EtcdJSONResponseSource: EtcdGatewayResponseSource {
+  private let call: JSONGatewayCall
+
+  init(_ call: JSONGatewayCall) { self.call = call }
+
+  var isStreaming: Bool { call.isStreaming }
+
+  func next(_ completion: @escaping (EtcdGatewayResponseChunk) -> Void) {
+    call.next { chunk in
+      switch chunk {
+      case .complete(let status, let bytes): completion(.complete(status: status, bytes))
+      case .line(let bytes): completion(.line(bytes))
+      case .end(let bytes): completion(.end(bytes))
+      }
+    }
+  }
+
+  func stop() { call.stop() }
+}

@@ -1,0 +1,127 @@
+import ClientProtocol
+internal import ClientServices
+import Determinism
+import HTTPAPI
+import KeyValueStore
+import NodeRuntime
+import RaftCore
+import RaftTypes
+import Replica
+
+// Keep the names and help texts in sync with docs/reference/METRICS.md.
+extension ClientAPIBackend {
+  func writeMetrics(to page: inout MetricsPage) {
+    ProcessMetadata.write(to: &page, version: version)
+    processMetrics?(&page)
+    guard let loop = replica else { return }
+    loop.iterationTimes.write(
+      "quoin_loop_turn_seconds", "Duration of event-loop iterations.", to: &page)
+    loop.logTimes.write(
+      "quoin_log_sync_seconds", "Latency of syncing log entries to disk.", to: &page)
+    if let free = directory.flatMap(FreeDiskSpace.bytes) {
+      page.gauge("quoin_disk_free_bytes", "Free space on the data volume.", Double(free))
+    }
+    page.gauge(
+      "quoin_backup_timestamp_seconds",
+      "Unix time of this node's last backup or snapshot download; 0 if none.",
+      max(Double(backupTime), Double(backups?.lastSnapshotTime ?? 0)))
+    page.gauge(
+      "quoin_backup_failing",
+      "1 while this node's backups are unrestorable, stale or not copied.",
+      backups?.failure == nil ? 0 : 1)
+    page.gauge(
+      "quoin_certificate_end_timestamp_seconds",
+      "Unix time when this node's first certificate expires; 0 if it has none.",
+      security?.expiry ?? 0)
+    page.gauge(
+      "quoin_requests_open",
+      "Streams, lock waiters and multi-step requests in progress, including their cleanup.",
+      Double(services?.openContexts ?? 0))
+    page.gauge(
+      "quoin_watches", "Open watches and long polls.",
+      Double(max(port.subscriptionCount, loop.replica.watchCount)))
+    if let lag = reporter?.lag.current {
+      page.gauge(
+        "quoin_learner_lag_seconds",
+        "Age of the oldest acknowledged write that this node may lack. Learners only.",
+        Double(lag.milliseconds) / 1000)
+    }
+    let others = epochs?.monitor.epochs ?? []
+    page.gauge(
+      "quoin_superseded", "1 while a later recovery epoch keeps this node from accepting writes.",
+      others.contains { $0.state == .superseding } ? 1 : 0)
+    page.gauge(
+      "quoin_other_epochs",
+      "Later epochs and separate recoveries seen recently that only raise an alert.",
+      Double(others.count { $0.state == .seen }))
+    write(loop.replica, to: &page)
+    writeEtcdMetrics(to: &page)
+  }
+
+  private func write(_ replica: Replica, to page: inout MetricsPage) {
+    let status = replica.ownStatus
+    page.gauge("quoin_raft_term", "Current term.", Double(status.term.number))
+    page.gauge("quoin_raft_is_leader", "1 on the leader.", replica.state.core.isLeader ? 1 : 0)
+    page.gauge(
+      "quoin_raft_has_leader", "1 when a leader is known.", replica.state.core.leader == nil ? 0 : 1
+    )
+    if replica.state.core.isLeader {
+      page.gauge(
+        "quoin_cluster_can_lose",
+        "Voters that can fail without losing quorum. Leader only.",
+        Double(replica.state.core.spareVoters))
+      page.gauge(
+        "quoin_service_addresses_down", "Service addresses without a healthy holder. Leader only.",
+        Double(replica.serviceOutages.count))
+    }
+    page.gauge("quoin_raft_last_index", "Last log index.", Double(status.lastIndex.number))
+    page.gauge(
+      "quoin_raft_commit_index", "Last committed log index.", Double(status.commitIndex.number))
+    page.gauge(
+      "quoin_raft_applied_index", "Last applied log index.", Double(status.appliedIndex.number))
+    page.gauge(
+      "quoin_raft_snapshot_index", "Index of the latest snapshot.",
+      Double(status.snapshotIndex.number))
+    page.counter(
+      "quoin_lease_reads_total", "Lease reads, served without a quorum round trip.",
+      replica.leaseReads)
+    page.counter(
+      "quoin_recalled_entries_total", "Log entries read back from disk.",
+      replica.entriesReadBack)
+    page.gauge("quoin_store_revision", "Current revision.", Double(status.revision.number))
+    page.gauge("quoin_store_keys", "Live keys.", Double(status.keys))
+    page.gauge(
+      "quoin_store_bytes", "Size of live keys and values.",
+      Double(replica.state.store.statistics.keyValueBytes))
+    page.gauge(
+      "quoin_store_history_bytes", "Size of the MVCC history.",
+      Double(replica.state.store.statistics.historyBytes))
+    page.gauge(
+      "quoin_store_history_records", "Old versions and tombstones in the MVCC history.",
+      Double(replica.state.store.statistics.historyRecords))
+    page.gauge(
+      "quoin_store_held_versions", "Compacted versions still held for readers.",
+      Double(replica.state.store.heldVersions))
+    writeHealth(of: replica, to: &page)
+  }
+
+  private func writeHealth(of replica: Replica, to page: inout MetricsPage) {
+    page.gauge(
+      "quoin_disk_log_bytes", "Size of log segments in use.",
+      Double(replica.ownStatus.diskBytes))
+    page.gauge(
+      "quoin_memory_short", "1 while the node is at its memory limit.",
+      replica.isMemoryLow ? 1 : 0)
+    page.gauge("quoin_disk_full", "1 while the disk is full.", replica.isDiskFull ? 1 : 0)
+    page.gauge(
+      "quoin_vip_held", "1 while this node holds the virtual IP.", replica.holdsAddress ? 1 : 0)
+    guard address?.report.mode != VIPReport.Mode.none else { return }
+    page.gauge(
+      "quoin_vip_lacking", "1 while this node is leader but cannot acquire the virtual IP.",
+      replica.vipFailureReason == nil ? 0 : 1)
+    page.gauge(
+      "quoin_vip_obstructed", "1 while a problem on this host prevents holding the virtual IP.",
+      replica.addressProblem == nil ? 0 : 1)
+    vipReport.write(to: &page)
+  }
+}

@@ -1,0 +1,166 @@
+import ClientProtocol
+internal import ClientServices
+import Determinism
+import EtcdAPI
+import Glibc
+import HTTPAPI
+import KeyValueStore
+import NIOCore
+import NetworkTypes
+import NodeRuntime
+import PeerSockets
+import PosixStorage
+import RaftCore
+import RaftTypes
+import Replica
+import WriteAheadLog
+
+/// Provides a running node's status, metrics and snapshot files to the client protocols.
+final class ClientAPIBackend: HTTPNodeDelegate {
+  let port: ReplicaPort
+  weak var replica: ReplicaLoop<PosixFileSystem, PeerConnectionManager>?
+  var address: (any VIPDriver)?
+  /// Reads snapshot files for downloads.
+  var snapshots: SnapshotWorkers<PosixFileSystem>?
+  /// The data directory.
+  var directory: String?
+  /// The Unix time of the last complete snapshot download.
+  var backupTime: time_t = 0
+  /// Nil if backups are not configured.
+  var backups: NodeBackupScheduler?
+  var security: NodeTLSManager?
+  var reporter: ProcessStatusReporter?
+  var epochs: RecoveryEpochService?
+  weak var services: ClientRequestDispatcher?
+  weak var etcd: EtcdServer?
+  /// The worker threads that build large responses off the event loop.
+  var scans: KVStoreBackgroundThreads?
+  /// `memory.limit`, in bytes.
+  var memoryLimit: UInt64 = 0
+  var version = ProcessMetadata.version
+  var processMetrics: (@Sendable (inout MetricsPage) -> Void)?
+
+  init(_ port: ReplicaPort) { self.port = port }
+
+  func read(_ request: SnapshotReadRequest, for receiver: any SnapshotChunkReceiver) {
+    guard let snapshots, let loop = replica?.eventLoop,
+      let position = request.position ?? replica?.replica.state.core.snapshot?.position
+    else { return receiver.receive(nil) }
+    let (waiting, this) = (
+      NIOLoopBound(receiver, eventLoop: loop), NIOLoopBound(self, eventLoop: loop)
+    )
+    snapshots.read(position, at: request.offset, request.count) { chunk in
+      loop.execute {
+        if let chunk, request.offset + UInt64(chunk.bytes.count) == chunk.size {
+          this.value.backupTime = time(nil)
+        }
+        waiting.value.receive(
+          chunk.map { SnapshotFileChunk(position: position, size: $0.size, bytes: $0.bytes[...]) })
+      }
+    }
+  }
+
+  var header: ReplyHeader { port.header }
+
+  var condition: NodeHealth {
+    guard let replica = replica?.replica else {
+      preconditionFailure("ClientAPIBackend: asked before the node was built")
+    }
+    var status = replica.ownStatus
+    status.lastTerm = replica.state.core.log.last.term
+    let hasLeader = replica.state.core.leader != nil
+    let lag = replica.lag
+    let lagReason =
+      if lag > 0 {
+        "\(lag) committed entries are not applied yet"
+      } else if hasLeader, !replica.hasAppliedInTerm {
+        "this node has not yet applied a log entry from the current leader"
+      } else if replica.isReplayingLog {
+        "this node has not yet confirmed that its state is as new as before it was started"
+      } else {
+        ""
+      }
+    return NodeHealth(
+      isAlive: true, disk: replica.state.settings.incarnation,
+      cluster: replica.state.settings.cluster,
+      status: status, oldestRevision: replica.state.store.oldestRevision,
+      leader: replica.leaderHint,
+      lag: lag, isReplayingLog: replica.isReplayingLog,
+      checks: [
+        membership(of: replica),
+        .init(
+          name: "leader", isPassed: hasLeader,
+          detail: hasLeader
+            ? ""
+            : reporter?.exclusion.map { "this node \($0)" }
+              ?? "no leader is known; check that a majority of the voters is running"),
+        .init(name: "caught_up", isPassed: lagReason.isEmpty, detail: lagReason),
+        .init(
+          name: "state", isPassed: replica.state.core.stateIsSound,
+          detail: replica.state.core.stateIsSound
+            ? ""
+            : """
+            this node's state is corrupt, and is being replaced by another node's snapshot
+            """),
+        .init(
+          name: "disk", isPassed: !replica.isDiskFull && !replica.isDiskHung,
+          detail: replica.isDiskFull
+            ? "the disk is full: free up disk space"
+            : replica.isDiskHung ? "the disk does not respond: check the storage device" : ""),
+      ])
+  }
+
+  private func membership(of replica: Replica) -> NodeHealth.Check {
+    guard let membership = replica.state.core.membership else {
+      return .init(
+        name: "member", isPassed: false,
+        detail: "the data directory is new; waiting for data from the leader. "
+          + UninitializedNodeResponder.remedy
+      )
+    }
+    let isMember = membership.members[replica.state.settings.id] != nil && !replica.state.isRemoved
+    return .init(
+      name: "member", isPassed: isMember,
+      detail: isMember
+        ? "" : "this node is not a member of the cluster: stop it, or add it with kvctl member add")
+  }
+
+  func holds(_ name: String) -> Bool? {
+    guard name != "vip" else { return replica?.replica.holdsAddress }
+    // Return false both for a service address that this node does not hold and for one that is not
+    // configured, so that anonymous callers cannot discover which addresses are configured.
+    return IPAddress(name).map { replica?.replica.heldServiceAddresses.contains($0) == true }
+  }
+
+  var vipReport: VIPReport {
+    var report = address?.report ?? VIPReport()
+    if let reason = replica?.replica.vipFailureReason {
+      report.remark = "is leader but cannot acquire the VIP: \(reason)"
+    }
+    return report
+  }
+
+  var vipClaimHistory: VIPClaimHistory {
+    replica?.replica.state.store.addresses ?? VIPClaimHistory()
+  }
+
+  func announceAddress() { address?.announce() }
+
+  var epochReport: RecoveryEpochReport? {
+    guard let monitor = epochs?.monitor, let core = replica?.replica.state.core else { return nil }
+    let members = core.membership?.members.values ?? []
+    return RecoveryEpochReport(
+      cluster: monitor.record.cluster, node: core.id,
+      members: members.map {
+        RecoveryEpochReport.MemberAddress(id: $0.id, client: $0.clientAddress)
+      },
+      epochs: monitor.epochs)
+  }
+
+  func dismiss(_ epoch: ClusterID, _ completion: @escaping (ClientError?) -> Void) {
+    guard let epochs else {
+      preconditionFailure("ClientAPIBackend: used before the node was built")
+    }
+    epochs.dismiss(epoch, completion)
+  }
+}

@@ -1,0 +1,168 @@
+import ClientProtocol
+internal import ClientServices
+import Determinism
+import Glibc
+import KeyValueStore
+import NIOCore
+import NodeRuntime
+import PeerProtocol
+import PeerSockets
+import RaftCore
+import RaftTypes
+import Replica
+
+/// Sends process-level status (host, uptime, backup age, lag) to the replica once a second.
+/// Confined to the node's event loop.
+final class ProcessStatusReporter {
+  /// The reason that each peer gave for rejecting this node's connections.
+  var rejections = SortedMap<NodeID, String>()
+  private(set) var lag = ReplicationLag()
+  private unowned let gateway: ClientAPIBackend
+  private let loop: any EventLoop
+  private let host = ProcessMetadata.hostName
+  private var next: Scheduled<Void>?
+  private var details = NodeProcessInfo()
+
+  private let leadership: LeadershipPreference
+  /// The number of consecutive seconds for which this node has been a follower that is fit to lead.
+  private var healthySeconds: UInt64 = 0
+
+  init(_ gateway: ClientAPIBackend, _ leadership: LeadershipPreference, on loop: any EventLoop) {
+    self.leadership = leadership
+    self.gateway = gateway
+    self.loop = loop
+  }
+
+  func start() {
+    report()
+    next = loop.assumeIsolated().scheduleTask(in: .seconds(1)) { [weak self] in self?.start() }
+  }
+
+  func stop() { next?.cancel() }
+
+  func record(_ failure: PeerLinkError, of peer: NodeID) {
+    let epoch = gateway.replica?.replica.state.settings.cluster?.epoch ?? 0
+    let cause: String? =
+      switch failure {
+      case .refused(.otherEpoch(let cluster)) where cluster.epoch < epoch:
+        """
+        that node has the data of an earlier recovery epoch (from before the cluster was \
+        last recovered or restored); rejoin it by running kvctl setup --join TOKEN --reset \
+        on it
+        """
+      // Add no warning for a peer in a different recovery epoch (the cluster's generation after a
+      // disaster recovery), because `RecoveryEpochMonitor` reports that case.
+      case .refused(.otherEpoch): nil
+      case .refused(.otherCluster(let cluster)):
+        "that node belongs to cluster \(cluster); check the peer addresses"
+      case .refused(.unknownMember):
+        "this node is not a member; stop it, or add it again with kvctl member add"
+      case .refused(.replacedDisk):
+        """
+        the cluster expects a different disk for this node ID; waiting for the leader to admit \
+        the new disk
+        """
+      case .refused, .unexpectedPeer, .unreachable: nil
+      }
+    rejections[peer] = cause.map { "\(NodeStatus.rejectedWarning) node \(peer.number): \($0)" }
+  }
+
+  /// The warning for the first current member that rejects this node's connections, or nil if none
+  /// does.
+  private var rejection: String? {
+    let members = gateway.replica?.replica.state.core.membership?.members
+    return rejections.first { members?[$0.0] != nil }?.1
+  }
+
+  /// Problems between this node and its peers, the most serious first.
+  private var warnings: [String] {
+    (gateway.epochs?.monitor.warnings ?? []) + (rejection.map { [$0] } ?? [])
+  }
+
+  /// The first warning that says that this node is excluded from Raft or is rejected by another
+  /// member, if any.
+  var exclusion: String? {
+    warnings.first {
+      $0.hasPrefix(NodeStatus.supersededWarning) || $0.hasPrefix(NodeStatus.rejectedWarning)
+    }
+  }
+
+  /// Updates the node's status without waiting for the next report.
+  func publishWarnings() { gateway.replica?.enqueue(.details(details, warnings: warnings)) }
+
+  private func report() {
+    guard let loop = gateway.replica else { return }
+    gateway.epochs?.update()
+    let now = time(nil)
+    details = NodeProcessInfo()
+    (details.host, details.version) = (host, gateway.version)
+    details.uptimeSeconds = ProcessMetadata.uptimeSeconds
+    if let made = gateway.backups?.lastSnapshotTime, made > 0 {
+      details.backupAgeSeconds = UInt64(clamping: now - Int(clamping: made))
+    }
+    details.certificateSecondsLeft = gateway.security?.expiry.map {
+      UInt64(max(0, $0 - Double(now)))
+    }
+    if loop.replica.state.core.membership?.learners.contains(loop.replica.state.settings.id) == true
+    {
+      let applied = Int(clamping: loop.replica.state.store.appliedTime.milliseconds)
+      measureLag(lastEntryAge: .milliseconds(UInt64(clamping: now * 1000 - applied)))
+    } else {
+      lag = ReplicationLag()
+    }
+    details.isWitness = leadership == .witness
+    if case .preferred(let delay) = leadership {
+      details.isPreferredLeader = true
+      seekLeadership(after: delay, loop.replica.state.core)
+    }
+    details.lagMilliseconds = lag.current?.milliseconds
+    publishWarnings()
+  }
+
+  private func seekLeadership(after delay: TimeSpan, _ core: RaftNode) {
+    let couldLead = core.leader != nil && !core.isLeader && core.isFit
+    healthySeconds = couldLead && core.membership?.isVoter(core.id) == true ? healthySeconds + 1 : 0
+    guard TimeSpan.seconds(healthySeconds) > delay else { return }
+    healthySeconds = 0
+    gateway.services?.requestLeadership(for: core.id)
+  }
+
+  private func measureLag(lastEntryAge: TimeSpan) {
+    guard lag.tick(at: BootClock.now(), lastEntryAge: lastEntryAge) else { return }
+    gateway.services?.synchronize(timeout: .seconds(3600)) { [weak self] result in
+      self?.lag.probeEnded(succeeded: (try? result.get()) != nil, at: BootClock.now())
+    }
+  }
+}
+
+/// Estimates how far a learner lags behind the leader by issuing linearizable reads as probes. A
+/// completed read proves that the learner has every write acknowledged before the read began. Entry
+/// timestamps are not enough, because the last entry is old both when the cluster is idle and when
+/// replication is broken.
+struct ReplicationLag {
+  /// The estimated replication lag. Nil until the first probe succeeds or `tick` has been called
+  /// twice.
+  private(set) var current: TimeSpan?
+  private var probeStart: Instant?
+  /// The start of the last probe that succeeded.
+  private var confirmed: Instant?
+  private var isOverdue = false
+
+  /// Updates the lag estimate; called once a second.
+  ///
+  /// - Parameter lastEntryAge: the age of the last applied entry, used as the lag until a probe has
+  ///   succeeded.
+  /// - Returns: whether the caller should start a probe (a linearizable read).
+  mutating func tick(at now: Instant, lastEntryAge: TimeSpan) -> Bool {
+    if isOverdue { current = confirmed.map { now.since($0) } ?? lastEntryAge }
+    isOverdue = true
+    guard probeStart == nil else { return false }
+    probeStart = now
+    return true
+  }
+
+  mutating func probeEnded(succeeded: Bool, at now: Instant) {
+    guard let start = probeStart.take(), succeeded else { return }
+    (confirmed, current, isOverdue) = (start, now.since(start), false)
+  }
+}

@@ -1,0 +1,107 @@
+internal import BinaryCodec
+internal import ClientProtocol
+internal import Determinism
+internal import RaftTypes
+
+/// A table of replicated state other than keys, such as leases or sessions. Each table defines its
+/// own hash and snapshot encoding, so a new table only needs to be added to `StoreView.tables` and
+/// `StoreView.restore`.
+protocol ReplicatedMetadataTable: Sendable {
+  static var name: SnapshotTableTag { get }
+  /// The version of the item encoding. A table must be able to read every released version.
+  static var version: UInt8 { get }
+  /// A hash of the table's contents, equal on all replicas at the same applied index.
+  var stateHash: UInt64 { get }
+  var itemCount: Int { get }
+  /// Calls `body` once per snapshot item, with a closure that encodes the item. The order must be
+  /// the same on all replicas.
+  func forEachItem(_ body: ((inout ByteWriter) -> Void) -> Void)
+}
+
+/// Identifies a table in snapshots and hashes. The raw values must never change.
+enum SnapshotTableTag: UInt8, CaseIterable {
+  case sessions = 1
+  case addresses = 2
+  case deletions = 3
+  case leases = 4
+  case operations = 5
+  case moments = 6
+  case rights = 7
+  case services = 32
+
+  /// The maximum size in bytes of one snapshot item of this table. Auth items are bounded only by
+  /// their 32-bit length field, because a role is encoded as one item and release 0.2.0 did not
+  /// limit the size of its permissions.
+  var itemBytes: Int { self == .rights ? Int(UInt32.max) : Limits.fieldBytes }
+}
+
+extension StoreView {
+  /// The tables that exist at the current feature level, in ascending tag order.
+  var tables: [any ReplicatedMetadataTable] {
+    let legacy: [any ReplicatedMetadataTable] = [sessions, addresses]
+    guard level > .first else { return legacy }
+    let middle: [any ReplicatedMetadataTable] = [deletions, leases, idempotency, timestamps]
+    return legacy + middle + (level > FeatureLevel(2) ? [auth, services] : [services])
+  }
+
+  /// Restores and validates one table item from a snapshot.
+  mutating func restore(
+    _ name: SnapshotTableTag, version: UInt8, from reader: inout ByteReader
+  ) throws(BinaryDecodingError) {
+    switch name {
+    case .sessions:
+      try Self.check(version, of: SessionTable.self)
+      try restore(try SnapshotFormat.readSession(from: &reader))
+    case .addresses:
+      try Self.check(version, of: VIPClaimHistory.self)
+      addresses = try SnapshotFormat.readClaimHistory(from: &reader)
+    case .deletions:
+      try Self.check(version, of: RangeDeletionTable.self)
+      let deletion = try RangeDeletion(from: &reader)
+      guard deletion.revision <= revision.number else {
+        throw .inconsistent("a deletion's revision is out of range")
+      }
+      try deletions.restore(deletion)
+    case .leases:
+      try Self.check(version, of: LeaseTable.self)
+      try leases.restoreItem(from: &reader)
+    case .operations:
+      try Self.check(version, of: IdempotencyTable.self)
+      try idempotency.restoreItem(from: &reader)
+    case .moments:
+      try Self.check(version, of: RevisionTimeTable.self)
+      try timestamps.restoreItem(from: &reader)
+    case .rights:
+      try Self.check(version, of: AuthTable.self)
+      try auth.restoreItem(from: &reader)
+    case .services:
+      try Self.check(version, of: ServiceAddressTable.self)
+      try services.restoreItem(from: &reader)
+    }
+  }
+
+  /// Recomputes a table's cached hash, if it has one, after its last item is restored from a
+  /// snapshot.
+  mutating func finishRestoring(_ name: SnapshotTableTag) {
+    switch name {
+    case .rights: auth.rehash()
+    case .services: services.rehash()
+    case .sessions, .addresses, .deletions, .leases, .operations, .moments: break
+    }
+  }
+
+  mutating func restore(_ session: ClientSessionState) throws(BinaryDecodingError) {
+    guard session.id > sessions.sessions.keys.last ?? 0, session.id <= uniqueID,
+      Limits.sessionLifetime.contains(session.timeToLive), session.lastUse <= appliedTime
+    else { throw .inconsistent("session \(session.id) is invalid") }
+    sessions.restore(session)
+  }
+
+  private static func check<Table: ReplicatedMetadataTable>(
+    _ version: UInt8, of table: Table.Type
+  ) throws(BinaryDecodingError) {
+    guard (1...table.version).contains(version) else {
+      throw .unknown("format version of the snapshot table \(table.name)", value: UInt64(version))
+    }
+  }
+}
