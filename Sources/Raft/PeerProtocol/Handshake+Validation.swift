@@ -70,6 +70,15 @@ extension Handshake.Identity {
 }
 
 extension Handshake.Rejection: CustomStringConvertible {
+  /// The cause and the remedy, worded for the rejecting node's log. The rejection itself carries
+  /// the rejecting node's cluster ID, but this log line is about the dialer.
+  package func description(rejecting dialer: Handshake.Identity) -> String {
+    guard let cluster = dialer.cluster else { return description }
+    if case .otherCluster = self { return Self.otherCluster(cluster).description }
+    if case .otherEpoch = self { return Self.otherEpoch(cluster).description }
+    return description
+  }
+
   /// The cause and the remedy, worded for the rejected node's log.
   package var description: String {
     switch self {

@@ -307,8 +307,8 @@ extension PeerConnectionManager {
       }
       if rejections[node] != rejection, rejections.count < Limits.provisionalPeers {
         rejections[node] = rejection
-        logger.warning(
-          "rejected a connection from node \(node.number) at \(endpoint): \(rejection)")
+        let reason = rejection.description(rejecting: hello.identity)
+        logger.warning("rejected a connection from node \(node.number) at \(endpoint): \(reason)")
       }
     }
     return response

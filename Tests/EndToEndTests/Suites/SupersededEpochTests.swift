@@ -81,6 +81,11 @@ extension EndToEnd {
       try await Cluster.use { cluster in
         try await recover(cluster, 2)
         for id in [1, 3] { try await waitUntilSuperseded(cluster, id) }
+        let rejection = try await eventually("node 2 logs why it rejects node 1") {
+          cluster.log(of: 2).split(separator: "\n")
+            .last { $0.contains("rejected a connection from node 1") }
+        }
+        #expect(rejection.contains("it belongs to recovery epoch 1 "))
         try cluster.kill(2)
         #expect(throws: RawConnection.SystemCallError.self) { try RawConnection(cluster.vip) }
         #expect(try metrics(cluster, 1).contains("\nquoin_superseded 1"))
