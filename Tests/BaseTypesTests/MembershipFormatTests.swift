@@ -5,14 +5,14 @@ import Testing
 
 @Suite("The bytes of memberships")
 struct MembershipFormatTests {
-  private static func member(_ number: UInt64, _ plannedRole: PlannedRole = .none) -> Member {
+  private static func member(_ number: UInt64, _ plannedRole: PlannedMemberRole = .none) -> Member {
     Member(
       id: NodeID(number), incarnation: DiskIncarnation(number * 3), peerAddress: "p\(number):1",
       clientAddress: "c\(number):1", prospect: plannedRole)
   }
 
   private static func membership(_ random: inout SeededRandom) -> Membership {
-    let plannedRoles: [PlannedRole] = [
+    let plannedRoles: [PlannedMemberRole] = [
       .none, .trial(replacing: nil), .trial(replacing: NodeID(random.next())), .promotion, .leaving,
     ]
     let ids = (1...(1 + random.below(7))).map { NodeID($0) }

@@ -4,7 +4,7 @@ import RaftTypes
 
 extension SampleGenerator {
   mutating func member(_ id: NodeID) -> Member {
-    let plannedRoles: [PlannedRole] = [
+    let plannedRoles: [PlannedMemberRole] = [
       .none, .trial(replacing: nil), .trial(replacing: node()), .promotion, .leaving,
     ]
     return Member(

@@ -7,7 +7,7 @@ import Testing
 
 @Suite("/v1/cluster/members")
 struct MemberRoutesTests {
-  private static func member(_ id: UInt64, _ plannedRole: PlannedRole = .none) -> Member {
+  private static func member(_ id: UInt64, _ plannedRole: PlannedMemberRole = .none) -> Member {
     Member(
       id: NodeID(id), incarnation: DiskIncarnation(0x1f0 + id), peerAddress: "10.0.0.\(id):7380",
       clientAddress: "10.0.0.\(id):7379", prospect: plannedRole)

@@ -35,7 +35,7 @@ extension StoreView {
   }
 }
 
-extension RecordTree {
+extension KeyValueBTree {
   /// All records, collected by traversing the nodes without a cursor.
   var all: [VersionRecord] { Self.records(of: root) }
 

@@ -52,7 +52,7 @@ struct SnapshotTransfersTests {
     }
     func send(from offset: Int) async {
       let before = recorder.chunks.count
-      let send = SnapshotSend(
+      let send = SnapshotSendRequest(
         to: NodeID(2), snapshot: Self.descriptor, offset: UInt64(offset))
       worker.submit([.send(send)])
       #expect(await recorder.waitUntil { $0.chunks.count == before + 1 }, "from \(offset)")

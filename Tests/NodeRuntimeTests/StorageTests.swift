@@ -20,7 +20,7 @@ final class MailboxRecorder: Sendable {
   }
 
   var failed: [String] { failures.withLockedValue { $0 } }
-  var syncs: [LogCompletion] {
+  var syncs: [LogWriteCompletion] {
     inputs.withLockedValue { $0 }.compactMap {
       if case .logSynced(let sync) = $0 { sync } else { nil }
     }

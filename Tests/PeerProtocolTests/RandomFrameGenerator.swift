@@ -36,7 +36,7 @@ struct RandomFrameGenerator {
       outgoing: outgoing)
   }
 
-  mutating func plannedRole() -> PlannedRole {
+  mutating func plannedRole() -> PlannedMemberRole {
     switch random.below(5) {
     case 0: .trial(replacing: nil)
     case 1: .trial(replacing: NodeID(random.next()))

@@ -6,7 +6,7 @@ import Testing
 
 @Suite("When backup.command runs", .serialized, .realTime, .timeLimit(.minutes(1)))
 struct BackupCommandTests {
-  private typealias Version = BackupCommandRunner.DirectoryChangeCount
+  private typealias Version = BackupCommandRunner.BackupWriteCounts
 
   /// Polls at time `second` until the command is idle. Returns whether `version` was copied.
   private func copies(

@@ -63,9 +63,9 @@ public func check(
         let report = anomalies.map(\.description).joined(separator: "\n")
         return .violated(property, report: report)
       }
-    case .set: return HistoryVerdict(property, try SetChecker.check(history))
+    case .set: return HistoryVerdict(property, try GrowOnlySetChecker.check(history))
     case .counter: return HistoryVerdict(property, try CounterChecker.check(history))
-    case .bank: return HistoryVerdict(property, try BankChecker.check(history))
+    case .bank: return HistoryVerdict(property, try BankTransferChecker.check(history))
     }
   } catch {
     return .unreadable(reason: "not a history of \(property.rawValue): \(error)")

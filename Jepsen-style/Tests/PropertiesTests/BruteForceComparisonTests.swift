@@ -39,7 +39,7 @@ struct BruteForceComparisonTests {
   @Test("the verdict on a set is that of the oracle")
   func set() throws {
     try compare(.set) { history in
-      switch try SetChecker.check(history) {
+      switch try GrowOnlySetChecker.check(history) {
       case .holds: true
       case .violated: false
       case .undecided: nil

@@ -21,6 +21,9 @@ public typealias AddressReport = VIPReport
 @available(*, deprecated, renamed: "FencingTier")
 public typealias AddressTier = FencingTier
 
+@available(*, deprecated, renamed: "AddressCandidateReport")
+public typealias CandidateReport = AddressCandidateReport
+
 @available(*, deprecated, renamed: "StateQuery")
 public typealias Examination = StateQuery
 
@@ -36,8 +39,8 @@ public typealias OperationFate = IdempotentWriteStatus
 @available(*, deprecated, renamed: "IdempotencyKey")
 public typealias OperationKey = IdempotencyKey
 
-@available(*, deprecated, renamed: "PastAssignment")
-public typealias PastHold = PastAssignment
+@available(*, deprecated, renamed: "PastAddressAssignment")
+public typealias PastHold = PastAddressAssignment
 
 @available(*, deprecated, renamed: "ReplyHeader")
 public typealias ReplyStamp = ReplyHeader

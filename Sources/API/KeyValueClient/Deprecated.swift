@@ -28,3 +28,6 @@ public typealias SumAnswer = IncrementResponse
 
 @available(*, deprecated, renamed: "TransactionResponse")
 public typealias TransactionAnswer = TransactionResponse
+
+@available(*, deprecated, renamed: "UnknownOutcomePolicy")
+public typealias UnknownOutcome = UnknownOutcomePolicy

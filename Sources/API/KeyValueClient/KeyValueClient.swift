@@ -72,7 +72,7 @@ public final class KeyValueClient: Sendable {
 
 /// The retry policy for a write whose reply was lost, and which therefore may or may not have been
 /// applied.
-public enum UnknownOutcome: Hashable, Sendable {
+public enum UnknownOutcomePolicy: Hashable, Sendable {
   /// Throw `ClientError` with outcome `unknown`.
   case fail
   /// Resend the write. The caller guarantees that applying the write twice is equivalent to

@@ -78,8 +78,8 @@ final class GuardPolicy<Kernel: HostNetwork> {
 
   private let claimedTerms: LatestClaimTermByAddress
 
-  /// - Parameter claimedTerms: the latest Raft term in which each address was claimed. The table
-  ///   outlives the connection that this policy serves.
+  /// - Parameter claimedTerms: the latest Raft term in which each address was claimed. The caller
+  ///   keeps it, so that it survives when kvnode reconnects and gets a new policy.
   init(kernel: Kernel, claimedTerms: LatestClaimTermByAddress = LatestClaimTermByAddress()) {
     self.kernel = kernel
     self.claimedTerms = claimedTerms

@@ -1,7 +1,7 @@
 package import Determinism
 package import RaftTypes
 
-/// An input to the `VIPOwnershipStateMachine` state machine.
+/// An input to `VIPOwnershipStateMachine`.
 package enum VIPOwnershipEvent: Hashable, Sendable {
   /// This node is the leader of the given term and has applied the term's first log entry. It may
   /// acquire the VIP at time `from`, by which all earlier VIP leases have expired.

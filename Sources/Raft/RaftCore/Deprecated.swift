@@ -6,11 +6,17 @@ public typealias Appended = AppendedProposal
 @available(*, deprecated, renamed: "InvariantViolation")
 public typealias BrokenInvariant = InvariantViolation
 
+@available(*, deprecated, renamed: "MembershipHistory")
+public typealias Configurations = MembershipHistory
+
 @available(*, deprecated, renamed: "InMemoryLogSlot")
 public typealias HeldSlot = InMemoryLogSlot
 
 @available(*, deprecated, renamed: "LeaderState")
 public typealias Leadership = LeaderState
+
+@available(*, deprecated, renamed: "LogWriteCompletion")
+public typealias LogCompletion = LogWriteCompletion
 
 @available(*, deprecated, renamed: "MembershipRejection")
 public typealias MembershipRefusal = MembershipRejection
@@ -20,6 +26,9 @@ public typealias OldCopy = RolledBackDisk
 
 @available(*, deprecated, renamed: "StateHashMismatch")
 public typealias Quarantine = StateHashMismatch
+
+@available(*, deprecated, renamed: "ConfirmedRead")
+public typealias ReadReady = ConfirmedRead
 
 @available(*, deprecated, renamed: "LogReadRequest")
 public typealias Recall = LogReadRequest
@@ -45,8 +54,14 @@ public typealias Rounds = HeartbeatRounds
 @available(*, deprecated, renamed: "CopyOnWriteBox")
 public typealias Shared = CopyOnWriteBox
 
+@available(*, deprecated, renamed: "SnapshotSendRequest")
+public typealias SnapshotSend = SnapshotSendRequest
+
 @available(*, deprecated, renamed: "RequestID")
 public typealias Ticket = RequestID
+
+@available(*, deprecated, renamed: "LeaderTransferOutcome")
+public typealias TransferOutcome = LeaderTransferOutcome
 
 extension Effects {
   @available(*, deprecated, renamed: "Effects.RareEffects")
@@ -78,6 +93,3 @@ extension Settings {
   @available(*, deprecated, renamed: "Settings.ValidationError")
   public typealias Fault = ValidationError
 }
-
-@available(*, deprecated, renamed: "MembershipHistory")
-public typealias Configurations = MembershipHistory

@@ -9,8 +9,8 @@ public typealias Level = FeatureLevel
 @available(*, deprecated, renamed: "MemberEndpoints")
 public typealias MemberPlace = MemberEndpoints
 
-@available(*, deprecated, renamed: "PlannedRole")
-public typealias Prospect = PlannedRole
+@available(*, deprecated, renamed: "PlannedMemberRole")
+public typealias Prospect = PlannedMemberRole
 
 @available(*, deprecated, renamed: "StateChecksum")
 public typealias StateMark = StateChecksum

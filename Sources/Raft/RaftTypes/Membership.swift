@@ -9,11 +9,11 @@ public struct Member: Hashable, Sendable {
   public let peerAddress: String
   public let clientAddress: String
   /// The pending change to this member's role, if any.
-  public let prospect: PlannedRole
+  public let prospect: PlannedMemberRole
 
   public init(
     id: NodeID, incarnation: DiskIncarnation, peerAddress: String, clientAddress: String,
-    prospect: PlannedRole = .none
+    prospect: PlannedMemberRole = .none
   ) {
     self.id = id
     self.incarnation = incarnation
@@ -23,7 +23,7 @@ public struct Member: Hashable, Sendable {
   }
 
   /// Returns a copy with a different planned role.
-  public func with(_ plannedRole: PlannedRole) -> Member {
+  public func with(_ plannedRole: PlannedMemberRole) -> Member {
     Member(
       id: id, incarnation: incarnation, peerAddress: peerAddress, clientAddress: clientAddress,
       prospect: plannedRole)
@@ -50,7 +50,7 @@ public struct Member: Hashable, Sendable {
 
 /// A pending change to a member's role. Stored in the configuration so that a new leader can resume
 /// the change.
-public enum PlannedRole: Hashable, Sendable {
+public enum PlannedMemberRole: Hashable, Sendable {
   /// No change is pending.
   case none
   /// A new learner that is promoted once it catches up, and is removed if it fails to catch up

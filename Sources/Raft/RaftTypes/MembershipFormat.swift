@@ -56,7 +56,7 @@ public enum MembershipFormat {
     return membership
   }
 
-  private static func write(_ plannedRole: PlannedRole, to writer: inout ByteWriter) {
+  private static func write(_ plannedRole: PlannedMemberRole, to writer: inout ByteWriter) {
     switch plannedRole {
     case .none: writer.write(UInt8(0))
     case .trial(let replaced):
@@ -69,7 +69,7 @@ public enum MembershipFormat {
 
   private static func readPlannedRole(
     from reader: inout ByteReader
-  ) throws(BinaryDecodingError) -> PlannedRole {
+  ) throws(BinaryDecodingError) -> PlannedMemberRole {
     let code = try reader.readUInt8()
     switch code {
     case 0: return .none

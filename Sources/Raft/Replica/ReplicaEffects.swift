@@ -24,7 +24,7 @@ package enum SnapshotJob: Sendable {
   /// or `snapshotFailed`.
   case write(SnapshotDescriptor, StoreView)
   /// Reads one chunk of a local snapshot for a follower. Completes with `chunkRead`.
-  case send(SnapshotSend)
+  case send(SnapshotSendRequest)
   /// Stores a chunk of the leader's snapshot. Completes with `chunkStored`, plus `snapshotLoaded`
   /// after the last chunk.
   case store(SnapshotChunk)

@@ -49,7 +49,7 @@ package enum ReplicaInput: Sendable {
   indirect case applied(job: UInt64, Store, CommandResult?)
   /// Completions from the storage thread, in job order.
   case hardStateSaved(HardState)
-  case logSynced(LogCompletion)
+  case logSynced(LogWriteCompletion)
   /// Whether the disk is full. While it is, storage jobs are delayed rather than dropped.
   case diskFull(Bool)
   case diskUsage(bytes: UInt64)

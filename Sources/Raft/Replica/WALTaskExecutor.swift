@@ -139,7 +139,7 @@ package struct WALTaskExecutor<Files: FileSystem> {
       let durable = try log.sync()
       if appended > 0, durable != before || synced < appended {
         synced = appended
-        responses.append(.logSynced(LogCompletion(sequence: appended, position: durable)))
+        responses.append(.logSynced(LogWriteCompletion(sequence: appended, position: durable)))
       }
     } catch {
       if case .diskFull = error { return false }

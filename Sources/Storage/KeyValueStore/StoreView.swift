@@ -6,9 +6,9 @@ public import RaftTypes
 /// read on any thread while the store keeps changing.
 public struct StoreView: Sendable {
   /// The newest version of every existing key. Each links to its older versions.
-  var live = RecordTree()
+  var live = KeyValueBTree()
   /// The uncompacted tombstones of deleted keys. Each links to the key's older versions.
-  var tombstones = RecordTree()
+  var tombstones = KeyValueBTree()
   /// Keys removed by range deletions, which have no tombstones.
   var deletions = RangeDeletionTable()
   var index = RevisionIndex()

@@ -5,7 +5,7 @@ import KeyValueClient
 extension KeyValueClient {
   @discardableResult
   func put(
-    _ key: String, _ value: String, ifUnknown: UnknownOutcome = .fail
+    _ key: String, _ value: String, ifUnknown: UnknownOutcomePolicy = .fail
   ) async throws(ClientError) -> PutResponse {
     try await put(Array(key.utf8)[...], Array(value.utf8)[...], ifUnknown: ifUnknown)
   }

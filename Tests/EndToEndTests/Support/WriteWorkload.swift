@@ -19,15 +19,15 @@ final class WriteWorkload: Sendable {
   }
 
   private let shared = Mutex((notes: WriteResults(), isOver: false))
-  private let ifUnknown: UnknownOutcome
+  private let ifUnknown: UnknownOutcomePolicy
 
-  private init(_ ifUnknown: UnknownOutcome) { self.ifUnknown = ifUnknown }
+  private init(_ ifUnknown: UnknownOutcomePolicy) { self.ifUnknown = ifUnknown }
 
   var results: WriteResults { shared.withLock { $0.notes } }
 
   /// Runs one writer per client while `body` runs, and returns the results.
   static func run(
-    _ clients: [KeyValueClient], prefix: String, ifUnknown: UnknownOutcome = .fail,
+    _ clients: [KeyValueClient], prefix: String, ifUnknown: UnknownOutcomePolicy = .fail,
     _ body: (WriteWorkload) async throws -> Void
   ) async throws -> WriteResults {
     let writers = WriteWorkload(ifUnknown)

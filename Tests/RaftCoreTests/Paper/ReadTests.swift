@@ -15,7 +15,7 @@ struct ReadTests {
     try harness.receive(Self.reply(round - 1), term: 1)
     #expect(harness.effects.readsReady.isEmpty)
     try harness.receive(Self.reply(round), term: 1)
-    #expect(harness.effects.readsReady == [ReadReady(ticket: 7, index: LogIndex(2))])
+    #expect(harness.effects.readsReady == [ConfirmedRead(ticket: 7, index: LogIndex(2))])
   }
 
   @Test("reads that come while a round is out share the next one")
@@ -48,7 +48,7 @@ struct ReadTests {
     try harness.accept(harness.node.log.last, from: n2)
     let next = try #require(harness.effects.heartbeats.first?.round)
     try harness.receive(Self.reply(next), term: harness.node.term.number)
-    #expect(harness.effects.readsReady == [ReadReady(ticket: 7, index: LogIndex(4))])
+    #expect(harness.effects.readsReady == [ConfirmedRead(ticket: 7, index: LogIndex(4))])
   }
 
   @Test("pitfall 17: an answer of an earlier round or term proves nothing for a later read")

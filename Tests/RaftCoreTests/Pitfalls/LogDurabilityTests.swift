@@ -150,7 +150,7 @@ struct LogDurabilityTests {
   func staleCompletion() throws {
     var harness = SingleNodeHarness(hardState: HardState(term: Term(2), vote: nil))
     try harness.append(SingleNodeHarness.entries(2, 2...2), after: at(0, 1), term: 2)
-    try harness.step(.logDurable(LogCompletion(sequence: 1, position: at(1, 2))))
+    try harness.step(.logDurable(LogWriteCompletion(sequence: 1, position: at(1, 2))))
     #expect(harness.node.log.durable == LogIndex(1))
   }
 

@@ -18,7 +18,7 @@ struct ClientRequestTracker {
   var appended: SortedMap<RequestID, LogPosition> = SortedMap()
   var rejected: SortedMap<RequestID, RejectionReason> = SortedMap()
   var ready: SortedMap<RequestID, LogIndex> = SortedMap()
-  var transfers: [TransferOutcome] = []
+  var transfers: [LeaderTransferOutcome] = []
   var rejectedChanges: SortedMap<RequestID, MembershipRejection> = SortedMap()
   var quarantines = 0
   var divergences = 0

@@ -174,12 +174,12 @@ extension VoteReply {
 
 extension LogWrite {
   /// The completion that the disk reports for this write.
-  var completion: LogCompletion {
+  var completion: LogWriteCompletion {
     switch change {
     case .append(let entries), .fill(let entries):
-      LogCompletion(sequence: sequence, position: entries.last?.position ?? .origin)
+      LogWriteCompletion(sequence: sequence, position: entries.last?.position ?? .origin)
     case .reset(let snapshot):
-      LogCompletion(sequence: sequence, position: snapshot.position)
+      LogWriteCompletion(sequence: sequence, position: snapshot.position)
     }
   }
 }

@@ -39,13 +39,14 @@ struct TestDisk {
   mutating func submit(_ hardState: HardState) { hardStates.append(hardState) }
 
   /// Completes the next queued operation, and returns its completion if it is a write.
-  mutating func finishNext() throws -> LogCompletion? {
+  mutating func finishNext() throws -> LogWriteCompletion? {
     guard !queue.isEmpty else { return nil }
     switch queue.removeFirst() {
     case .compact(let index): compact(through: index)
     case .write(let write):
       try apply(write.change)
-      return LogCompletion(sequence: write.sequence, position: Self.end(of: write.change, last))
+      return LogWriteCompletion(
+        sequence: write.sequence, position: Self.end(of: write.change, last))
     }
     return nil
   }

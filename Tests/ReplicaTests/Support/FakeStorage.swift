@@ -32,7 +32,7 @@ struct FakeStorage {
         return .hardStateSaved(saved)
       case .log(let write):
         perform(write.change)
-        return .logSynced(LogCompletion(sequence: write.sequence, position: last))
+        return .logSynced(LogWriteCompletion(sequence: write.sequence, position: last))
       case .compact, .restore: return nil
       }
     }

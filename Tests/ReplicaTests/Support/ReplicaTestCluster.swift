@@ -25,7 +25,7 @@ struct ReplicaTestCluster {
     var serviceTable: [ServiceAddress]?
     /// Requests to read log entries back from disk.
     var logReads: [LogReadRequest] = []
-    var snapshotSends: [SnapshotSend] = []
+    var snapshotSends: [SnapshotSendRequest] = []
     /// Pending background jobs, which tests run explicitly.
     var scans: [BackgroundKVStoreJob] = []
     var events: [ReplicaEvent] = []

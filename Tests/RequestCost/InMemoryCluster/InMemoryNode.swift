@@ -38,7 +38,7 @@ final class InMemoryNode {
     guard
       case .opened(let log, let recovery) = try WriteAheadLog.open(
         files, options, renewal: member.incarnation)
-    else { preconditionFailure("MemoryNode: a formatted directory is empty") }
+    else { preconditionFailure("InMemoryNode: a formatted directory is empty") }
     replica = Replica(
       settings: ReplicaSettings(
         id: member.id, incarnation: member.incarnation, cluster: cluster, consensus: .lan,
@@ -80,7 +80,7 @@ final class InMemoryNode {
     }
     Self.publish(&replica, to: gateway.port)
     for response in effects.responses { gateway.port.receive(response) }
-    precondition(effects.error == nil && effects.snapshots.isEmpty, "MemoryNode: \(effects)")
+    precondition(effects.error == nil && effects.snapshots.isEmpty, "InMemoryNode: \(effects)")
     // Take the deadline from the effects, like the production loop. Querying it would copy the
     // replica.
     nextDeadline = effects.nextDeadline

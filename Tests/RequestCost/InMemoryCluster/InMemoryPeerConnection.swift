@@ -18,7 +18,7 @@ final class InMemoryPeerConnection {
 
   func send(_ frame: PeerFrame) {
     let isAccepted = outbox.offer(frame)
-    precondition(isAccepted, "MemoryLink: \(node.id) has too much for \(peer.id)")
+    precondition(isAccepted, "InMemoryPeerConnection: \(node.id) has too much for \(peer.id)")
   }
 
   /// Delivers all queued frames as one write and one read. Returns false if there were none.

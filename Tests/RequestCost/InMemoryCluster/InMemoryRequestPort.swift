@@ -14,7 +14,7 @@ final class InMemoryRequestPort: HTTPNodeDelegate {
 
   var condition: NodeHealth {
     guard let replica = node?.replica else {
-      preconditionFailure("MemoryGateway: asked before the node was built")
+      preconditionFailure("InMemoryRequestPort: asked before the node was built")
     }
     return NodeHealth(
       isAlive: true, disk: replica.state.settings.incarnation,

@@ -39,7 +39,7 @@ final class InMemoryStorage {
     }
     let durable = try log.sync()
     if sequence > before {
-      responses.append(.logSynced(LogCompletion(sequence: sequence, position: durable)))
+      responses.append(.logSynced(LogWriteCompletion(sequence: sequence, position: durable)))
     }
     return responses
   }

@@ -18,7 +18,7 @@ struct ServiceAddressSchedulerTests {
     let entries = [ServiceAddressEntry(service)]
     let times = ServiceAddressTiming(
       maxElectionTimeout: .milliseconds(600), heartbeat: .milliseconds(50))
-    var report = CandidateReport(life: 1, linger: times.sublease)
+    var report = AddressCandidateReport(life: 1, linger: times.sublease)
     report.health[address] = ServiceHealth(.healthy)
     var scheduler = ServiceAddressScheduler(times)
     scheduler.becomeLeader(Term(1), at: Instant(nanoseconds: 0))
@@ -45,7 +45,7 @@ struct ServiceAddressSchedulerTests {
     }
     let times = ServiceAddressTiming(
       maxElectionTimeout: .milliseconds(600), heartbeat: .milliseconds(50))
-    var report = CandidateReport(life: 1, linger: times.sublease)
+    var report = AddressCandidateReport(life: 1, linger: times.sublease)
     for address in addresses { report.health[address] = ServiceHealth(.healthy) }
     var scheduler = ServiceAddressScheduler(times)
     scheduler.becomeLeader(Term(1), at: Instant(nanoseconds: 0))

@@ -5,8 +5,8 @@ internal import KeyValueClient
 internal import RaftTypes
 
 extension Nemesis {
-  /// Deletes or compares a very large key range in one request, and checks that this blocks no
-  /// node's event loop for long.
+  /// Sends one delete, or one transaction condition, that covers a very large key range, and checks
+  /// that every node's event loop stays responsive.
   func sendLargeRequest(_ random: inout SeededRandom) async throws(HarnessError) -> ActiveFault? {
     // Keep other faults away from all nodes, because a concurrent SIGSTOP would be mistaken for a
     // slow event-loop iteration.

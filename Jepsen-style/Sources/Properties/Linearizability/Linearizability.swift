@@ -9,12 +9,12 @@ public enum Linearizability {
     public let key: HistoryValue?
     public let model: Model
     /// The calls in invocation order, each with its index in `History.operations`.
-    public let calls: [TimedCall<Model.Call>]
+    public let calls: [TimestampedOperation<Model.Call>]
     /// Formats a state for counterexample reports.
     public let describe: @Sendable (Model.State) -> String
 
     public init(
-      key: HistoryValue?, model: Model, calls: [TimedCall<Model.Call>],
+      key: HistoryValue?, model: Model, calls: [TimestampedOperation<Model.Call>],
       describe: @escaping @Sendable (Model.State) -> String
     ) {
       self.key = key

@@ -46,7 +46,7 @@ struct LinearizationSearch<Model: SequentialModel> {
   }
 
   private let model: Model
-  private let calls: [TimedCall<Model.Call>]
+  private let calls: [TimestampedOperation<Model.Call>]
   private let width: Int
   private var isExhaustive = true
   private var trail = LinearizationOrderTree()
@@ -71,7 +71,7 @@ struct LinearizationSearch<Model: SequentialModel> {
   ///   - width: The maximum number of candidate orders kept after each completed call. The least
   ///     constrained ones are kept.
   ///   - steps: The work budget.
-  init(_ model: Model, _ calls: [TimedCall<Model.Call>], width: Int, steps: Int) {
+  init(_ model: Model, _ calls: [TimestampedOperation<Model.Call>], width: Int, steps: Int) {
     self.model = model
     self.calls = calls
     self.width = width
@@ -104,7 +104,7 @@ struct LinearizationSearch<Model: SequentialModel> {
 
   // MARK: Invocation events
 
-  private mutating func open(_ call: TimedCall<Model.Call>) {
+  private mutating func open(_ call: TimestampedOperation<Model.Call>) {
     guard call.completed != nil else {
       // Ignore a read with an unknown outcome: it changes no state and has no result to check.
       guard !model.isReadOnly(call.call) else { return }

@@ -15,7 +15,7 @@ struct RegisterHistorySimplifier {
   private let mismatched: Set<Int32>
   private let initial: Int32
 
-  init(_ calls: [TimedCall<Call>], initial: Int32) {
+  init(_ calls: [TimestampedOperation<Call>], initial: Int32) {
     self.initial = initial
     var mismatched: Set<Int32> = []
     for case .mismatch(let value) in calls.map(\.call) { mismatched.insert(value) }
@@ -23,7 +23,7 @@ struct RegisterHistorySimplifier {
   }
 
   /// Returns the relevant calls in their original order, with unobserved values merged.
-  func applied(to calls: [TimedCall<Call>]) -> [TimedCall<Call>] {
+  func applied(to calls: [TimestampedOperation<Call>]) -> [TimestampedOperation<Call>] {
     var remaining = calls
     var count = 0
     // Removing a call can make another value unobserved, so repeat until nothing changes.
@@ -52,7 +52,7 @@ struct RegisterHistorySimplifier {
   }
 
   /// Returns the values that a read returned or a compare-and-set compared against.
-  private func observed(by calls: [TimedCall<Call>]) -> Set<Int32> {
+  private func observed(by calls: [TimestampedOperation<Call>]) -> Set<Int32> {
     var observed = mismatched
     for timed in calls {
       switch timed.call {
@@ -63,7 +63,7 @@ struct RegisterHistorySimplifier {
     return observed
   }
 
-  private func written(by calls: [TimedCall<Call>]) -> Set<Int32> {
+  private func written(by calls: [TimestampedOperation<Call>]) -> Set<Int32> {
     var written: Set<Int32> = [initial]
     for timed in calls {
       switch timed.call {
@@ -87,8 +87,8 @@ struct RegisterHistorySimplifier {
   }
 }
 
-extension TimedCall {
-  fileprivate func with(_ call: Call) -> TimedCall {
-    TimedCall(call, invoked: invoked, completed: completed, operation: operation)
+extension TimestampedOperation {
+  fileprivate func with(_ call: Call) -> TimestampedOperation {
+    TimestampedOperation(call, invoked: invoked, completed: completed, operation: operation)
   }
 }

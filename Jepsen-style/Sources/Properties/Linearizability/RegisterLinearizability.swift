@@ -12,7 +12,7 @@ public enum RegisterLinearizability {
     _ history: History, budget: LinearizabilityBudget = .standard
   ) throws(PropertyError) -> LinearizabilityResult {
     var positions: [HistoryValue?: Int] = [:]
-    var parts: [(key: HistoryValue?, calls: [TimedCall<RegisterModel.Call>])] = []
+    var parts: [(key: HistoryValue?, calls: [TimestampedOperation<RegisterModel.Call>])] = []
     var numbers = ValueInterner()
     for (index, operation) in history.operations.enumerated() {
       guard let call = try call(of: operation, &numbers) else { continue }
@@ -22,7 +22,7 @@ public enum RegisterLinearizability {
         parts.append((operation.key, []))
       }
       parts[position].calls.append(
-        TimedCall(
+        TimestampedOperation(
           call, invoked: operation.invoked, completed: operation.completed, operation: index))
     }
     let values = numbers.values

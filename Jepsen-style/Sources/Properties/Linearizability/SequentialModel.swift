@@ -20,7 +20,7 @@ public protocol SequentialModel: Sendable {
 }
 
 /// A call with the positions of its invocation and completion.
-public struct TimedCall<Call: Hashable & Sendable>: Hashable, Sendable {
+public struct TimestampedOperation<Call: Hashable & Sendable>: Hashable, Sendable {
   public let call: Call
   /// Position of the invocation in the history.
   public let invoked: Int

@@ -18,14 +18,14 @@ public enum TransactionLinearizability {
   ) throws(PropertyError) -> LinearizabilityResult {
     var keys = ValueInterner()
     var values = ValueInterner()
-    var calls: [TimedCall<TransactionModel.Call>] = []
+    var calls: [TimestampedOperation<TransactionModel.Call>] = []
     var groups = UnionFind()
     for (index, operation) in history.operations.enumerated() where operation.outcome != .failed {
       let call = try call(of: operation, &keys, &values)
       guard let first = call.parts.first else { continue }
       for part in call.parts { groups.join(first.key, part.key) }
       calls.append(
-        TimedCall(
+        TimestampedOperation(
           call, invoked: operation.invoked, completed: operation.completed, operation: index))
     }
     let objects = objects(calls, &groups, keys: keys.values, values: values.values)
@@ -33,7 +33,7 @@ public enum TransactionLinearizability {
   }
 
   private static func objects(
-    _ calls: [TimedCall<TransactionModel.Call>], _ groups: inout UnionFind,
+    _ calls: [TimestampedOperation<TransactionModel.Call>], _ groups: inout UnionFind,
     keys: [HistoryValue], values: [HistoryValue]
   ) -> [Linearizability.Object<TransactionModel>] {
     // Keys that are linked by transactions form a group. List the keys of each group, and record
@@ -51,13 +51,14 @@ public enum TransactionLinearizability {
       position[key] = members[group].count
       members[group].append(key)
     }
-    var parts: [[TimedCall<TransactionModel.Call>]] = Array(repeating: [], count: members.count)
+    var parts: [[TimestampedOperation<TransactionModel.Call>]] = Array(
+      repeating: [], count: members.count)
     for timed in calls {
       guard let first = timed.call.parts.first, let group = groupIndex[groups.root(of: first.key)]
       else { continue }
       let local = timed.call.parts.map { $0.moved(to: position[$0.key]) }
       parts[group].append(
-        TimedCall(
+        TimestampedOperation(
           TransactionModel.Call(local, held: timed.call.held), invoked: timed.invoked,
           completed: timed.completed, operation: timed.operation))
     }

@@ -21,8 +21,8 @@ final class SimulatedSnapshotWorker {
     transferWorker = SnapshotTransferWorker(disk, chunkBytes: chunkBytes)
   }
 
-  /// Adds a job to the snapshot writing or transfer queue. Returns that queue if it was idle, so
-  /// that the job starts immediately. Returns nil if the job must wait.
+  /// Adds a job to one of two queues: snapshot writes or transfers. If that queue was idle, starts
+  /// the job and returns the queue. Returns nil if the job must wait.
   func submit(_ job: SnapshotJob) -> JobQueue? {
     switch job {
     case .write:

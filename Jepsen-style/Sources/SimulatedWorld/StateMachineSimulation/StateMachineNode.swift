@@ -29,7 +29,7 @@ final class StateMachineProcess<Machine: ReplicatedStateMachine> {
   enum SnapshotWork {
     case write(SnapshotDescriptor, [UInt8])
     case store(SnapshotChunk)
-    case send(SnapshotSend)
+    case send(SnapshotSendRequest)
     case readBack(LogReadRequest)
   }
 
@@ -46,7 +46,7 @@ final class StateMachineProcess<Machine: ReplicatedStateMachine> {
   /// Pending client commands, by log index.
   var pending: SortedMap<LogIndex, (operation: Int, term: Term)> = SortedMap()
   /// Linearizable reads waiting for their read index to be applied.
-  var waiting: [ReadReady] = []
+  var waiting: [ConfirmedRead] = []
 
   // Queued snapshot and log read jobs, oldest first.
   var work: [SnapshotWork] = []

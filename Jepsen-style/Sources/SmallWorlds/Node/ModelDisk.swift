@@ -32,14 +32,14 @@ struct ModelDisk: Hashable, Sendable {
   }
 
   /// Completes the oldest pending log write.
-  mutating func finishWrite() -> LogCompletion? {
+  mutating func finishWrite() -> LogWriteCompletion? {
     guard !pendingWrites.isEmpty else { return nil }
     let write = pendingWrites.removeFirst()
     let appended = Self.entries(of: write)
     guard let first = appended.first, let last = appended.last else { return nil }
     entries.removeSubrange(first.index.previous.distance(from: .zero)...)
     entries += appended
-    return LogCompletion(sequence: write.sequence, position: last.position)
+    return LogWriteCompletion(sequence: write.sequence, position: last.position)
   }
 
   /// Simulates a power loss by discarding all pending writes.

@@ -60,7 +60,7 @@ struct ModelNode: Hashable, Sendable {
     if injectedBug == .acknowledgeBeforeSync {
       for write in effects.logWrites {
         guard let last = ModelDisk.entries(of: write).last else { continue }
-        let completion = LogCompletion(sequence: write.sequence, position: last.position)
+        let completion = LogWriteCompletion(sequence: write.sequence, position: last.position)
         let more = try step(.logDurable(completion))
         output.sent += more.sent
         output.committed += more.committed

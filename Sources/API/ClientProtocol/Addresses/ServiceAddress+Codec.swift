@@ -180,13 +180,13 @@ extension ServiceAddressEntry: BinaryCoded {
     let assignment = try reader.readBool() ? try AddressAssignment(from: &reader) : nil
     let requestedNode = try reader.readBool() ? NodeID(try reader.readUInt64()) : nil
     let isLeaving = try reader.readBool()
-    var past: [PastAssignment] = []
+    var past: [PastAddressAssignment] = []
     for _ in 0..<(try reader.readCount(limit: Limits.pastAssignments)) {
       let node = NodeID(try reader.readUInt64())
       let reason = try AssignmentReason(from: &reader)
       let from = LogTime(milliseconds: try reader.readUInt64())
       let until = LogTime(milliseconds: try reader.readUInt64())
-      past.append(PastAssignment(node: node, reason: reason, from: from, until: until))
+      past.append(PastAddressAssignment(node: node, reason: reason, from: from, until: until))
     }
     self.init(service, past: past)
     self.hold = assignment

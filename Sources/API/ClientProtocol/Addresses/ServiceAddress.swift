@@ -150,7 +150,7 @@ public enum AssignmentReason: String, CaseIterable, Hashable, Sendable {
 extension AssignmentReason: ByteCodedEnum { static let codeName = "reason" }
 
 /// An address assignment that has ended.
-public struct PastAssignment: Hashable, Sendable {
+public struct PastAddressAssignment: Hashable, Sendable {
   public let node: NodeID
   public let reason: AssignmentReason
   public let from: LogTime
@@ -166,11 +166,11 @@ public struct ServiceAddressEntry: Hashable, Sendable {
   /// Whether the address is being removed. The entry is deleted once the address is unassigned.
   public var isLeaving = false
   /// The most recent past assignments, oldest first.
-  public private(set) var past: [PastAssignment] = []
+  public private(set) var past: [PastAddressAssignment] = []
 
   public init(_ service: ServiceAddress) { self.service = service }
 
-  init(_ service: ServiceAddress, past: [PastAssignment]) {
+  init(_ service: ServiceAddress, past: [PastAddressAssignment]) {
     self.service = service
     self.past = past
   }
@@ -178,7 +178,8 @@ public struct ServiceAddressEntry: Hashable, Sendable {
   /// Ends the current assignment, if any.
   public mutating func end(at time: LogTime) {
     guard let hold else { return }
-    past.append(PastAssignment(node: hold.node, reason: hold.reason, from: hold.since, until: time))
+    past.append(
+      PastAddressAssignment(node: hold.node, reason: hold.reason, from: hold.since, until: time))
     if past.count > Limits.pastAssignments { past.removeFirst(past.count - Limits.pastAssignments) }
     self.hold = nil
   }

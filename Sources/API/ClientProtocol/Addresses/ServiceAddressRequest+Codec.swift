@@ -22,7 +22,8 @@ extension ServiceAddressRequest {
     case 1: self = .overview
     case 2:
       let incarnation = try reader.readUInt64()
-      var report = CandidateReport(life: incarnation, linger: try TimeSpan(lingerFrom: &reader))
+      var report = AddressCandidateReport(
+        life: incarnation, linger: try TimeSpan(lingerFrom: &reader))
       report.released = try [UInt64](from: &reader)
       report.health = try SortedMap(from: &reader)
       self = .report(report)

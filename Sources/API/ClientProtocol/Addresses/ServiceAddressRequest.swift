@@ -7,7 +7,7 @@ public enum ServiceAddressRequest: Hashable, Sendable {
   /// Reads the status of all addresses and candidate nodes, for operators.
   case overview
   /// Reports a node's health and requests renewal of its assignments.
-  case report(CandidateReport)
+  case report(AddressCandidateReport)
 }
 
 /// The response to a `ServiceAddressRequest`.
@@ -53,7 +53,7 @@ extension ServiceHealth.State: ByteCodedEnum { static let codeName = "health" }
 /// The periodic status report that a node sends to the leader if it is eligible to hold service
 /// addresses. The report also renews the node's leases on its assigned addresses, so it is sent
 /// several times per lease period.
-public struct CandidateReport: Hashable, Sendable {
+public struct AddressCandidateReport: Hashable, Sendable {
   /// A random ID chosen at each process start, so that the leader can detect a restart.
   public var life: UInt64
   /// How long the node may keep serving an address after its last renewal request.

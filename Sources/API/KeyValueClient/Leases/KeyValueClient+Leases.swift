@@ -98,7 +98,7 @@ extension KeyValueClient {
   }
 
   private func lease(
-    _ request: HTTPRequest, ifUnknown: UnknownOutcome
+    _ request: HTTPRequest, ifUnknown: UnknownOutcomePolicy
   ) async throws(ClientError) -> LeaseView {
     try await perform(request, .write(ifUnknown: ifUnknown)) { reply throws(ReplyDecodingError) in
       try JSONReplyParser.document(reply.body) { scanner throws(JSONError) in

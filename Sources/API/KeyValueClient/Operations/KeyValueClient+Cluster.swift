@@ -55,7 +55,7 @@ extension KeyValueClient {
   /// - Parameter ifUnknown: whether to retry after a lost reply. A second snapshot is harmless, but
   ///   slow for a large store.
   public func takeSnapshot(
-    ifUnknown: UnknownOutcome = .sendAgain
+    ifUnknown: UnknownOutcomePolicy = .sendAgain
   ) async throws(ClientError) -> SnapshotResponse {
     let request = HTTPRequest(.post, "/v1/snapshot")
     return try await perform(request, .write(ifUnknown: ifUnknown)) {

@@ -8,10 +8,10 @@ enum RequestRetryPolicy: Hashable, Sendable {
   /// Has no side effects, so it can be retried after any failure.
   case read
   /// A write that is retried after a lost reply only if the caller allows it.
-  case write(ifUnknown: UnknownOutcome)
+  case write(ifUnknown: UnknownOutcomePolicy)
   /// A write that carries an idempotency key when possible, which makes it safe to retry after a
   /// lost reply.
-  case deduplicatedWrite(ifUnknown: UnknownOutcome)
+  case deduplicatedWrite(ifUnknown: UnknownOutcomePolicy)
 }
 
 extension KeyValueClient {
@@ -114,7 +114,9 @@ extension KeyValueClient {
   }
 
   /// Performs a write whose response has no content.
-  func send(_ request: HTTPRequest, ifUnknown: UnknownOutcome = .fail) async throws(ClientError) {
+  func send(_ request: HTTPRequest, ifUnknown: UnknownOutcomePolicy = .fail)
+    async throws(ClientError)
+  {
     try await perform(request, .write(ifUnknown: ifUnknown)) { _ in }
   }
 

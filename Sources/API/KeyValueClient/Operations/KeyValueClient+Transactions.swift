@@ -13,7 +13,8 @@ extension KeyValueClient {
   /// - Parameter lock: a lock that must still be held; otherwise `lockLost` is thrown.
   @discardableResult
   public func transact(
-    _ transaction: Transaction, holding lock: LockGuard? = nil, ifUnknown: UnknownOutcome = .fail
+    _ transaction: Transaction, holding lock: LockGuard? = nil,
+    ifUnknown: UnknownOutcomePolicy = .fail
   ) async throws(ClientError) -> TransactionResponse {
     let request = HTTPRequest(
       .post, "/v1/txn", body: TransactionJSONEncoder.document(transaction)[...]

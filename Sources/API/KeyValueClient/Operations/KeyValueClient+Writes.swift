@@ -19,7 +19,7 @@ extension KeyValueClient {
   public func put(
     _ key: Bytes, _ value: Bytes, if condition: PutCondition? = nil, lease: LeaseID? = nil,
     timeToLive: Duration? = nil, holding lock: LockGuard? = nil, wantsPrevious: Bool = false,
-    ifUnknown: UnknownOutcome = .fail
+    ifUnknown: UnknownOutcomePolicy = .fail
   ) async throws(ClientError) -> PutResponse {
     let request = HTTPRequest.put(
       key, value, if: condition, lease: lease, timeToLive: timeToLive,
@@ -38,7 +38,7 @@ extension KeyValueClient {
   public func put(
     _ key: some Storable, _ value: some Storable, if condition: PutCondition? = nil,
     lease: LeaseID? = nil, timeToLive: Duration? = nil, holding lock: LockGuard? = nil,
-    wantsPrevious: Bool = false, ifUnknown: UnknownOutcome = .fail
+    wantsPrevious: Bool = false, ifUnknown: UnknownOutcomePolicy = .fail
   ) async throws(ClientError) -> PutResponse {
     try await put(
       key.storedBytes, value.storedBytes, if: condition, lease: lease, timeToLive: timeToLive,
@@ -48,7 +48,7 @@ extension KeyValueClient {
   /// Deletes one key.
   @_disfavoredOverload @discardableResult
   public func delete(
-    _ key: some Storable, holding lock: LockGuard? = nil, ifUnknown: UnknownOutcome = .fail
+    _ key: some Storable, holding lock: LockGuard? = nil, ifUnknown: UnknownOutcomePolicy = .fail
   ) async throws(ClientError) -> DeleteResponse {
     try await delete(.key(key.storedBytes), holding: lock, ifUnknown: ifUnknown)
   }
@@ -61,7 +61,7 @@ extension KeyValueClient {
   @discardableResult
   public func delete(
     _ range: KeyRange, all: Bool = false, holding lock: LockGuard? = nil,
-    ifUnknown: UnknownOutcome = .fail
+    ifUnknown: UnknownOutcomePolicy = .fail
   ) async throws(ClientError) -> DeleteResponse {
     guard all else { return try await delete(range, withFlag: nil, lock, ifUnknown) }
     do throws(ClientError) {
@@ -74,7 +74,7 @@ extension KeyValueClient {
   }
 
   private func delete(
-    _ range: KeyRange, withFlag flag: String?, _ lock: LockGuard?, _ ifUnknown: UnknownOutcome
+    _ range: KeyRange, withFlag flag: String?, _ lock: LockGuard?, _ ifUnknown: UnknownOutcomePolicy
   ) async throws(ClientError) -> DeleteResponse {
     var target: RequestTarget
     if range.end == .single {
@@ -98,7 +98,7 @@ extension KeyValueClient {
   @discardableResult
   public func add(
     _ amount: Int64 = 1, to key: some Storable, holding lock: LockGuard? = nil,
-    ifUnknown: UnknownOutcome = .fail
+    ifUnknown: UnknownOutcomePolicy = .fail
   ) async throws(ClientError) -> IncrementResponse {
     var writer = JSONWriter()
     writer.beginObject()

@@ -14,7 +14,7 @@ extension KeyValueClient {
 
   /// Defines a service address, or replaces its whole definition.
   public func defineServiceAddress(
-    _ definition: ServiceAddressDefinition, ifUnknown: UnknownOutcome = .fail
+    _ definition: ServiceAddressDefinition, ifUnknown: UnknownOutcomePolicy = .fail
   ) async throws(ClientError) {
     try await send(
       HTTPRequest(post: "/v1/addresses", definition.writeMembers), ifUnknown: ifUnknown)
@@ -30,7 +30,7 @@ extension KeyValueClient {
 
   /// Removes a service address. It stays in the list until its holder has released it.
   public func removeServiceAddress(
-    _ address: String, ifUnknown: UnknownOutcome = .fail
+    _ address: String, ifUnknown: UnknownOutcomePolicy = .fail
   ) async throws(ClientError) {
     try await send(HTTPRequest(.delete, Self.path(address: address)), ifUnknown: ifUnknown)
   }
@@ -38,7 +38,7 @@ extension KeyValueClient {
   /// Moves a service address (a floating IP) to `node`. The move happens as soon as that node is
   /// able to serve the address.
   public func moveServiceAddress(
-    _ address: String, to node: NodeID, ifUnknown: UnknownOutcome = .fail
+    _ address: String, to node: NodeID, ifUnknown: UnknownOutcomePolicy = .fail
   ) async throws(ClientError) {
     try await send(
       HTTPRequest(post: Self.path(address: address) + "/move") { $0.member("to", node.number) },
@@ -46,7 +46,8 @@ extension KeyValueClient {
   }
 
   /// Moves leadership and service addresses off a member, and keeps them off until `undrainMember`.
-  public func drainMember(_ id: NodeID, ifUnknown: UnknownOutcome = .fail) async throws(ClientError)
+  public func drainMember(_ id: NodeID, ifUnknown: UnknownOutcomePolicy = .fail)
+    async throws(ClientError)
   {
     try await send(
       HTTPRequest(.post, "/v1/cluster/members/\(id.number)/drain"), ifUnknown: ifUnknown)
@@ -54,7 +55,7 @@ extension KeyValueClient {
 
   /// Reverses `drainMember`: the member may again become leader and be assigned service addresses.
   public func undrainMember(
-    _ id: NodeID, ifUnknown: UnknownOutcome = .fail
+    _ id: NodeID, ifUnknown: UnknownOutcomePolicy = .fail
   ) async throws(ClientError) {
     try await send(
       HTTPRequest(.post, "/v1/cluster/members/\(id.number)/undrain"), ifUnknown: ifUnknown)

@@ -5,7 +5,7 @@ package import Determinism
 package enum AddressLeaseAction: Hashable, Sendable {
   /// Claim the address until the deadline. The result is `claimed` or `refused`.
   case claim(UInt64, until: Instant)
-  /// Extend the lease to the deadline. There is no response.
+  /// Extend the lease on the assigned address to the deadline. The host sends no reply.
   case renew(UInt64, until: Instant)
   /// Release the address, even if the request to acquire it is still pending. The host reports
   /// `released` once it no longer serves the address.
@@ -28,8 +28,7 @@ struct LocalAddressState: Hashable, Sendable {
   }
 
   private var phase = ClaimPhase.free
-  /// The ID under which the replicated address table assigns the address to this node, or nil if
-  /// the address is not assigned to this node.
+  /// The ID of the current assignment of the address to this node, or nil if there is none.
   private(set) var number: UInt64?
   /// When this node's lease on the address, granted by the leader, expires.
   private var lease = Instant(nanoseconds: 0)

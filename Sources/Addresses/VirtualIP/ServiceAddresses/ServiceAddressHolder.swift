@@ -94,11 +94,11 @@ package struct ServiceAddressHolder: Hashable, Sendable {
 
   // MARK: Reports to the leader
 
-  package mutating func takeDueReport(at now: Instant) -> CandidateReport? {
+  package mutating func takeDueReport(at now: Instant) -> AddressCandidateReport? {
     guard reportSentAt == nil, now >= nextReportAt, !states.isEmpty else { return nil }
     reportSentAt = now
     nextReportAt = now + times.interval
-    var report = CandidateReport(life: runID, linger: times.sublease + expiryMargin)
+    var report = AddressCandidateReport(life: runID, linger: times.sublease + expiryMargin)
     report.released = released
     report.health = health
     return report

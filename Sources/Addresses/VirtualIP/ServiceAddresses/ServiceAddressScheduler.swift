@@ -8,7 +8,7 @@ package import RaftTypes
 /// serve it.
 package struct ServiceAddressScheduler: Hashable, Sendable {
   private struct CandidateHealthRecord: Hashable, Sendable {
-    var report: CandidateReport
+    var report: AddressCandidateReport
     var at: Instant
     var healthySince = SortedMap<IPAddress, Instant>()
   }
@@ -68,7 +68,8 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
   /// have acknowledged a heartbeat that was sent after the report arrived.
   /// - Returns: the IDs of the address assignments that the node may keep.
   package mutating func handleReport(
-    _ report: CandidateReport, from node: NodeID, _ entries: [ServiceAddressEntry], at now: Instant
+    _ report: AddressCandidateReport, from node: NodeID, _ entries: [ServiceAddressEntry],
+    at now: Instant
   ) -> [UInt64] {
     for number in report.released { subleases.release(number) }
     var received = CandidateHealthRecord(report: report, at: now)

@@ -78,7 +78,7 @@ package final class NodeSetupUndoLog {
 
   /// Records a file's state for rollback. Call before writing or removing the file.
   func recordFile(_ path: String) throws(CommandFailure) {
-    guard let permissions = SavedPermissions(of: path) else {
+    guard let permissions = SavedFilePermissions(of: path) else {
       return onUndo {
         guard access(path, F_OK) == 0, unlink(path) != 0 else { return }
         throw CommandFailure("cannot remove \(path): \(Errno(rawValue: errno))")
@@ -97,7 +97,7 @@ package final class NodeSetupUndoLog {
   /// owner of the directory or one of its parents. A rollback removes a newly created directory
   /// only if it is empty.
   func recordDirectory(_ path: String) {
-    if let permissions = SavedPermissions(of: path) {
+    if let permissions = SavedFilePermissions(of: path) {
       undoActions.append {
         mkdir(path, 0o700)
         try permissions.restore(to: path)

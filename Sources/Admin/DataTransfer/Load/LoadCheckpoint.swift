@@ -16,8 +16,7 @@ package struct LoadCheckpoint: Equatable {
   var cluster: ClusterID
   var prefix: InputPosition
 
-  /// Reads the checkpoint file at `path`. Returns nil if the file does not exist or cannot be
-  /// opened.
+  /// Returns nil if the file does not exist, and throws if it cannot be read.
   package static func read(_ path: String) throws(CommandFailure) -> LoadCheckpoint? {
     guard try Paths.exists(path) else { return nil }
     let text = try InputFile(path, monitor: NoOpProgressMonitor()).readAll(limit: 4096)

@@ -58,7 +58,7 @@ struct DurabilityTracker: Hashable, Sendable {
 
   /// Marks the completed write and all earlier writes as durable. The completion is ignored if its
   /// log position differs from that of the pending append with the same sequence number.
-  mutating func complete(_ completion: LogCompletion) {
+  mutating func complete(_ completion: LogWriteCompletion) {
     var done = 0
     while done < pendingWrites.count, pendingWrites[done].sequence <= completion.sequence {
       let write = pendingWrites[done]

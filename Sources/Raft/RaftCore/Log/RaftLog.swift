@@ -169,7 +169,7 @@ public struct RaftLog: Hashable, Sendable {
   }
 
   /// Records that a write and all earlier writes are durable.
-  public mutating func completed(_ completion: LogCompletion) {
+  public mutating func completed(_ completion: LogWriteCompletion) {
     durability.complete(completion)
     updateDurableIndex()
   }

@@ -26,7 +26,7 @@ public struct LogWrite: Hashable, Sendable {
 }
 
 /// A request to send a member one window of snapshot chunks, starting at `offset`.
-public struct SnapshotSend: Hashable, Sendable {
+public struct SnapshotSendRequest: Hashable, Sendable {
   public let to: NodeID
   public let snapshot: SnapshotDescriptor
   public let offset: UInt64
@@ -94,7 +94,7 @@ public struct RejectedRequest: Hashable, Sendable {
 }
 
 /// A read whose read index has been confirmed.
-public struct ReadReady: Hashable, Sendable {
+public struct ConfirmedRead: Hashable, Sendable {
   public let ticket: RequestID
   /// The read may be served once the state machine has applied this index.
   public let index: LogIndex
@@ -106,7 +106,7 @@ public struct ReadReady: Hashable, Sendable {
 }
 
 /// The result of a leadership transfer, as seen by the original leader.
-public enum TransferOutcome: Hashable, Sendable {
+public enum LeaderTransferOutcome: Hashable, Sendable {
   /// TimeoutNow was sent to the target, and this node has stepped down.
   case handedOver(to: NodeID)
   /// The target did not start its election in time, so this node campaigns itself. The next leader
@@ -184,7 +184,7 @@ public struct Effects: Hashable, Sendable {
   public var committed: [Entry] = []
 
   /// Reads that may be answered once the index is applied.
-  public var readsReady: [ReadReady] = []
+  public var readsReady: [ConfirmedRead] = []
   /// The number of `readsReady` confirmed by the leader lease.
   public var leaseReads = 0
 
@@ -225,7 +225,7 @@ extension Effects {
     /// `snapshotReceived`.
     public var chunks: [SnapshotChunk] = []
     /// Chunks of this node's snapshot to send to followers.
-    public var snapshotSends: [SnapshotSend] = []
+    public var snapshotSends: [SnapshotSendRequest] = []
     /// Entries to read back from the log files. Report each result with `Input.recalled`. Reading
     /// them late is safe.
     public var recalls: [LogReadRequest] = []
@@ -242,7 +242,7 @@ extension Effects {
     /// one. Snapshots are normally triggered by a `snapshotMark` log entry, but the leader may be
     /// unable to commit such an entry without that follower.
     public var snapshotWanted = false
-    public var transfer: TransferOutcome?
+    public var transfer: LeaderTransferOutcome?
     /// The log index at which the voters' state hashes differ and no quorum agrees. The correct
     /// state is unknown, so the cluster must stop.
     public var divergence: LogIndex?

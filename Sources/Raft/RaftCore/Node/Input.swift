@@ -17,7 +17,7 @@ public struct Proposal: Hashable, Sendable {
 }
 
 /// Reports that the log write with the given sequence number is durable.
-public struct LogCompletion: Hashable, Sendable {
+public struct LogWriteCompletion: Hashable, Sendable {
   /// `LogWrite.sequence` of the last write that the sync covered.
   public let sequence: UInt64
   /// The last position written. Includes the term, because the index may since have been
@@ -43,7 +43,7 @@ public enum Input: Hashable, Sendable {
   case readByLease([RequestID])
   /// A timer tick that makes the node check its deadlines. Safe to send before `nextDeadline`.
   case timePassed
-  case logDurable(LogCompletion)
+  case logDurable(LogWriteCompletion)
   /// The hard state was written and synced.
   case ballotDurable(HardState)
   /// A local snapshot is durable, so the log before it may be compacted.

@@ -13,7 +13,8 @@ extension RaftNode {
   /// Whether this node's promise not to vote is still in effect.
   var hasVotePromise: Bool { now < votePromiseUntil }
 
-  /// Promises the leader not to vote for one election timeout, and returns that duration.
+  /// Promises the leader not to vote for the minimum election timeout, and returns that duration.
+  /// Returns zero if lease reads are disabled or this node may not vote.
   mutating func makeVotePromise() -> TimeSpan {
     guard settings.leaseReads, mayVote else { return .zero }
     votePromiseUntil = max(votePromiseUntil, now + settings.electionLeast)
@@ -23,7 +24,7 @@ extension RaftNode {
   mutating func readByLease(_ requestIDs: [RequestID]) {
     guard let until = leaseReadsUntil, now < until else { return read(requestIDs) }
     for requestID in requestIDs {
-      effects.readsReady.append(ReadReady(ticket: requestID, index: commit))
+      effects.readsReady.append(ConfirmedRead(ticket: requestID, index: commit))
     }
     effects.leaseReads += requestIDs.count
   }

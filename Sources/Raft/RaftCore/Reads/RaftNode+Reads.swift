@@ -42,7 +42,7 @@ extension RaftNode {
     if let index = reply.index { advanceCommit(to: min(index, verified)) }
     for requestID in forwardedReads.requestIDs {
       if let index = reply.index {
-        effects.readsReady.append(ReadReady(ticket: requestID, index: index))
+        effects.readsReady.append(ConfirmedRead(ticket: requestID, index: index))
       } else {
         reject(.local(requestID), .notLeader)
       }
@@ -166,7 +166,7 @@ extension RaftNode {
   private mutating func completeRead(_ origin: ReadQueue.ReadRequester, _ index: LogIndex) {
     switch origin {
     case .local(let requestID):
-      effects.readsReady.append(ReadReady(ticket: requestID, index: index))
+      effects.readsReady.append(ConfirmedRead(ticket: requestID, index: index))
     case .peer(let peer, let requestID):
       send(.readIndexReply(ReadIndexReply(ticket: requestID, index: index)), to: peer)
     }

@@ -24,7 +24,7 @@ extension RaftNode {
 
   /// Acknowledges newly durable entries, unless another leader has overwritten them in the meantime
   /// (pitfall 13).
-  mutating func logBecameDurable(_ completion: LogCompletion) {
+  mutating func logBecameDurable(_ completion: LogWriteCompletion) {
     log.completed(completion)
     switch role {
     case .leader: advanceCommitByCounting()

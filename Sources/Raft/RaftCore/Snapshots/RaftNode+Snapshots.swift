@@ -45,7 +45,7 @@ extension RaftNode {
         Progress.SnapshotTransfer(snapshot: snapshot, received: 0, askedAt: now))
       $0.readCache = .none
     }
-    effects.snapshotSends.append(SnapshotSend(to: peer, snapshot: snapshot, offset: 0))
+    effects.snapshotSends.append(SnapshotSendRequest(to: peer, snapshot: snapshot, offset: 0))
   }
 
   /// Resends an unacknowledged window of chunks, or restarts with a newer snapshot if there is one.
@@ -97,7 +97,7 @@ extension RaftNode {
   private mutating func sendNextWindow(_ peer: NodeID, _ transfer: Progress.SnapshotTransfer) {
     role.leadership?.progress.update(peer) { $0.flow = .snapshotting(transfer) }
     effects.snapshotSends.append(
-      SnapshotSend(to: peer, snapshot: transfer.snapshot, offset: transfer.received))
+      SnapshotSendRequest(to: peer, snapshot: transfer.snapshot, offset: transfer.received))
   }
 
   // MARK: The follower's side

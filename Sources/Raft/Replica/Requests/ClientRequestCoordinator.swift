@@ -31,7 +31,7 @@ struct ClientRequestCoordinator: Sendable {
   private var nextRetry = Instant.distantFuture
   private var leaderTracker = LeaderChangeTracker()
   /// Reads that wait until an index is applied.
-  private(set) var waitingReads: [ReadReady] = []
+  private(set) var waitingReads: [ConfirmedRead] = []
   /// Long reads in progress on another thread.
   private var scans = 0
   private var delegatedWork: [SubsystemRequest] = []
@@ -232,7 +232,7 @@ struct ClientRequestCoordinator: Sendable {
       // `MonotonicReadBarrier`), and the user does not appear to lack permission. Otherwise fall
       // back to a linearizable read.
       if let floor = node.readFloor.index, node.isReplayingLog || !call.mayLackPermission(&node) {
-        return handleReadReady(ReadReady(ticket: requestID, index: floor), &node)
+        return handleReadReady(ConfirmedRead(ticket: requestID, index: floor), &node)
       }
     }
     guard node.core.leader != nil else { return enqueue(requestID, &node) }
@@ -244,12 +244,12 @@ struct ClientRequestCoordinator: Sendable {
     }
   }
 
-  mutating func handleReadReady(_ read: ReadReady, _ node: inout ReplicaState) {
+  mutating func handleReadReady(_ read: ConfirmedRead, _ node: inout ReplicaState) {
     guard node.core.stateIsSound else { return fail(read.ticket, .corruptState, &node) }
     let index = max(read.index, calls.minIndex(of: read.ticket) ?? .zero)
     guard index <= node.store.appliedIndex else {
       calls.move(read.ticket, to: .ready(index))
-      return waitingReads.append(ReadReady(ticket: read.ticket, index: index))
+      return waitingReads.append(ConfirmedRead(ticket: read.ticket, index: index))
     }
     serve(read.ticket, &node)
   }
@@ -433,7 +433,7 @@ struct ClientRequestCoordinator: Sendable {
     node.queue.inputs.append(.transfer(to: target))
   }
 
-  mutating func transferEnded(_ outcome: TransferOutcome, _ node: inout ReplicaState) {
+  mutating func transferEnded(_ outcome: LeaderTransferOutcome, _ node: inout ReplicaState) {
     for (requestID, call) in calls.all where call.stage == .transferring {
       switch outcome {
       case .handedOver(let target): finish(requestID, .transferred(to: target), &node)

@@ -98,7 +98,7 @@ package struct SnapshotTransferWorker<Files: FileSystem> {
     }
   }
 
-  private mutating func read(_ send: SnapshotSend, _ outcome: inout Outcome) {
+  private mutating func read(_ send: SnapshotSendRequest, _ outcome: inout Outcome) {
     do throws(LogError) {
       if outgoing?.descriptor != send.snapshot {
         outgoing = try SnapshotReader(files, snapshot: send.snapshot.position)

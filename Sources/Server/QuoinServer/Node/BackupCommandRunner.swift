@@ -5,7 +5,7 @@ import NIOCore
 /// is repeated until it succeeds with no change to the directory since it started.
 struct BackupCommandRunner {
   /// Counts the changes of the backup directory.
-  struct DirectoryChangeCount: Equatable {
+  struct BackupWriteCounts: Equatable {
     var files = 0
     var heartbeats = 0
   }
@@ -15,9 +15,8 @@ struct BackupCommandRunner {
 
   private let program: String
   private let directory: String
-  private var running:
-    (process: ChildProcess, version: DirectoryChangeCount, deadline: NIODeadline)?
-  private var copied = DirectoryChangeCount()
+  private var running: (process: ChildProcess, version: BackupWriteCounts, deadline: NIODeadline)?
+  private var copied = BackupWriteCounts()
   private var lastRunEnd = NIODeadline.distantPast
   /// How long to wait before running `backup.command` if only the backup's heartbeat (timestamp)
   /// file has changed. The delay doubles while the cluster is idle, because the command may be
@@ -38,7 +37,7 @@ struct BackupCommandRunner {
   var isRunning: Bool { running != nil }
 
   /// Records the result of a finished run of the command, and starts a new run if one is due.
-  mutating func poll(_ version: DirectoryChangeCount, now: NIODeadline) {
+  mutating func poll(_ version: BackupWriteCounts, now: NIODeadline) {
     collect(now)
     guard !isRunning, version != copied, attemptsLeft != 0, now >= due(version) else { return }
     attemptsLeft? -= 1
@@ -54,7 +53,7 @@ struct BackupCommandRunner {
 
   /// Begins shutdown, given the final `version` of the backup directory. A command that is still
   /// copying an older version is killed after one second, to leave time to copy the final version.
-  mutating func beginShutdown(_ version: DirectoryChangeCount, now: NIODeadline) {
+  mutating func beginShutdown(_ version: BackupWriteCounts, now: NIODeadline) {
     attemptsLeft = 3
     if let run = running, run.version != version {
       running?.deadline = min(run.deadline, now + .seconds(1))
@@ -63,14 +62,14 @@ struct BackupCommandRunner {
 
   /// Whether `backup.command` has either copied the final `version` of the backup directory or used
   /// up its attempts. Call this only after `beginShutdown`.
-  func isFinished(_ version: DirectoryChangeCount) -> Bool {
+  func isFinished(_ version: BackupWriteCounts) -> Bool {
     !isRunning && (copied == version || attemptsLeft == 0)
   }
 
   /// Kills `backup.command` if it is running.
   /// - Returns: The reason that this `version` of the backup directory was not copied, or nil if it
   ///   was copied.
-  mutating func abandon(_ version: DirectoryChangeCount) -> String? {
+  mutating func abandon(_ version: BackupWriteCounts) -> String? {
     guard let run = running else {
       return copied == version
         ? nil : failure ?? "there was no time to run backup.command before the node shut down"
@@ -80,7 +79,7 @@ struct BackupCommandRunner {
     return "\(program) did not finish in time and was killed, because the node is shutting down"
   }
 
-  private func due(_ version: DirectoryChangeCount) -> NIODeadline {
+  private func due(_ version: BackupWriteCounts) -> NIODeadline {
     if attemptsLeft != nil { return failure == nil ? lastRunEnd : lastRunEnd + .milliseconds(500) }
     if failure != nil { return lastRunEnd + Self.baseDelay * 2 }
     return version.files == copied.files ? lastRunEnd + idleDelay : lastRunEnd

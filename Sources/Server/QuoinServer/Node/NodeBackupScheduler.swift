@@ -117,7 +117,7 @@ final class NodeBackupScheduler {
   }
 
   private func finishCopy(
-    of version: BackupCommandRunner.DirectoryChangeCount, by deadline: NIODeadline,
+    of version: BackupCommandRunner.BackupWriteCounts, by deadline: NIODeadline,
     _ done: EventLoopPromise<Void>
   ) {
     command?.poll(version, now: loop.now)
@@ -137,9 +137,9 @@ final class NodeBackupScheduler {
   private static let staleCause =
     "this node has not been in sync with a quorum for \(Backups.Limits.unconfirmedSeconds) s"
 
-  private var version: BackupCommandRunner.DirectoryChangeCount {
+  private var version: BackupCommandRunner.BackupWriteCounts {
     let report = workers.report
-    return BackupCommandRunner.DirectoryChangeCount(
+    return BackupCommandRunner.BackupWriteCounts(
       files: report.files, heartbeats: report.heartbeats)
   }
 

@@ -18,7 +18,7 @@ struct RangeDeletion: Sendable {
   private(set) var order: UInt16 = 0
   /// The deleted keys. The tree is never empty, because compaction removes the whole
   /// `RangeDeletion` when it frees the last key.
-  var keys = RecordTree()
+  var keys = KeyValueBTree()
 
   func overlaps(_ bounds: KeyBounds) -> Bool {
     range.withBounds { own in
@@ -62,7 +62,7 @@ struct RangeDeletion: Sendable {
     }
   }
 
-  init(revision: UInt64, range: KeyRange, order: UInt16, keys: RecordTree) {
+  init(revision: UInt64, range: KeyRange, order: UInt16, keys: KeyValueBTree) {
     self.order = order
     self.revision = revision
     self.range = range

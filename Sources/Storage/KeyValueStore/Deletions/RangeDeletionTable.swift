@@ -72,7 +72,7 @@ struct RangeDeletionTable: ReplicatedMetadataTable {
   }
 
   /// Attaches restored keys to the deletion at `index`.
-  mutating func restore(_ keys: RecordTree, of index: Int) throws(BinaryDecodingError) {
+  mutating func restore(_ keys: KeyValueBTree, of index: Int) throws(BinaryDecodingError) {
     guard index < deletions.count, keys.count > 0 else {
       throw .inconsistent("range deletions do not match their keys")
     }

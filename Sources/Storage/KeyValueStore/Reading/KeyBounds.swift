@@ -53,7 +53,7 @@ extension RangeQuery {
 extension TreeCursor {
   /// Creates a cursor at the first record within `bounds`, in the given sort order. If there is no
   /// such record, the cursor may point to a record outside `bounds`.
-  init(_ tree: RecordTree, in bounds: KeyBounds, order: RangeQuery.Order) {
+  init(_ tree: KeyValueBTree, in bounds: KeyBounds, order: RangeQuery.Order) {
     switch order {
     case .ascending: self.init(tree, from: bounds.low)
     case .descending: self.init(tree, before: bounds.high)

@@ -38,7 +38,7 @@ extension StoreView {
   /// A key's newest chain of versions is in `live` or `tombstones`. A range deletion moves the
   /// chain into the deletion's own tree, and a later write starts a new chain. A key can thus be in
   /// several trees, but at most one of them has a version that was live at `revision`.
-  func trees(at revision: UInt64, in bounds: KeyBounds) -> [RecordTree] {
+  func trees(at revision: UInt64, in bounds: KeyBounds) -> [KeyValueBTree] {
     [live, tombstones] + deletions.since(revision).filter { $0.overlaps(bounds) }.map(\.keys)
   }
 

@@ -48,7 +48,7 @@ struct KeyVersionIterator {
   init(_ view: StoreView, of deletion: RangeDeletion) {
     self.view = view
     live = TreeCursor(deletion.keys, from: .start)
-    tombstones = TreeCursor(RecordTree(), from: .start)
+    tombstones = TreeCursor(KeyValueBTree(), from: .start)
   }
 
   /// The next version, or nil at the end.

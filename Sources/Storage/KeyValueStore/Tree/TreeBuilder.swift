@@ -32,7 +32,7 @@ struct TreeBuilder: ~Copyable, @unchecked Sendable {
   }
 
   /// Returns the finished tree and resets the builder.
-  mutating func finish() -> RecordTree {
+  mutating func finish() -> KeyValueBTree {
     var edge = leaf
     // `close` adds a node to its parent and can make the tree taller, so `branches.count` may grow
     // during the loop.
@@ -43,7 +43,7 @@ struct TreeBuilder: ~Copyable, @unchecked Sendable {
       height += 1
     }
     edge.node.rebuildPrefixes(between: edge.low, nil)
-    var tree = RecordTree()
+    var tree = KeyValueBTree()
     tree.root = edge.node
     self = TreeBuilder()
     return tree

@@ -12,7 +12,7 @@ struct TreeCursor: @unchecked Sendable {
   private var high: SeparatorKey?
 
   /// Starts at the first record at or after `position`.
-  init(_ tree: RecordTree, from position: KeyPosition) {
+  init(_ tree: KeyValueBTree, from position: KeyPosition) {
     root = tree.root
     (leaf, index) = (tree.root, 0)
     descend(to: position, leftOf: false)
@@ -22,7 +22,7 @@ struct TreeCursor: @unchecked Sendable {
 
   /// Starts at the last record before `position`, or at the tree's last record if `position` is
   /// nil.
-  init(_ tree: RecordTree, before position: KeyPosition?) {
+  init(_ tree: KeyValueBTree, before position: KeyPosition?) {
     root = tree.root
     (leaf, index) = (tree.root, 0)
     if let position {

@@ -80,7 +80,7 @@ struct Trio {
     for write in done.logWrites {
       guard case .append(let entries) = write.change, let last = entries.last else { continue }
       inputs[place].append(
-        .logDurable(LogCompletion(sequence: write.sequence, position: last.position)))
+        .logDurable(LogWriteCompletion(sequence: write.sequence, position: last.position)))
     }
     for envelope in done.messages {
       inputs[Int(envelope.to.number) - 1].append(.received(envelope))

@@ -44,7 +44,7 @@ while applied < nodes.count {
   for write in effects.logWrites {
     guard case .append(let entries) = write.change, let last = entries.last else { continue }
     waiting.append(
-      (node, .logDurable(LogCompletion(sequence: write.sequence, position: last.position))))
+      (node, .logDurable(LogWriteCompletion(sequence: write.sequence, position: last.position))))
   }
   for envelope in effects.messages + effects.afterBallot {
     waiting.append((Int(envelope.to.number) - 1, .received(envelope)))

@@ -4,7 +4,7 @@ import Testing
 @testable import KeyValueStore
 
 @Suite("The tree against a sorted array")
-struct RecordTreeTests {
+struct KeyValueBTreeTests {
   private struct Key: Comparable {
     let bytes: [UInt8]
     static func < (a: Key, b: Key) -> Bool { a.bytes.lexicographicallyPrecedes(b.bytes) }
@@ -42,7 +42,7 @@ struct RecordTreeTests {
   func agrees(long: Bool) {
     var random = SeededRandom(seed: 1)
     for order in InsertionOrder.allCases {
-      var tree = RecordTree()
+      var tree = KeyValueBTree()
       var oracle = SortedMap<Key, UInt64>()
       let numbers = numbers(order, 6000, &random)
       for (i, number) in numbers.enumerated() {
@@ -65,7 +65,7 @@ struct RecordTreeTests {
     }
   }
 
-  private func check(_ tree: RecordTree, _ oracle: SortedMap<Key, UInt64>) {
+  private func check(_ tree: KeyValueBTree, _ oracle: SortedMap<Key, UInt64>) {
     #expect(tree.checkInvariants())
     #expect(tree.all.map { Array($0.key) } == oracle.keys.map { $0.bytes })
     for (i, key) in oracle.keys.enumerated() where i % 37 == 0 {
@@ -80,7 +80,7 @@ struct RecordTreeTests {
 
   @Test("cursors iterate in both directions from any position")
   func cursors() {
-    var tree = RecordTree()
+    var tree = KeyValueBTree()
     let keys = (0..<400).map { key(UInt64($0 * 2), long: true) }
     for key in keys {
       tree.insert(record(key, 2))
@@ -109,7 +109,7 @@ struct RecordTreeTests {
 
   @Test("a copy keeps every record while the other is emptied, and the reverse")
   func copies() {
-    var tree = RecordTree()
+    var tree = KeyValueBTree()
     let keys = (0..<5000).map { key(UInt64($0), long: true) }
     for key in keys {
       tree.insert(record(key, 2))
@@ -124,7 +124,7 @@ struct RecordTreeTests {
 
   @Test("joining a thin leaf with one that a copy shares leaves the copy as it was")
   func joiningSharedLeaves() {
-    var tree = RecordTree()
+    var tree = KeyValueBTree()
     let keys = (0..<5000).map { key(UInt64($0), long: true) }
     for key in keys {
       tree.insert(record(key, 2))

@@ -7,7 +7,7 @@ public import Histories
 /// that contains its element. These rules determine the order of operations, apart from ties, so
 /// the checker only has to compare that order with real time. No search is needed, and the result
 /// is never undecided.
-public enum SetChecker {
+public enum GrowOnlySetChecker {
   public static let functions = ["add", "read"]
 
   public static func check(_ history: History) throws(PropertyError) -> PropertyResult {

@@ -9,7 +9,7 @@
 ///
 /// Invariants: keys are unique and sorted; every record of a subtree lies between its separators; a
 /// branch has statistics for each child; all leaves have height 0 and the same depth.
-struct RecordTree: @unchecked Sendable {
+struct KeyValueBTree: @unchecked Sendable {
   var root: BTreeNode
 
   init() { root = BTreeNode.make(height: 0, skip: 0) }
@@ -48,7 +48,7 @@ struct RecordTree: @unchecked Sendable {
   }
 }
 
-extension RecordTree {
+extension KeyValueBTree {
   func count(in bounds: KeyBounds) -> Int {
     max(0, (bounds.high.map { rank(of: $0) } ?? count) - rank(of: bounds.low))
   }

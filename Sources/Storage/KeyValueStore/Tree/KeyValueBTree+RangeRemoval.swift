@@ -1,13 +1,13 @@
-extension RecordTree {
+extension KeyValueBTree {
   private enum TreeSide { case left, right }
 
   /// Removes the records in `bounds` and returns them as a separate tree.
   ///
   /// Only the nodes on the paths to the two bounds are split. Subtrees in between are moved
   /// unchanged, so the cost does not depend on the number of records.
-  mutating func removeRange(_ bounds: KeyBounds) -> RecordTree {
+  mutating func removeRange(_ bounds: KeyBounds) -> KeyValueBTree {
     let rest = bounds.high.map { Self.split(&root, at: $0) }
-    var removed = RecordTree()
+    var removed = KeyValueBTree()
     removed.root = Self.split(&root, at: bounds.low)
     removed.rebuildPrefixes([.left, .right])
     append(rest)
@@ -76,10 +76,10 @@ extension RecordTree {
   }
 
   private static func separator(between left: BTreeNode, _ right: BTreeNode) -> SeparatorKey {
-    var (front, back) = (RecordTree(), RecordTree())
+    var (front, back) = (KeyValueBTree(), KeyValueBTree())
     (front.root, back.root) = (left, right)
     guard let last = TreeCursor(front, before: nil).record, let first = back.first
-    else { preconditionFailure("RecordTree: a part with records has neither first nor last") }
+    else { preconditionFailure("KeyValueBTree: a part with records has neither first nor last") }
     return SeparatorKey.between(last.position, first.position)
   }
 
@@ -92,7 +92,7 @@ extension RecordTree {
 
   private mutating func collapse() {
     while !root.isLeaf, root.count == 1 { root = root.children[0] }
-    if root.count == 0 { self = RecordTree() }
+    if root.count == 0 { self = KeyValueBTree() }
   }
 
   private static func rebuildPrefixes(

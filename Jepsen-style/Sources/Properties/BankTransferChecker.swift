@@ -2,7 +2,7 @@ public import Histories
 
 /// Checks Jepsen's bank workload: every `read` returns all account balances, which must sum to the
 /// same total. `transfer` operations are not inspected.
-public enum BankChecker {
+public enum BankTransferChecker {
   public static let functions = ["read", "transfer"]
 
   /// Checks that the balances in every read sum to `total`. If `total` is nil, the sum of the first

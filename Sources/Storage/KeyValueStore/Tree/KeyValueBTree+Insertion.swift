@@ -1,4 +1,4 @@
-extension RecordTree {
+extension KeyValueBTree {
   /// The result of splitting a full node, to be inserted into its parent.
   private struct NodeSplit {
     let separator: SeparatorKey

@@ -1,4 +1,4 @@
-extension RecordTree {
+extension KeyValueBTree {
   /// A node with fewer entries than this is merged with a sibling, provided that together they have
   /// at most `mergeThreshold` entries.
   private static let underflowThreshold = BTreeNode.capacity / 4
@@ -11,7 +11,7 @@ extension RecordTree {
     while !root.isLeaf, root.count == 1 { root = root.children[0] }
     // Reset a tree that has no records but still has branch nodes. This can happen because range
     // removals leave underfull nodes unmerged.
-    if !root.isLeaf, root.recordCount == 0 { self = RecordTree() }
+    if !root.isLeaf, root.recordCount == 0 { self = KeyValueBTree() }
     return removed
   }
 

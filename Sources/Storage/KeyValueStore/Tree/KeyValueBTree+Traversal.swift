@@ -1,6 +1,6 @@
 internal import CPrefetch
 
-extension RecordTree {
+extension KeyValueBTree {
   /// Whether `body` returns true for all records in `bounds` modified at or after `revision`.
   /// Visits them in key order and stops at the first failure.
   ///

@@ -1,7 +1,7 @@
 internal import Glibc
 
 /// The owner, group and mode that a file or directory had.
-package struct SavedPermissions: Equatable {
+package struct SavedFilePermissions: Equatable {
   private let user: UInt32
   private let group: UInt32
   private let mode: UInt32
@@ -15,7 +15,7 @@ package struct SavedPermissions: Equatable {
 
   /// Restores the saved owner, group and mode of `path` if they have changed.
   package func restore(to path: String) throws(CommandFailure) {
-    guard SavedPermissions(of: path) != self else { return }
+    guard SavedFilePermissions(of: path) != self else { return }
     guard chown(path, user, group) == 0, chmod(path, mode) == 0 else {
       throw CommandFailure(
         "cannot restore the owner and mode of \(path): \(String(cString: strerror(errno)))")
