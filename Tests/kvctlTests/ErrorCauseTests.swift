@@ -10,6 +10,12 @@ import Testing
 struct ErrorCauseTests {
   private let endpoint = Endpoint(host: "certificate-TLS.example", port: 1)
 
+  @Test("A printed error shows only the public properties")
+  func printed() {
+    let error = ClientError(.timeout, "x", outcome: .unknown, retryable: true, cause: .tlsProtocol)
+    #expect("\(error)".hasPrefix("ClientError(code: ") && !"\(error)".contains("cause"))
+  }
+
   @Test(
     "A released server's error is classified when it is decoded",
     arguments: [

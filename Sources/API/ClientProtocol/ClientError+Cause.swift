@@ -42,3 +42,14 @@ extension ClientError.Cause {
     }
   }
 }
+
+extension ClientError: CustomReflectable {
+  /// Omits the internal cause, so that a printed error shows only the public properties.
+  public var customMirror: Mirror {
+    let children: [Mirror.Child] = [
+      ("code", code), ("message", message), ("outcome", outcome), ("retryable", retryable),
+      ("leader", leader as Any),
+    ]
+    return Mirror(self, children: children, displayStyle: .struct)
+  }
+}
