@@ -95,8 +95,9 @@ public struct SwarmConfiguration: Hashable, Sendable {
   public var faultEvery: TimeSpan?
   /// The classes of faults this seed uses, with their weights.
   public var weights: FaultWeights
-  /// Whether the simulation forbids another election after fault injection ends. If true, the node
-  /// that leads at that moment must bring all followers up to date.
+  /// Whether to run the stable-leader phase after fault injection ends. That phase heals all nodes,
+  /// waits for them to converge, and then disables elections. The leader must then bring all
+  /// followers up to date after further writes.
   public var keepsLeader: Bool
   /// The number of keys that large requests cover, or 0 for no large requests.
   public var manyKeys: UInt64

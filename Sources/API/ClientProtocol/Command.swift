@@ -266,8 +266,8 @@ public enum StoreRejection: Error, Hashable, Sendable {
   case numberTooLarge
   /// The idempotency key was already used for a different write.
   case keyReused
-  /// The write with this idempotency key was already declared not applied (by
-  /// `Command.Operation.settle`), so it must not be applied now.
+  /// A client canceled the write with this idempotency key (`Command.Operation.settle`) and was
+  /// promised that it would never be applied.
   case settled
   /// The idempotency key table is full. The oldest key expires in `wait` milliseconds.
   case tooManyOperations(wait: UInt64)

@@ -10,10 +10,13 @@ import RaftTypes
 /// never open past the deadline of the last lease renewal. Everything is removed when the
 /// connection ends.
 ///
+/// Each claim carries a term: the Raft term for the VIP, or the assignment's ID for a service
+/// address.
+///
 /// Invariants:
 /// - A fence is open only while `holding` is set.
 /// - An address exists on the host only between the `addOrRenew` and `remove` calls of one claim.
-/// - A claim with a lower Raft term than an earlier claim is rejected.
+/// - A claim with a lower term than an earlier claim is rejected.
 /// - Either all addresses are held, or none.
 final class GuardPolicy<Kernel: HostNetwork> {
   /// The kernel did not confirm that an address was released. The process must exit and rely on the
@@ -72,14 +75,14 @@ final class GuardPolicy<Kernel: HostNetwork> {
 
   let kernel: Kernel
   var client: ConnectedNode?
-  /// The highest Raft term in which kvnode has claimed the addresses, and the cluster that the term
+  /// The highest term in which kvnode has claimed the addresses, and the cluster that the term
   /// belongs to.
   private(set) var newest: (cluster: ClusterID, term: Term)?
 
   private let claimedTerms: LatestClaimTermByAddress
 
-  /// - Parameter claimedTerms: the latest Raft term in which each address was claimed. The caller
-  ///   keeps it, so that it survives when kvnode reconnects and gets a new policy.
+  /// - Parameter claimedTerms: the latest term in which each address was claimed. The caller keeps
+  ///   it, so that it survives when kvnode reconnects and gets a new policy.
   init(kernel: Kernel, claimedTerms: LatestClaimTermByAddress = LatestClaimTermByAddress()) {
     self.kernel = kernel
     self.claimedTerms = claimedTerms

@@ -1,8 +1,9 @@
 import NetworkTypes
 import RaftTypes
 
-/// The latest Raft term in which kvnode claimed each floating IP. The table outlives kvnode's
-/// connections, so that kvnode cannot reconnect and claim an address with an older term.
+/// The latest term in which kvnode claimed each floating IP. For the VIP this is a Raft term, and
+/// for a service address it is the assignment's ID. The table outlives kvnode's connections, so
+/// that kvnode cannot reconnect and claim an address with an older term.
 final class LatestClaimTermByAddress {
   private var newest: [IPAddress: (cluster: ClusterID, term: Term)] = [:]
 

@@ -10,13 +10,13 @@ package enum GuardReply: Hashable, Sendable {
   case unusable(String)
   /// The claim for the given term succeeded, and this host now holds the addresses.
   case claimed(Term)
-  /// vipguard rejected kvnode's request to acquire the addresses in the given Raft term.
+  /// vipguard rejected kvnode's request to acquire the addresses in the given term.
   case refused(Term, AddressClaimRejection)
-  /// The addresses acquired in the given Raft term, or in any earlier term, have been released.
+  /// The addresses acquired in the given term, or in any earlier term, have been released.
   case released(Term)
   /// The addresses were lost without a release request.
   case lost(Term, AddressLossReason)
-  /// The addresses acquired in the given Raft term were announced by ARP or NDP at the given time.
+  /// The addresses acquired in the given term were announced by ARP or NDP at the given time.
   case announced(Term, at: Instant)
   /// Whether the interfaces of all addresses have carrier. vipguard sends this whenever the value
   /// changes, and also right after `ready` if there is no carrier.

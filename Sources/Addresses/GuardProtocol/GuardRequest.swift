@@ -15,15 +15,16 @@ package enum GuardRequest: Hashable, Sendable {
   case serve(GuardHello)
   /// Probe for address conflicts now, so that the next claim need not wait for a probe.
   case probe
-  /// Bring the addresses up on this host for the given Raft term, with a lease that ends at
-  /// `until`. The reply is `claimed` or `refused`.
+  /// Bring the addresses up on this host, with a lease that ends at `until`. The term is the Raft
+  /// term for the VIP, or the assignment's ID for a service address. The reply is `claimed` or
+  /// `refused`.
   case claim(Term, until: Instant)
-  /// Extend the address lease of the given Raft term. kvnode sends this after a quorum
-  /// acknowledgement. There is no reply.
+  /// Extend the address lease of the given term. kvnode sends this after a quorum acknowledgement.
+  /// There is no reply.
   case renew(Term, until: Instant)
   /// Release immediately. The reply is `released`, even if nothing was held.
   case release(Term)
-  /// Repeat the ARP or NDP announcement of the addresses acquired in the given Raft term. The only
+  /// Repeat the ARP or NDP announcement of the addresses acquired in the given term. The only
   /// possible reply is `announced`.
   case announce(Term)
   /// Store a message that tells the node's peers that its addresses were released, replacing any

@@ -36,8 +36,8 @@ enum Limits {
   /// The number of recent netlink call latencies kept, enough to compute a 99.9th percentile.
   static let latencySamples = 1000
   /// The maximum time deducted from a lease to allow for netlink call latency, which is normally
-  /// about 0.1 ms. Without this cap, one stalled call would inflate the deduction for the next
-  /// 1,000 calls. With an 80 ms election timeout, the deduction could then exceed the whole lease.
+  /// about 0.1 ms. Without this cap, a stall could inflate the deduction for up to 1,000 calls.
+  /// With an 80 ms election timeout, the deduction could then exceed the whole lease.
   /// `AddressFence.open(until:)` separately detects calls that are slower than the cap.
   static let maxCallAllowance = TimeSpan.milliseconds(20)
   /// The number of netlink calls that `AddressFence.install` makes to get an initial latency

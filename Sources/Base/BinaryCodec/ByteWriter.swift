@@ -29,9 +29,8 @@ public struct ByteWriter: Sendable {
   /// Appends the bytes with a 32-bit length prefix.
   public mutating func write(sized: [UInt8]) { write(sized: sized[...]) }
 
-  // Appends the bytes with a 32-bit length prefix. This method is deliberately not generic over
-  // collections, so that it copies the bytes in bulk even when it is called from another module.
-  /// Appends the bytes with a 32-bit length prefix.
+  /// Appends the bytes with a 32-bit length prefix. This method is deliberately not generic over
+  /// collections, so that it copies the bytes in bulk even when it is called from another module.
   public mutating func write(sized: Bytes) {
     write(length: sized.count)
     bytes.append(contentsOf: sized)

@@ -419,9 +419,9 @@ package struct Replica: Sendable {
 
   // MARK: Work at the end of each event-loop iteration
 
-  /// Transfers leadership to a healthy follower, if there is one, when this leader is unfit to
-  /// lead. If the leader is fit but has given up the virtual IP for the rest of its term, starts a
-  /// new term so that the address can be acquired again.
+  /// If this leader is unfit to lead, transfers leadership to a fit follower, if there is one. If
+  /// the leader is fit but has given up the virtual IP for the rest of its term, starts a new term
+  /// so that the address can be acquired again.
   private mutating func reconcileFitness() {
     fitness.hardStatePendingSince =
       hardStates.isWaiting ? fitness.hardStatePendingSince ?? state.now : nil

@@ -48,7 +48,8 @@ package struct ReplicaState: Sendable {
 
   var isStopping: Bool { stopDeadline != nil }
 
-  /// Whether this node has been removed from the cluster and knows no leader.
+  /// Whether this node knows no leader and is not a member, according to either its own membership
+  /// or a member that rejects its connections.
   package var isRemoved: Bool {
     guard core.leader == nil, let members = core.membership?.members else { return false }
     return members[settings.id] == nil || rejectingPeers.contains { members[$0] != nil }

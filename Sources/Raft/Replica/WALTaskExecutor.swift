@@ -7,8 +7,8 @@ package enum WALTask: Sendable {
   case job(StorageJob)
   /// Registers a finished snapshot file with the log, then delivers the given input to the replica.
   case adopt(SnapshotFile, then: ReplicaInput)
-  /// Reports the result of creating or removing a spare log segment (see
-  /// `WALTaskExecutor.nextSpareJob`).
+  /// Reports the result of a job that creates a spare log segment, recycles an obsolete segment, or
+  /// removes one (see `WALTaskExecutor.nextSpareJob`).
   case spareJobFinished(SpareSegmentJob, isDone: Bool)
   /// Frees nonessential log space after a snapshot ran out of disk space.
   case freeSpace

@@ -8,8 +8,8 @@ internal import RaftTypes
 /// An outgoing connection to one peer for one kind of traffic (`PeerChannelKind`), with automatic
 /// reconnection.
 ///
-/// It is owned by the `PeerConnectionManager` and confined to the hub's event loop. The peer sends
-/// nothing on this connection except the handshake response.
+/// It is owned by the `PeerConnectionManager` and confined to the manager's event loop. The peer
+/// sends nothing on this connection except the handshake response.
 final class OutgoingPeerLink {
   private enum State {
     /// Waiting for the next connection attempt.

@@ -1,9 +1,9 @@
 package import PeerProtocol
 package import RaftTypes
 
-/// Receives a `PeerConnectionManager`'s events on the hub's event loop. Connects and disconnects
-/// are reported only for the connections that carry regular messages, not for others such as
-/// snapshot connections.
+/// Receives a `PeerConnectionManager`'s events on the manager's event loop. Connects and
+/// disconnects are reported only for the connections that carry regular messages, not for others
+/// such as snapshot connections.
 package protocol PeerConnectionDelegate: AnyObject {
   /// Frames are delivered in the order in which `peer` sent them.
   func peerHub(_ hub: PeerConnectionManager, received frame: PeerFrame, from peer: NodeID)

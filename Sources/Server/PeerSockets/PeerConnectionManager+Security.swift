@@ -30,8 +30,8 @@ extension PeerConnectionManager {
   /// Whether the peer has been removed from the cluster.
   ///
   /// A peer that is missing from this node's membership was either removed or added later. Its
-  /// certificate records the log index at which it joined. If this node's membership is newer than
-  /// that index, the peer was removed.
+  /// certificate records a log index at which it was already admitted. If this node's membership is
+  /// newer than that index, the peer was removed.
   func hasRemoved(_ peer: VerifiedPeer?) -> Bool {
     guard let peer, view.identity.cluster != nil else { return false }
     return view.members[peer.node] == nil && peer.since < view.configuration

@@ -19,7 +19,8 @@ package protocol PeerSecurity: AnyObject {
 /// A member identified by its TLS certificate.
 package struct VerifiedPeer: Sendable {
   package let node: NodeID
-  /// The log index of the cluster membership at the time that this member joined.
+  /// A log index at which this member was already admitted to the cluster. It comes from the
+  /// member's certificate, and may increase when that certificate is renewed.
   package let since: LogIndex
   /// Checks the member's signature of `bytes`.
   package let verify: @Sendable (_ bytes: [UInt8], _ signature: [UInt8]) -> Bool

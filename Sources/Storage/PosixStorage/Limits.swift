@@ -1,9 +1,9 @@
 /// Size and retry limits for file I/O.
 enum Limits {
   /// The number of zero bytes written between syncs when preallocating a log segment. A sync of the
-  /// write-ahead log may have to wait for one such chunk, and waiting for 4 MiB takes 9 ms. Nodes
-  /// that share a disk preallocate at the same time, so the wait can be one chunk per node. Much
-  /// smaller chunks make preallocation too slow on disks with slow syncs.
+  /// write-ahead log may have to wait for one such chunk, or for one per node if nodes share a
+  /// disk, because they preallocate at the same time. Larger chunks lengthen that wait: 4 MiB would
+  /// take 9 ms. Much smaller chunks make preallocation too slow on disks with slow syncs.
   static let zeroFillChunkSize = 1 << 20
   /// A large file is truncated in steps of this many bytes before it is removed. On a file system
   /// mounted with `discard`, freeing 400 MiB at once delays a concurrent 4 KiB sync by up to 36 ms.

@@ -3,7 +3,7 @@ public import RaftTypes
 /// The state that `WriteAheadLog.open` recovered from a data directory.
 public struct Recovery: Equatable, Sendable {
   public let identity: DiskIdentity
-  /// The Raft hard state (term and vote).
+  /// The Raft hard state (term and vote) saved under the disk's current incarnation ID.
   public let ballot: HardState
   /// The initial state for the state machine.
   public let state: RecoveredState

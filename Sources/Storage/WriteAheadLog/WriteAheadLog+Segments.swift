@@ -105,9 +105,9 @@ extension WriteAheadLog {
   }
 
   /// Discards the log at startup and starts an empty one after `position`. If the disk is full, it
-  /// reuses the space of the oldest segment, provided that the segment has no entries after
-  /// `position`. A segment with later entries is kept, because a crash could then leave a gap
-  /// between the snapshot and the log.
+  /// reuses the space of the oldest segment, unless that is the only segment or has entries after
+  /// `position`. If such entries were removed first, a crash could leave a gap between the snapshot
+  /// and the log.
   func restartReclaimingSpace(after position: LogPosition) throws(LogError) {
     do throws(LogError) {
       return try restart(after: position)

@@ -47,8 +47,9 @@ package struct AddressFaultScenario {
     var (gaps, broken, unaffected) = ([UInt64](), 0, 0)
     for number in 0..<rounds {
       try await lab.spread(addresses)
-      // Wait a random time, so that the fault's timing varies relative to the periodic health
-      // checks and renewals of subleases (a node's time-limited permission to hold an address).
+      // Wait a random time, so that the fault does not always start at the same point in the health
+      // check and sublease renewal cycles. A sublease is a node's time-limited permission to hold
+      // an address.
       try await Task.sleep(for: .milliseconds(random.below(Self.checkInterval)))
       var connections: [String: TestBackendConnection] = [:]
       for address in addresses {

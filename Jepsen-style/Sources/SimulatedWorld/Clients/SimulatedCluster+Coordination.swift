@@ -228,8 +228,7 @@ extension SimulatedCluster {
     }
   }
 
-  /// Checks each lease that the newly committed entries have ended, to verify that it lasted for
-  /// its full TTL.
+  /// Checks that each lease expired by the newly committed entries lasted for its full TTL.
   func checkExpired() throws(SimulationViolation) {
     for lease in oracle.responseChecker.takeExpired() {
       statistics.leasesEnded += 1

@@ -6,9 +6,9 @@ internal import RaftCore
 internal import RaftTypes
 internal import Replica
 
-// Checks that stale reads from one node never go back in time. Once a node could serve some state,
-// it must never serve an older one, even after a restart or after its state machine or disk is
-// replaced.
+// Checks that stale reads do not go back in time when a node restarts, or when its state machine or
+// disk is replaced. Afterwards, the node must never serve older state than it could have served
+// before.
 extension SimulatedCluster {
   /// Schedules stale reads shortly after a node starts, timed so that some arrive before it has
   /// found a leader and some after.
@@ -34,9 +34,9 @@ extension SimulatedCluster {
     }
   }
 
-  /// Checks that a node never serves state older than it served before. Once log replay has
-  /// finished, the node's applied index must not be older either, because the readiness check and
-  /// etcd's Status RPC rely on that index.
+  /// Checks that a node never serves state older than it served before its last restart. Once log
+  /// replay has finished, the node's applied index must not go backwards either, because the
+  /// readiness check and etcd's Status RPC rely on that index.
   func checkNoRewind(_ node: SimulatedNode, _ process: NodeProcess, _ effects: ReplicaEffects)
     throws(SimulationViolation)
   {

@@ -32,8 +32,8 @@ extension SimulatedCluster {
     let contents = RecoverableDiskContents(node.disk)
     let others = reliableDisks(besides: node)
     var locations = corruptibleLogSectors(node, contents, others)
-    // Corrupt snapshots, and metadata files that store two copies, only at startup. On a running
-    // node, a later torn write could destroy the remaining copy too.
+    // Inject corruption into snapshots and mirrored metadata files only while the node starts. On a
+    // running node, a later torn write could also destroy the file's intact copy.
     if isStarting {
       locations +=
         corruptibleMirroredSectors(node) + corruptibleSnapshotSectors(node, contents, others)

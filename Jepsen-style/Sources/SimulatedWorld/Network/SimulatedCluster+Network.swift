@@ -73,7 +73,7 @@ extension SimulatedCluster {
     }
     guard !rejects(to, from) else { return redial(from, to) }
     // Simulate the connection handshake, which reports the peer's disk ID (incarnation) and the
-    // highest feature level that it supports.
+    // highest feature level that both nodes support.
     enqueue(.peerDisk(nodes[to].id, nodes[to].incarnation), to: nodes[from])
     let level = min(nodes[from].supportedLevel, nodes[to].supportedLevel)
     enqueue(.peerLevel(nodes[to].id, level), to: nodes[from])

@@ -26,9 +26,10 @@ extension SimulatedCluster {
     guard
       let old = nodes.first(where: { $0.supportedLevel < .newest && $0.nextSupportedLevel == nil })
     else {
-      // Ask to raise the cluster's feature level at every step of the upgrade, because the leader
-      // rejects the request while any node is down or runs the old binary. Do not ask a leader that
-      // runs the old binary, which does not know this request.
+      // All nodes have been given the new binary, so ask to raise the cluster's feature level. The
+      // request is repeated until it succeeds, because the leader rejects it while any node is down
+      // or still runs the old binary. Do not ask a leader that runs the old binary, which does not
+      // know this request.
       if let leader, leader.supportedLevel == .newest {
         _ = sendOperatorRequest(leader, .raiseLevel(to: nil))
       }

@@ -21,8 +21,8 @@ final class PreferredEndpointCache: Sendable {
     }
   }
 
-  /// Caches `endpoint`. The lifetime of an unexpired entry is not extended, because a busy client
-  /// would then never return to its first configured endpoint.
+  /// Caches `endpoint`, but does not extend an unexpired entry for it. If entries were extended, a
+  /// busy client would never return to its first configured endpoint.
   func recordSuccess(_ endpoint: Endpoint, at now: ContinuousClock.Instant) {
     entry.withLock { entry in
       if let held = entry, held.endpoint == endpoint, now < held.until { return }

@@ -6,9 +6,10 @@ package import NetworkTypes
 /// precision.
 ///
 /// The fence is open while the lease is valid, and closed otherwise. On Ethernet interfaces, a
-/// closed fence drops IP packets, ARP requests and neighbor solicitations that arrive for the
-/// address or are sent from it. Other traffic, such as that of a local client, is not blocked. Not
-/// thread-safe.
+/// closed fence drops incoming IP packets, ARP requests and neighbor solicitations for the address.
+/// If `guardsEgress` is true, it also drops outgoing IP packets, ARP frames and neighbor
+/// advertisements from the address. Other traffic, such as that of a local client, is not blocked.
+/// Not thread-safe.
 package final class AddressFence {
   package let address: IPAddress
   package let interface: NetworkInterface

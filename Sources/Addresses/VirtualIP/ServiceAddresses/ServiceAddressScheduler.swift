@@ -233,8 +233,9 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     }
   }
 
-  /// Returns the node that holds each address, omitting unreachable holders. If a proposal for an
-  /// address is pending, the proposed holder is used instead.
+  /// Returns the node that holds each address, omitting holders that have stopped reporting,
+  /// restarted or released the address. If a pending proposal assigns the address to a node, that
+  /// node is used instead.
   private func holders(
     _ entries: [ServiceAddressEntry], at now: Instant
   ) -> SortedMap<IPAddress, NodeID> {

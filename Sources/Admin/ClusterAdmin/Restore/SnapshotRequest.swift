@@ -10,8 +10,8 @@ package enum SnapshotRequest: Equatable {
   /// The newest snapshot, which must cover at least log index `from`. Used when the snapshot's
   /// exact log position is unknown.
   case newest(from: LogIndex)
-  /// The nodes cannot write a snapshot to disk, so it is streamed from the memory of a node that
-  /// has applied this entry.
+  /// Used when the nodes fail to write a snapshot to disk. The snapshot is streamed from the memory
+  /// of a node that has applied the log up to the index `from`.
   case fromMemory(from: LogIndex, reason: String)
 
   /// Requests a snapshot from the leader and waits until it is on the leader's disk.

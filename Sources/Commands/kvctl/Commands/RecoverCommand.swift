@@ -110,8 +110,8 @@ struct RecoverCommand: ParsableCommand {
         subject.warnIfSuperseded()
         try checkRecoveryIsNeeded(plan)
         if !yes { try Terminal.confirm(epoch: plan.nextCluster.epoch) }
-        // Check that the members are stopped only after the confirmation prompt, because a member
-        // may start while the prompt is waiting.
+        // Check that the members are stopped. This must come after the confirmation prompt, because
+        // a member may start while the prompt is waiting.
         try await plan.requireStoppedMembers(
           ignoresRunning: ignoreRunning, monitor: TerminalProgressMonitor(), dialer: Dialer())
         try executor.run()

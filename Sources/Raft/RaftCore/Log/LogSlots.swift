@@ -22,11 +22,11 @@ struct LogSlots: Sendable {
 
   private var slots = ChunkedQueue<SlotWithCumulativeSize>()
   /// `droppedWeight` is the total size of all entries removed from the front of the log.
-  /// `appendedWeight` is the total size of all entries ever appended.
+  /// `appendedWeight` is that size plus the size of the entries still in the log.
   private var droppedWeight = 0
   private var appendedWeight = 0
-  /// `evictedCount` is the number of entries whose bodies were evicted from memory. `evictedWeight`
-  /// is the total size of all bodies that were evicted or removed from the front of the log.
+  /// `evictedCount` is the number of slots at the front of the log whose bodies were evicted from
+  /// memory. `evictedWeight` is the total size of those entries plus `droppedWeight`.
   private(set) var evictedCount = 0
   private var evictedWeight = 0
 

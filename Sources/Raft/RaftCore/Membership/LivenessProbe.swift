@@ -36,9 +36,9 @@ extension RaftNode {
   /// checked first.
   func needsProbe(_ next: Membership) -> Bool {
     if next.voters != membership?.voters { return true }
-    // Changing voters' addresses needs a probe only if the other voters form a quorum. Voters with
-    // a new address never count as live, so the probe could otherwise never pass. In that case the
-    // operator is assumed to expect the outage.
+    // When voters change their addresses, probe only if the remaining voters are enough for a
+    // quorum. If they are too few, the probe could never pass, because a voter with a new address
+    // does not count as live. The operator is then assumed to expect the outage.
     let moved = movedVoters(in: next)
     return !moved.isEmpty && next.voters.count - moved.count >= Quorum.size(of: next.voters.count)
   }

@@ -42,8 +42,9 @@ extension RaftNode {
     }
   }
 
-  /// Asks the sender of a request for copies of this node's corrupt entries. This is needed if the
-  /// membership entries themselves are corrupt, because the node then knows no other peers to ask.
+  /// Requests copies of this node's corrupt entries from the peer that sent `envelope`. This is
+  /// needed if the membership entries themselves are corrupt, because the node then knows no other
+  /// peers to ask.
   private mutating func requestRepairFromSender(_ envelope: Envelope) {
     guard membership == nil, !log.faulty.isEmpty else { return }
     switch envelope.message {

@@ -78,8 +78,9 @@ public struct RaftNode: Hashable, Sendable {
   /// The record with which this node claims the virtual IP when it becomes leader. It goes into the
   /// first entry of the term (§8). Raft does not interpret it.
   public var claim: Bytes = []
-  /// Whether this node is healthy enough to lead: its disk is responsive and clients can reach it.
-  /// An unhealthy node leads only if no other node is healthy.
+  /// Whether this node is fit to lead. The caller clears this if, for example, the disk is full or
+  /// stalled, or the node is drained or is a witness. An unfit node leads only if no other node is
+  /// fit.
   public var isFit = true
   /// Backpressure from the state machine: while set, committed entries are not delivered.
   package var holdsBackEntries = false

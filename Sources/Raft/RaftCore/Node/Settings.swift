@@ -10,9 +10,10 @@ public struct Settings: Hashable, Sendable {
   /// The maximum election timeout. Timeouts are drawn from `electionLeast ..< electionMost` (§5.2).
   public let electionMost: TimeSpan
   public let limits: Limits
-  /// Whether lease-based reads are enabled (§6.4.1). Followers then promise not to vote for an
-  /// election timeout after each heartbeat, and the leader serves reads locally during that time.
-  /// This disables early elections on connection loss.
+  /// Whether lease-based reads are enabled (Raft dissertation, §6.4.1). After each heartbeat,
+  /// followers then withhold their votes until an election timeout has passed, so the leader can
+  /// serve reads locally during that time. Followers also wait out that timeout when the leader's
+  /// connection closes, instead of starting an election at once.
   public private(set) var leaseReads = false
 
   /// An invalid combination of timeouts.

@@ -96,9 +96,9 @@ extension RaftNode {
   }
 
   /// Acknowledges the part of the log that is durable and matches the leader's. If a write is in
-  /// flight, the acknowledgement is sent when that write completes (pitfall 4). If no write is in
-  /// flight and `index` is still not durable, an entry is corrupt. The acknowledgement then ends
-  /// just before that entry, which tells the leader where it is.
+  /// flight, the acknowledgement waits for that write (pitfall 4). With no write in flight, only a
+  /// corrupt entry can keep `index` from being durable. The acknowledgement then ends just before
+  /// the corrupt entry, so that the leader learns which entry to send again.
   private mutating func acknowledge(upTo index: LogIndex, to leader: NodeID) {
     role.follower?.ackPending = true
     if log.durable >= index || !log.isWriting { sendAcknowledgement(to: leader) }

@@ -10,7 +10,7 @@ enum LeadershipTransferState: Hashable, Sendable {
   case catchingUp(to: NodeID, deadline: Instant, parked: [Proposal])
   /// The leader has given up its lease and the virtual IP for the rest of the term. The entry that
   /// records this must commit before the target may take over. If `deadline` passes first, this
-  /// node starts an election, as in `handedOver`.
+  /// node starts an election or steps down, as in `handedOver`.
   case releasingAddress(to: NodeID, deadline: Instant, parked: [Proposal])
   /// TimeoutNow was sent. If the target has not taken over by `deadline`, this node starts an
   /// election, which invalidates a delayed TimeoutNow.

@@ -47,8 +47,8 @@ extension RaftNode {
     return leadership.progress[best]?.isFit == true
   }
 
-  /// Picks a successor among the recently active voters. It prefers voters that report being
-  /// healthy enough to lead (`isFit`), then the longest log, then the lowest ID.
+  /// Picks a successor among the recently active voters. It prefers voters that report being fit to
+  /// lead (`isFit`), then the longest log, then the lowest ID.
   func bestSuccessor(_ leadership: CopyOnWriteBox<LeaderState>) -> NodeID? {
     var best: (id: NodeID, isFit: Bool, match: LogIndex)?
     for (peer, progress) in leadership.progress where membership?.isVoter(peer) == true {

@@ -384,8 +384,9 @@ struct ClientRequestCoordinator: Sendable {
     }
   }
 
-  /// Handles requests that were forwarded to a former leader. Idempotent requests are resent to the
-  /// new leader. All others fail with an unknown outcome.
+  /// Handles requests that were forwarded to a former leader. Lease renewals that are safe to
+  /// repeat, and requests without side effects, are resent to the new leader. All others fail with
+  /// an unknown outcome.
   private mutating func resolveForwarded(newLeader leader: NodeID, _ node: inout ReplicaState) {
     for (requestID, call) in calls.all {
       guard case .forwarded(let peer) = call.stage, peer != leader else { continue }

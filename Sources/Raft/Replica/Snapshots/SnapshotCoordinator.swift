@@ -136,7 +136,7 @@ struct SnapshotCoordinator: Sendable {
     let isDue =
       scheduler.bytes >= node.settings.limits.minShutdownSnapshotBytes || scheduler.writing != nil
     // Skip the snapshot if the disk is full. Some applied entries may not have reached the on-disk
-    // log, and a snapshot must never be ahead of that log.
+    // log, and the shutdown snapshot must not be ahead of that log.
     return node.isStopping && isDue && !node.diskIsFull ? node.snapshotOfApplied : nil
   }
 
@@ -232,8 +232,8 @@ extension ReplicaState {
     return (snapshot, store.view())
   }
 
-  /// A snapshot at the applied index. Nil if the state is invalid or that entry is no longer in
-  /// memory.
+  /// A snapshot at the applied index. Nil if the key-value state is known to be wrong, or if the
+  /// last applied entry is no longer in memory.
   fileprivate var snapshotOfApplied: (SnapshotDescriptor, StoreView)? {
     guard core.stateIsSound, case .entry(let entry)? = core.log.slot(at: store.appliedIndex) else {
       return nil

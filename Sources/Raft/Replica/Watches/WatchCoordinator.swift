@@ -31,8 +31,8 @@ struct WatchCoordinator: Sendable {
     deferred.isEmpty ? table.nextDeadline : min(table.nextDeadline, now + .microseconds(100))
   }
 
-  /// Resets the work budget, then serves in order the watches that exceeded the previous event-loop
-  /// iteration's budget.
+  /// Resets the work budget, then serves the watches that were deferred when an earlier event-loop
+  /// iteration ran out of budget, oldest first.
   mutating func beginStep(_ node: inout ReplicaState) {
     budget = node.settings.limits.workPerStep
     while budget > 0, let tag = deferred.first {
