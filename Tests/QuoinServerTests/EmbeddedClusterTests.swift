@@ -46,6 +46,18 @@ final class EmbeddedClusterTests {
       .filter { $0.hasPrefix(directory) }
   }
 
+  @Test("a long lock wait over plain HTTP fails at once if the port requires TLS")
+  func plaintextLockWait() async throws {
+    let cluster = try await start(password: "secret")
+    let plaintext = try client(cluster.endpoints)
+    let error = await #expect(throws: ClientError.self) {
+      _ = try await plaintext.lock("job", LockRequest(wait: .seconds(10)))
+    }
+    #expect(error?.code == .badRequest)
+    #expect(error?.message.contains("use https://") == true)
+    try await cluster.stop()
+  }
+
   @Test("a cluster restarts with its data and its ports", arguments: [nil, "s3cret"])
   func restart(password: String?) async throws {
     let first = try await start(password: password)

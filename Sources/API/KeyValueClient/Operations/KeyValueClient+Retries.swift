@@ -207,7 +207,12 @@ extension KeyValueClient {
     let node: UInt64?
     do throws(HTTPTransportError) {
       let probeTimeout = TimeAmount(configuration.replyTimeout)
-      node = try await connection.exchange(.livenessProbe, timeout: probeTimeout).node
+      let probe = try await connection.exchange(.livenessProbe, timeout: probeTimeout)
+      // The server closes the connection after a TLS rejection, so the request itself would fail
+      // without a reason and be retried for its whole wait.
+      let cause = probe.status < 300 ? nil : ErrorReplyParser.read(probe.body)?.cause
+      if cause == .tlsRequired || cause == .tlsRejected { return probe }
+      node = probe.node
     } catch {
       if case .tlsRejected = error { throw error }
       // The request itself has not been sent, so another node can safely be tried.
