@@ -165,14 +165,17 @@ extension EndToEnd {
       }
     }
 
-    @Test("a lock waiter whose node freezes acquires the lock through another node")
-    func frozenNode() async throws {
+    // The shorter lease expires before the client notices the freeze, and the longer one does not.
+    @Test(
+      "a lock waiter whose node freezes acquires the lock through another node", arguments: [2, 30])
+    func frozenNode(leaseSeconds: Int) async throws {
       try await Cluster.use { cluster in
         let first = try await cluster.client.lock("l", LockRequest(timeToLive: .seconds(5)))
         let leader = try await cluster.leader()
         let frozen = try #require(cluster.ids.first { $0 != leader })
         let client = cluster.client(at: cluster.endpoint(frozen), cluster.endpoint(leader))
-        async let waiting = client.lock("l", LockRequest(wait: .seconds(60)))
+        let request = LockRequest(timeToLive: .seconds(leaseSeconds), wait: .seconds(60))
+        async let waiting = client.lock("l", request)
         _ = try await eventually("somebody waits") {
           try await cluster.client.page(RangeQuery(range: .prefix("l/"))).count == 2 ? true : nil
         }

@@ -315,8 +315,8 @@ extension RequestRetryPolicy {
     switch error.outcome {
     case .applied: false
     // `locked` is not retried, because the request has already waited as long as the caller
-    // allowed.
-    case .notApplied: error.retryable && error.code != .locked
+    // allowed. A lock request whose lease has expired can succeed only with a new idempotency key.
+    case .notApplied: error.retryable && error.code != .locked && error.code != .leaseNotFound
     // After an unknown outcome, a read is resent, but a write is resent only if the caller allowed
     // that. Nothing is resent after a `tooLarge` error, because the same error would occur again.
     case .unknown:
