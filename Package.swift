@@ -110,6 +110,11 @@ let deterministicTargets: [Target] = [
   library("Sources/API/ClientServices", base + ["ClientProtocol", "NetworkTypes"]),
   library("Sources/Addresses/VirtualIP", base + ["NetworkTypes", "ClientProtocol"]),
   library("Sources/Addresses/GuardProtocol", base + ["NetworkTypes"]),
+  library("Sources/Addresses/GuardCore", base + ["NetworkTypes", "GuardProtocol"]),
+  library("Sources/Addresses/UnitSupervision", base + ["GuardProtocol"]),
+  library(
+    "Sources/Addresses/AddressHosting",
+    base + ["NetworkTypes", "ClientProtocol", "GuardProtocol", "VirtualIP"]),
 ]
 
 let ioTargets: [Target] = [

@@ -92,12 +92,12 @@ struct WireFormatTests {
     let address = IPAddress.unspecified(.v6)
     let flow = Flow(local: address, localPort: 1, remote: address, remotePort: 2)
     let flows = [Flow](repeating: flow, count: Limits.flows)
-    #expect(GuardRequest.tickle(flows).bytes.count <= Limits.requestBytes)
+    #expect(GuardRequest.tickle(flows).bytes.count <= Limits.packetBytes)
     var generator = RandomMessageGenerator(seed: 4)
     let status = GuardedAddressStatus(
       tier: .lifetimeOnly(String(repeating: "x", count: 10_000)), hardware: try generator.hardware()
     )
     let statuses = [GuardedAddressStatus](repeating: status, count: Limits.addresses)
-    #expect(GuardReply.ready(statuses).bytes.count <= Limits.replyBytes)
+    #expect(GuardReply.ready(statuses).bytes.count <= Limits.packetBytes)
   }
 }

@@ -37,7 +37,7 @@ final class FakeGuard {
 
   func receive() throws -> GuardRequest {
     try wait(for: client)
-    var buffer = [UInt8](repeating: 0, count: Limits.requestBytes)
+    var buffer = [UInt8](repeating: 0, count: Limits.packetBytes)
     let count = recv(client, &buffer, buffer.count, 0)
     guard count > 0 else { throw NoMessageError() }
     return try GuardRequest(packet: buffer[..<count])

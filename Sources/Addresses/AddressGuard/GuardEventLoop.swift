@@ -23,7 +23,7 @@ final class GuardEventLoop {
   private let nftSocket = NFTablesSocket()
   private let epoll: EpollSet
   private var clients: [KVNodeConnection] = []
-  private var buffer = [UInt8](repeating: 0, count: GuardProtocol.Limits.requestBytes)
+  private var buffer = [UInt8](repeating: 0, count: GuardProtocol.Limits.packetBytes)
   private let watchdogPeriod: TimeSpan
   private var watchdog: Instant
   /// When each rate-limited line was last logged.

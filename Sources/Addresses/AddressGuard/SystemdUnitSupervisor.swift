@@ -41,7 +41,7 @@ package final class SystemdUnitSupervisor {
   package func run() throws {
     signal(SIGPIPE, SIG_IGN)
     _ = fcntl(STDIN_FILENO, F_SETFL, O_NONBLOCK)
-    var buffer = [UInt8](repeating: 0, count: GuardProtocol.Limits.requestBytes)
+    var buffer = [UInt8](repeating: 0, count: GuardProtocol.Limits.packetBytes)
     while true {
       _ = process_notify("WATCHDOG=1")
       var readable = pollfd(fd: STDIN_FILENO, events: Int16(POLLIN), revents: 0)

@@ -8,10 +8,11 @@ package struct GuardHello: Hashable, Sendable {
   package struct InterfaceAddress: Hashable, Sendable {
     /// The address is always added as a /32 or /128, regardless of the interface's subnets.
     package let address: IPAddress
-    /// The interface's name, as `ip link` shows it.
-    package let interface: String
+    /// The interface's name, as `ip link` shows it. If nil, vipguard uses whichever interface is in
+    /// the address's subnet at the time; that needs protocol version 2.
+    package let interface: String?
 
-    package init(address: IPAddress, interface: String) {
+    package init(address: IPAddress, interface: String?) {
       self.address = address
       self.interface = interface
     }

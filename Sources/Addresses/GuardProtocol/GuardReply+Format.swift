@@ -6,7 +6,7 @@ internal import RaftTypes
 extension GuardReply {
   private enum WireTag: UInt8 {
     case ready = 1, unusable, claimed, refused, released, lost, announced, conflict, carrier,
-      detected
+      detected, renewed, condition
   }
 
   package var bytes: [UInt8] {
@@ -26,10 +26,15 @@ extension GuardReply {
     case .lost(let term, let loss):
       writer.write(term.number)
       writer.write(loss.code.rawValue)
-    case .announced(let term, let at):
+    case .announced(let term, let at), .renewed(let term, let at):
       writer.write(term.number)
       writer.write(at.nanoseconds)
     case .detected(let user): writer.write(optional: user) { $0.write(raw: $1.bytes) }
+    case .condition(let condition):
+      writer.write(condition.kind.rawValue)
+      writer.write(condition.status.rawValue)
+      writer.write(message: condition.reason)
+      writer.write(condition.observedAt.nanoseconds)
     case .carrier(let hasCarrier): writer.write(hasCarrier)
     case .conflict(let address, let hardware):
       address.write(to: &writer)
@@ -50,6 +55,8 @@ extension GuardReply {
     case .conflict: .conflict
     case .carrier: .carrier
     case .detected: .detected
+    case .renewed: .renewed
+    case .condition: .condition
     }
   }
 
@@ -76,12 +83,29 @@ extension GuardReply {
     case .announced:
       self = .announced(
         try reader.readTerm(), at: Instant(nanoseconds: try reader.readUInt64()))
+    case .renewed:
+      self = .renewed(try reader.readTerm(), until: Instant(nanoseconds: try reader.readUInt64()))
+    case .condition: self = .condition(try HostCondition(from: &reader))
     case .carrier: self = .carrier(try reader.readBool())
     case .detected: self = .detected(try reader.readBool() ? try reader.readHardwareAddress() : nil)
     case .conflict:
       self = .conflict(try IPAddress(from: &reader), try reader.readHardwareAddress())
     }
     try reader.finish()
+  }
+}
+
+extension HostCondition {
+  fileprivate init(from reader: inout ByteReader) throws(BinaryDecodingError) {
+    let (kindCode, statusCode) = (try reader.readUInt8(), try reader.readUInt8())
+    guard let kind = Kind(rawValue: kindCode) else {
+      throw .unknown("condition", value: UInt64(kindCode))
+    }
+    guard let status = Status(rawValue: statusCode) else {
+      throw .unknown("status", value: UInt64(statusCode))
+    }
+    let reason = try reader.readText(limit: Limits.textBytes)
+    self.init(kind, status, reason, at: Instant(nanoseconds: try reader.readUInt64()))
   }
 }
 

@@ -2,11 +2,12 @@ package import Determinism
 package import NetworkTypes
 package import RaftTypes
 
-/// A message from vipguard to kvnode, one per packet.
+/// A message from vipguard to kvnode.
 package enum GuardReply: Hashable, Sendable {
-  /// The handshake succeeded. Carries one status per address, in handshake order.
+  /// The handshake succeeded. Carries one status per address, in handshake order. In version 2,
+  /// conditions explain why it has not come yet, and it is repeated when a status changes.
   case ready([GuardedAddressStatus])
-  /// vipguard cannot serve the request and closes the connection. The string gives the reason.
+  /// vipguard cannot serve the request and ends the channel. The string gives the reason.
   case unusable(String)
   /// The claim for the given term succeeded, and this host now holds the addresses.
   case claimed(Term)
@@ -19,12 +20,16 @@ package enum GuardReply: Hashable, Sendable {
   /// The addresses acquired in the given term were announced by ARP or NDP at the given time.
   case announced(Term, at: Instant)
   /// Whether the interfaces of all addresses have carrier. vipguard sends this whenever the value
-  /// changes, and also right after `ready` if there is no carrier.
+  /// changes, and also right after `ready` if there is no carrier. Version 1 only.
   case carrier(Bool)
   /// The host with this MAC address claims one of the addresses.
   case conflict(IPAddress, HardwareAddress)
   /// The result of `detect`: the MAC address of a conflicting host, or nil if there is none.
   case detected(HardwareAddress?)
+  /// The lease now lasts until the given time.
+  case renewed(Term, until: Instant)
+  /// Sent after the handshake, on every change, and every `HostCondition.reportInterval`.
+  case condition(HostCondition)
 }
 
 package struct GuardedAddressStatus: Hashable, Sendable {

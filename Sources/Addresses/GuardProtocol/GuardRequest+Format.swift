@@ -8,7 +8,7 @@ internal import RaftTypes
 extension GuardRequest {
   private enum WireTag: UInt8 {
     case hello = 1, probe, claim, renew, release, announce, tickle, releaseNotice, serve, detect,
-      forward
+      forward, close
   }
 
   package var bytes: [UInt8] {
@@ -17,7 +17,7 @@ extension GuardRequest {
     writer.write(kind.rawValue)
     switch self {
     case .hello(let hello), .serve(let hello): hello.write(to: &writer)
-    case .probe, .detect: break
+    case .probe, .detect, .close: break
     case .forward(let forwarding): writer.write(optional: forwarding) { $1.write(to: &$0) }
     case .claim(let term, let until), .renew(let term, let until):
       writer.write(term.number)
@@ -25,7 +25,7 @@ extension GuardRequest {
     case .release(let term), .announce(let term): writer.write(term.number)
     case .releaseNotice(let bytes):
       precondition(
-        bytes.count <= Limits.releaseNoticeBytes, "GuardRequest: a will of \(bytes.count) bytes")
+        bytes.count <= Limits.releaseNoticeBytes, "GuardRequest: a notice of \(bytes.count) bytes")
       writer.write(sized: bytes[...])
     case .tickle(let flows):
       precondition(flows.count <= Limits.flows, "GuardRequest: tickles \(flows.count) at once")
@@ -41,6 +41,7 @@ extension GuardRequest {
     case .serve: .serve
     case .probe: .probe
     case .detect: .detect
+    case .close: .close
     case .forward: .forward
     case .claim: .claim
     case .renew: .renew
@@ -64,6 +65,7 @@ extension GuardRequest {
     case .serve: self = .serve(try GuardHello(from: &reader))
     case .probe: self = .probe
     case .detect: self = .detect
+    case .close: self = .close
     case .forward:
       self = .forward(try reader.readBool() ? try PortForwardingRule(from: &reader) : nil)
     case .claim:
@@ -94,7 +96,7 @@ extension GuardHello {
     writer.write(UInt8(addresses.count))
     for entry in addresses {
       entry.address.write(to: &writer)
-      writer.write(text: entry.interface)
+      writer.write(text: entry.interface ?? "")
     }
   }
 

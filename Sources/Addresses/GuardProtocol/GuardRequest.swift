@@ -2,15 +2,15 @@ package import Determinism
 package import NetworkTypes
 package import RaftTypes
 
-/// A message from kvnode to vipguard, one per packet. Instants use CLOCK_BOOTTIME, which both
+/// A message from kvnode to vipguard. Instants use CLOCK_BOOTTIME, which both
 /// processes share.
 ///
-/// Closing the connection implies `release`, so a dead process holds no address.
+/// Closing the socket implies `close`, so a dead process holds no address.
 package enum GuardRequest: Hashable, Sendable {
   /// The handshake for the VIP, sent once. The reply is `ready` or `unusable`.
   case hello(GuardHello)
   /// The handshake for a service address (a floating IP other than the cluster's VIP). Each service
-  /// address has its own connection. vipguard accepts only addresses within its configured
+  /// address has its own channel. vipguard accepts only addresses within its configured
   /// networks.
   case serve(GuardHello)
   /// Probe for address conflicts now, so that the next claim need not wait for a probe.
@@ -20,7 +20,7 @@ package enum GuardRequest: Hashable, Sendable {
   /// `refused`.
   case claim(Term, until: Instant)
   /// Extend the address lease of the given term. kvnode sends this after a quorum acknowledgement.
-  /// There is no reply.
+  /// The reply is `renewed`, or `lost` if the lease ends first.
   case renew(Term, until: Instant)
   /// Release immediately. The reply is `released`, even if nothing was held.
   case release(Term)
@@ -37,9 +37,11 @@ package enum GuardRequest: Hashable, Sendable {
   /// Run RFC 5227 conflict detection. The reply is `detected`, unless a claim arrives first.
   case detect
   /// Install load-balancer forwarding for a port of the first address in the handshake, or remove
-  /// it if nil. Forwarded traffic is still subject to the nftables fence. There is no reply on
-  /// success, and `unusable` on failure.
+  /// it if nil. Forwarded traffic is still subject to the nftables fence. The reply is the
+  /// condition `trafficPasses`, observed with the new rule.
   case forward(PortForwardingRule?)
+  /// End the channel: release its addresses, and send its release notice if they were held.
+  case close
 }
 
 extension GuardRequest {
@@ -47,7 +49,8 @@ extension GuardRequest {
   package var hello: GuardHello? {
     switch self {
     case .hello(let hello), .serve(let hello): hello
-    case .probe, .claim, .renew, .release, .announce, .releaseNotice, .tickle, .detect, .forward:
+    case .probe, .claim, .renew, .release, .announce, .releaseNotice, .tickle, .detect, .forward,
+      .close:
       nil
     }
   }

@@ -65,8 +65,9 @@ extension ByteReader {
     return address
   }
 
-  mutating func readInterface() throws(BinaryDecodingError) -> String {
+  mutating func readInterface() throws(BinaryDecodingError) -> String? {
     let name = try readText(limit: Limits.interfaceBytes)
+    guard !name.isEmpty else { return nil }
     guard GuardHello.InterfaceAddress.isInterfaceName(name) else {
       throw .inconsistent("interface name \"\(name)\"")
     }

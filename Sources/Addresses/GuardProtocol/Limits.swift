@@ -1,9 +1,11 @@
-/// Message size limits. Both ends run on one host and are built together; the limits keep a bug in
+/// Message size limits. Both ends run on one host; the limits keep a bug in
 /// one from exhausting the other's memory.
 package enum Limits {
-  /// The only supported protocol version. If vipguard keeps running during an upgrade, the version
-  /// lets it reject an incompatible new kvnode.
+  /// The first byte of a packet: see `GuardPacket`.
   static let version: UInt8 = 1
+  static let multiplexedVersion: UInt8 = 2
+  /// Two conditions for each of 256 service addresses fit in one packet.
+  static let messagesPerPacket = 512
   /// Maximum number of addresses in one handshake. A cluster typically has one VIP, or one per IP
   /// version; eight allows for several networks and keeps replies small.
   package static let addresses = 8
@@ -20,12 +22,9 @@ package enum Limits {
   /// The maximum number of peer sockets to which vipguard sends a release notice when kvnode dies.
   /// This exceeds the number of voters in a cluster.
   package static let releaseNoticeSockets = 32
-  /// The maximum request size. It fits the largest `tickle` request: a header and `Limits.flows`
-  /// IPv6 connections of 37 bytes each.
-  package static let requestBytes = 40 << 10
-  /// The maximum reply size. It fits a `ready` reply with a status and an error message for each of
-  /// `Limits.addresses` addresses.
-  package static let replyBytes = 8 << 10
+  /// The maximum packet size. It fits the largest message, a `tickle` with `Limits.flows` IPv6
+  /// connections of 38 bytes each.
+  package static let packetBytes = 40 << 10
   /// The allowed range of an address's kernel lifetime. The kernel counts whole seconds and may
   /// expire an address 0.36 s late. The minimum is 2 because on a slow machine a one-second
   /// lifetime could expire between renewals.

@@ -18,7 +18,11 @@ package struct ServiceAddressOptions: Hashable, Sendable {
   /// address.
   package var group: [IPAddress] = []
   package var balancer: LoadBalancerConfig?
+  /// How long after its start a unit may fail its network check, unless it has passed once. If nil,
+  /// `defaultStartGrace` applies.
+  package var startGrace: TimeSpan?
 
+  package static let defaultStartGrace = TimeSpan.seconds(30)
   package static let defaultHookTimeout = TimeSpan.seconds(10)
   package static var maxGroupedAddresses: Int { Limits.groupedAddresses }
 

@@ -28,12 +28,15 @@ public struct ServiceHealth: Hashable, Sendable {
     case failing
     /// The node's host cannot configure the address.
     case unable
+    /// There is no recent evidence. This makes no node eligible, and by itself evicts no holder.
+    case unknown
 
     var code: UInt8 {
       switch self {
       case .healthy: 1
       case .failing: 2
       case .unable: 3
+      case .unknown: 4
       }
     }
   }
@@ -41,6 +44,9 @@ public struct ServiceHealth: Hashable, Sendable {
   public var state: State
   /// A description of the problem for operators. Empty if healthy.
   public var remark: String
+  /// Whether processes of the address's unit may run on the node outside a lease, so that no node
+  /// may start the unit.
+  package var blocksTakeover = false
 
   public init(_ state: State, _ remark: String = "") {
     self.state = state

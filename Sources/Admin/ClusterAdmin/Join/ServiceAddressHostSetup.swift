@@ -1,7 +1,6 @@
 internal import AdminSupport
 internal import ClusterBootstrap
 internal import Glibc
-internal import GuardProtocol
 internal import NodeConfig
 internal import PosixStorage
 internal import WriteAheadLog
@@ -17,17 +16,18 @@ struct ServiceAddressHostSetup {
   let transaction: NodeSetupUndoLog
 
   private static let guardOptions = "/etc/quoin/vipguard.env"
-  private static let systemd = "/etc/systemd/system"
-  private static let notice = "# Written by kvctl setup.\n"
+  static let notice = "# Written by kvctl setup.\n"
+
+  private var unitSetup: ManagedUnitSetup {
+    ManagedUnitSetup(program: program, transaction: transaction)
+  }
 
   /// Throws unless every systemd unit in `units` is installed.
   func check() async throws(CommandFailure) {
     guard SystemdController.isPresent || units.isEmpty && !enablesForwarding else {
       throw CommandFailure("--unit and --balancer require systemd", status: .usage)
     }
-    for unit in units where try await !SystemdController.isInstalled(unit) {
-      throw CommandFailure("--unit \(unit) is not installed; nothing was changed", status: .usage)
-    }
+    try await unitSetup.check(units)
   }
 
   /// Writes the allowed networks to the vipguard helper's options file, enables IP forwarding if
@@ -43,64 +43,7 @@ struct ServiceAddressHostSetup {
       try await SystemdController.control("try-restart", SystemdController.guardUnit)
     }
     if enablesForwarding { try enableForwarding(v6: networks?.contains(":") == true) }
-    for unit in units { try await allow(unit) }
-  }
-
-  private func allow(_ unit: String) async throws(CommandFailure) {
-    let holder = "quoin-hold-" + String(unit.dropLast(8).map { $0 == "@" ? "_" : $0 })
-    let permit = SystemdUnitPaths.permit(of: unit)
-    let files = [
-      "\(holder).socket": """
-      [Unit]
-      Description=Quoin: lets the cluster run \(unit)
-
-      [Socket]
-      ListenSequentialPacket=\(SystemdUnitPaths.path(of: unit))
-      SocketUser=\(SystemdController.user)
-      SocketMode=0600
-      Accept=yes
-      MaxConnections=1
-
-      [Install]
-      WantedBy=sockets.target
-      """,
-      "\(holder)@.service": """
-      [Unit]
-      Description=Quoin: runs \(unit) while this host holds its address
-      Before=\(SystemdController.unit)
-      CollectMode=inactive-or-failed
-
-      [Service]
-      ExecStart=\(program) --hold \(unit)
-      StandardInput=socket
-      StandardOutput=journal
-      WatchdogSec=1s
-      WatchdogSignal=SIGKILL
-      Nice=-20
-      OOMScoreAdjust=-900
-      # For a holder that died or hung.
-      ExecStopPost=-rm -f \(permit)
-      ExecStopPost=-systemctl kill --quiet --signal=KILL \(unit)
-      ExecStopPost=-systemctl stop --no-block \(unit)
-      """,
-      "\(unit).d/50-quoin.conf": "[Unit]\nConditionPathExists=\(permit)\nStartLimitIntervalSec=0",
-    ]
-    // Record whether the systemd unit is running, so that a rollback can restart it. kvnode will
-    // stop the unit on taking control of it.
-    if !unit.hasSuffix("@.service") { try await transaction.recordRunning(unit) }
-    try await transaction.changeUnitFiles { () throws(CommandFailure) in
-      for (name, text) in files {
-        try transaction.write(Self.notice + text + "\n", to: "\(Self.systemd)/\(name)")
-      }
-    }
-    let socket = "\(holder).socket"
-    try await transaction.enable(socket)
-    guard try await SystemdController.state(of: socket) == .inactive else { return }
-    transaction.onUndo {
-      try await SystemdController.control("stop", socket, "\(holder)@*.service")
-      unlink(SystemdUnitPaths.path(of: unit))
-    }
-    try await SystemdController.control("start", socket)
+    for unit in units { try await unitSetup.allow(unit) }
   }
 
   /// Enables IP forwarding and the `nf_conntrack_tcp_be_liberal` sysctl. While a floating IP is on

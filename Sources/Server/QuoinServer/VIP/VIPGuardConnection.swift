@@ -39,7 +39,7 @@ final class VIPGuardConnection {
       // the part of a packet that does not fit.
       .channelOption(
         .recvAllocator,
-        value: FixedSizeRecvByteBufferAllocator(capacity: GuardProtocol.Limits.replyBytes)
+        value: FixedSizeRecvByteBufferAllocator(capacity: GuardProtocol.Limits.packetBytes)
       )
       .channelInitializer { channel in
         channel.eventLoop.makeCompletedFuture {

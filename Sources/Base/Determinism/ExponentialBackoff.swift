@@ -1,5 +1,3 @@
-package import Determinism
-
 /// Exponential backoff with jitter, so that nodes that lost the same peer do not reconnect in
 /// lockstep.
 package struct ExponentialBackoff: Sendable {

@@ -1,0 +1,15 @@
+package import NetworkTypes
+
+/// The nftables rules that one address needs: a fence, and optionally a load balancer.
+package struct AddressRules: Hashable, Sendable {
+  package var address: IPAddress
+  /// Whether a closed fence drops all of the address's traffic. Otherwise it drops only what this
+  /// host would answer or send as the address, and routes its containers' traffic to the holder.
+  package var isFullFence: Bool
+  /// Requires the full fence.
+  package var forwarding: PortForwardingRule?
+
+  package init(_ address: IPAddress, isFullFence: Bool, forwarding: PortForwardingRule? = nil) {
+    (self.address, self.isFullFence, self.forwarding) = (address, isFullFence, forwarding)
+  }
+}

@@ -1,0 +1,84 @@
+package import Determinism
+package import NetworkTypes
+
+/// The kernel, as the guard sees it: Linux in production, a model in the simulator.
+///
+/// An implementation makes no decisions and repairs nothing. A query that fails throws, and never
+/// reports absence. Each call returns after the kernel's acknowledgement.
+package protocol HostNetwork: AnyObject {
+  typealias Link = HostObservation.Link
+
+  /// CLOCK_BOOTTIME.
+  func now() -> Instant
+
+  // MARK: Observing
+
+  func observe() throws(HostNetworkError) -> HostObservation
+  /// Reads a numeric sysctl, such as `net/ipv4/conf/eth0/forwarding`. Nil if it does not exist.
+  func sysctl(_ key: String) throws(HostNetworkError) -> Int?
+  /// The interface by which a packet to `address` would leave, or nil if there is no route.
+  func route(to address: IPAddress) throws(HostNetworkError) -> Int32?
+  /// Whether this guard's rules are exactly as it installed them. Cheap enough for every claim.
+  func areRulesIntact() throws(HostNetworkError) -> Bool
+  /// How another firewall blocks the traffic, with the rule to add. Nil if none is seen to.
+  func firewallProblem(for traffic: ServiceTraffic) throws(HostNetworkError) -> String?
+
+  // MARK: Changing
+
+  func setSysctl(_ key: String, to value: Int) throws(HostNetworkError)
+  /// Makes `rules` the whole of this guard's rules, changing only those that differ. A new fence is
+  /// closed; the others keep their state.
+  /// - Parameter replacing: whether to assume nothing and rewrite everything. Every fence is then
+  ///   closed.
+  func install(_ rules: [AddressRules], replacing: Bool) throws(HostNetworkError)
+  /// Opens the fences until their deadlines, in one transaction. Throws if the rules are missing.
+  /// - Returns: the addresses whose deadline was too near. Their fences are closed.
+  func openFences(_ leases: [(address: IPAddress, until: Instant)]) throws(HostNetworkError)
+    -> [IPAddress]
+  func closeFences(_ addresses: [IPAddress]) throws(HostNetworkError)
+  /// Adds the address, or restarts its lifetime. `UInt32.max` means forever.
+  func add(_ address: IPAddress, to link: Link, lifetimeSeconds: UInt32) throws(HostNetworkError)
+  /// Also succeeds if the address or the interface is already gone.
+  func remove(_ address: IPAddress, from link: Int32) throws(HostNetworkError)
+  /// Deletes the connection tracking entries that the addresses' load balancers have translated.
+  /// The kernel keeps forwarding by them after the rules are gone.
+  /// - Returns: false if some may remain, because one call does a bounded amount of work.
+  func deleteTrackedFlows(of addresses: [IPAddress]) throws(HostNetworkError) -> Bool
+  /// Removes what no running guard owns: addresses first, then tracked flows, then tables. Such
+  /// things come from a killed guard or a saved ruleset. Cheap if there are none.
+  /// - Returns: a description of each thing removed.
+  func removeLeftovers() throws(HostNetworkError) -> [String]
+
+  // MARK: The network segment
+
+  /// Sets the addresses for which `HostNetworkEvent.claimed` is reported.
+  func listen(for addresses: [(address: IPAddress, link: Link)]) throws(HostNetworkError)
+  /// Sends gratuitous ARP (two frames) or a neighbor advertisement, with the link's MAC address.
+  func announce(_ address: IPAddress, on link: Link) throws(HostNetworkError)
+  /// Sends one conflict probe (RFC 5227), even through a closed fence.
+  func probe(_ address: IPAddress, on link: Link) throws(HostNetworkError)
+  /// Resets this host's TCP connections on the addresses.
+  func resetConnections(of addresses: [IPAddress]) throws(HostNetworkError)
+  /// Sends tickle ACKs to the previous holder's clients.
+  func tickle(_ flows: [Flow]) throws(HostNetworkError)
+}
+
+/// A failed network operation, with a message and remedy for the operator.
+package struct HostNetworkError: Error, Hashable, CustomStringConvertible {
+  package let description: String
+  /// Whether the kernel lacks the feature, so that trying again is useless.
+  package let isUnsupported: Bool
+
+  package init(_ description: String, isUnsupported: Bool = false) {
+    (self.description, self.isUnsupported) = (description, isUnsupported)
+  }
+}
+
+/// An unsolicited event from the host or its network.
+package enum HostNetworkEvent: Hashable, Sendable {
+  /// Another program may have changed a link, an address, a route or the ruleset. This only makes
+  /// the next observation sooner.
+  case changed
+  /// An ARP or neighbor discovery frame shows that another host uses the address.
+  case claimed(IPAddress, by: HardwareAddress)
+}
