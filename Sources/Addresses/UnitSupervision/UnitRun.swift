@@ -1,0 +1,111 @@
+internal import Determinism
+
+/// Follows a unit from its start under one lease, and tells a restart from a failure.
+struct UnitRun: Sendable {
+  private let unit: String
+  private let began: Instant
+  private var restartLimit: TimeSpan
+  private var previous: [UnitStatus]
+  /// The essential units that have run under this lease, and so must keep running.
+  private var expected: [String] = []
+  private var rejectedStarts = 0
+  private var crashes: [Instant] = []
+  private var stoppedSince: Instant?
+
+  private(set) var isStartQueued = false
+  private(set) var hasStarted = false
+  /// When the current start or restart was noticed. Nil while the unit runs.
+  private(set) var changingSince: Instant?
+
+  init(_ unit: String, from units: [UnitStatus], stopTimeout: TimeSpan, at now: Instant) {
+    (self.unit, previous, began, changingSince) = (unit, units, now, now)
+    restartLimit = Limits.restart + stopTimeout
+  }
+
+  mutating func noteChange(at now: Instant) { changingSince = changingSince ?? now }
+
+  /// The failure, if a start or restart has exceeded its time limit.
+  func timeout(at now: Instant) -> String? {
+    guard let changingSince else { return nil }
+    let startLimits = previous.filter(\.isEssential).compactMap {
+      $0.startTimeout ?? ($0.isOneshot && $0.state == .active ? nil : Limits.start)
+    }
+    let limit = hasStarted ? restartLimit : startLimits.max() ?? Limits.start
+    guard now >= changingSince + limit else { return nil }
+    let verb = hasStarted ? "restart" : "start"
+    return Self.failure(unit, "did not \(verb) within \(limit.milliseconds / 1000) s")
+  }
+
+  /// Takes a snapshot that was requested during this run. Returns the failure, if any.
+  mutating func observe(_ snapshot: UnitSnapshot, at now: Instant) -> String? {
+    if !isStartQueued, let error = snapshot.jobError {
+      rejectedStarts += 1
+      return rejectedStarts < Limits.startAttempts ? nil : "cannot start \(unit): \(error)"
+    }
+    isStartQueued = true
+    defer { previous = snapshot.units }
+    let essential = snapshot.units.filter(\.isEssential)
+    var hasRestarted = false
+    var watched: [UnitStatus] = []
+    for status in essential {
+      let old = previous.first { $0.name == status.name }
+      let isNewRun = !status.invocation.isEmpty && status.invocation != old?.invocation
+      if expected.contains(status.name), let old {
+        hasRestarted = hasRestarted || isNewRun
+        if isCrashLoop(adding: status.automaticRestarts - old.automaticRestarts, at: now) {
+          return Self.failure(status.name, "keeps crashing")
+        }
+      } else if status.isDown, !isNewRun, status.name != essential.first?.name {
+        continue
+      }
+      watched.append(status)
+    }
+    expected = watched.map(\.name)
+    if let failure = checkStopped(watched, in: snapshot, at: now) { return failure }
+    let isSteady =
+      watched.allSatisfy { $0.state == .active && $0.job == nil }
+      && (hasStarted || essential.allSatisfy { $0.job == nil })
+    // A restart that fell between two queries is reported too, until the next query.
+    guard isSteady, !(hasRestarted && changingSince == nil) else {
+      noteChange(at: now)
+      return nil
+    }
+    if !hasStarted {
+      if watched.count == 1, watched[0].isOneshot, essential.count > 1 {
+        return Self.failure(essential[1].name, "failed to start")
+      }
+      restartLimit = restartLimit + now.since(began)
+    }
+    (hasStarted, changingSince) = (true, nil)
+    return nil
+  }
+
+  private mutating func isCrashLoop(adding count: Int, at now: Instant) -> Bool {
+    crashes.removeAll { $0 + Limits.crashWindow < now }
+    crashes += repeatElement(now, count: min(max(count, 0), Limits.crashes))
+    return crashes.count >= Limits.crashes
+  }
+
+  private mutating func checkStopped(
+    _ units: [UnitStatus], in snapshot: UnitSnapshot, at now: Instant
+  ) -> String? {
+    let stopped = units.filter {
+      $0.job == .stop || $0.job == nil && $0.state != .active && $0.state != .activating
+    }
+    if let failed = stopped.first(where: { hasStarted ? $0.state == .failed : $0.isDown }) {
+      return Self.failure(failed.name, hasStarted ? "failed" : "failed to start")
+    }
+    let unexplained = stopped.first {
+      !snapshot.isPackageManagerRunning || $0.state == .awaitingRestart
+    }
+    stoppedSince = unexplained == nil ? nil : stoppedSince ?? now
+    guard let unexplained, let stoppedSince, now >= stoppedSince + Limits.stoppedGrace else {
+      return nil
+    }
+    return Self.failure(unexplained.name, "stopped")
+  }
+
+  private static func failure(_ unit: String, _ event: String) -> String {
+    "\(unit) \(event); see journalctl -u \(unit)"
+  }
+}

@@ -1,0 +1,17 @@
+/// systemd's view of a managed unit and its *members*: the units that stop when it stops.
+package struct UnitSnapshot: Hashable, Sendable {
+  /// The managed unit, followed by its members.
+  package var units: [UnitStatus]
+  /// Why the unit cannot be started or tracked.
+  package var rejection: String?
+  /// Why the request's job was not queued.
+  package var jobError: String?
+  /// systemd has yet to load the drop-ins that install the kill script and restrict the members.
+  package var needsReload = false
+  /// A package upgrade may stop a unit and start it much later.
+  package var isPackageManagerRunning = false
+
+  package init(units: [UnitStatus], rejection: String? = nil) {
+    (self.units, self.rejection) = (units, rejection)
+  }
+}
