@@ -1,3 +1,4 @@
+import Determinism
 import Glibc
 import GuardProtocol
 
@@ -8,6 +9,9 @@ final class FakeGuard {
   let path: String
   private let listener: Int32
   private var client: Int32 = -1
+  private var unread: [GuardRequest] = []
+  /// The channel of the last packet, or nil if that was in protocol version 1.
+  var channel: UInt32?
 
   init(at path: String) throws {
     self.path = path
@@ -36,11 +40,16 @@ final class FakeGuard {
   }
 
   func receive() throws -> GuardRequest {
+    guard unread.isEmpty else { return unread.removeFirst() }
     try wait(for: client)
     var buffer = [UInt8](repeating: 0, count: Limits.packetBytes)
     let count = recv(client, &buffer, buffer.count, 0)
     guard count > 0 else { throw NoMessageError() }
-    return try GuardRequest(packet: buffer[..<count])
+    switch try GuardPacket<GuardRequest>(decoding: buffer[..<count]) {
+    case .single(let request): (unread, channel) = ([request], nil)
+    case .multiplexed(let all): (unread, channel) = (all.map(\.message), all.last?.channel)
+    }
+    return try receive()
   }
 
   /// Returns the next request, skipping release notices.
@@ -52,9 +61,19 @@ final class FakeGuard {
     }
   }
 
-  func send(_ reply: GuardReply) {
-    let packet = reply.bytes
-    _ = Glibc.send(client, packet, packet.count, Int32(MSG_NOSIGNAL))
+  func send(_ replies: GuardReply...) {
+    let multiplexed = channel.map { id in GuardPacket.multiplexed(replies.map { .init($0, on: id) })
+    }
+    for packet in multiplexed?.encoded ?? replies.map(\.bytes) {
+      _ = Glibc.send(client, packet, packet.count, Int32(MSG_NOSIGNAL))
+    }
+  }
+
+  /// Accepts the handshake, with conditions that do not become outdated.
+  func send(ready: GuardReply) {
+    send(
+      .condition(.init(.addressUsable, .isTrue, at: .distantFuture)),
+      .condition(.init(.trafficPasses, .isTrue, at: .distantFuture)), ready)
   }
 
   func disconnect() {

@@ -27,7 +27,7 @@ struct InterfaceVIPDriverTests {
     let started = node.start()
     try vipguard.accept()
     guard case .hello = try vipguard.receive() else { throw FakeGuard.NoMessageError() }
-    vipguard.send(try ready())
+    vipguard.send(ready: try ready())
     try await started.get()
     return (node, vipguard)
   }
@@ -62,7 +62,7 @@ struct InterfaceVIPDriverTests {
     try vipguard.accept()
     guard case .hello(let hello) = try vipguard.receive() else { throw FakeGuard.NoMessageError() }
     #expect(hello.node == NodeID(1) && hello.addresses.map(\.interface) == ["eth0"])
-    vipguard.send(try ready(.lifetimeOnly("old kernel")))
+    vipguard.send(ready: try ready(.lifetimeOnly("old kernel")))
     try await started.get()
     #expect(node.leasePolicies.map(\.tier) == [.lifetime])
     try await node.stop()
@@ -84,20 +84,32 @@ struct InterfaceVIPDriverTests {
     #expect(node.problems == ["no interface is called eth0"])
     try vipguard.accept()
     guard case .hello = try vipguard.receive() else { throw FakeGuard.NoMessageError() }
-    vipguard.send(try ready())
-    for _ in 0..<2000 where node.problems.count < 2 { usleep(1000) }
-    #expect(node.problems == ["no interface is called eth0", nil])
+    vipguard.send(ready: try ready())
+    for _ in 0..<2000 where node.problems.last != .some(nil) { usleep(1000) }
+    #expect(node.problems.last == .some(nil))
     try await node.stop()
   }
 
-  @Test("a link that is down is reported as a problem until it is up")
-  func carrier() async throws {
-    let (node, vipguard) = try await connectedNode("link")
-    vipguard.send(.carrier(false))
-    for _ in 0..<2000 where node.problems.isEmpty { usleep(1000) }
-    vipguard.send(.carrier(true))
+  @Test("a guard of release 0.2.0 is used in its protocol, and its link state is reported")
+  func releasedGuard() async throws {
+    let node = try await InterfaceVIPHarness("legacy")
+    let vipguard = try FakeGuard(at: node.path)
+    let started = node.start()
+    try vipguard.accept()
+    let handshake = try vipguard.receive()
+    vipguard.channel = nil
+    vipguard.send(.unusable("invalid message from kvnode: unknown version 2"))
+    vipguard.disconnect()
+    try vipguard.accept()
+    #expect(try vipguard.receive() == handshake && vipguard.channel == nil)
+    vipguard.send(try ready())
+    try await started.get()
+    try await node.perform(.claim(Term(1), until: node.now + .seconds(60))).get()
+    vipguard.send(.claimed(Term(1)))
+    try await waitFor(.claimed(Term(1)), at: node)
+    vipguard.send(.carrier(false), .carrier(true))
     for _ in 0..<2000 where node.problems.count < 2 { usleep(1000) }
-    #expect(node.problems == ["the link of eth0 is down", nil])
+    #expect(node.problems == ["the link is down; see ip link show", nil])
     try await node.stop()
   }
 

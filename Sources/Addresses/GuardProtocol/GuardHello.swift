@@ -1,3 +1,4 @@
+package import Determinism
 package import NetworkTypes
 package import RaftTypes
 
@@ -48,5 +49,16 @@ package struct GuardHello: Hashable, Sendable {
     self.addresses = addresses
     self.lifetimeSeconds = lifetimeSeconds
     self.port = port
+  }
+
+  /// A lifetime that does not end during a valid lease. vipguard refreshes an address at the first
+  /// renewal after a third of its lifetime, so the remaining two thirds must cover the lease.
+  package static func lifetime(outlasting lease: TimeSpan) -> UInt8 {
+    lifetime(clamping: ((lease * 3 / 2).nanoseconds + 999_999_999) / 1_000_000_000)
+  }
+
+  package static func lifetime(clamping seconds: UInt64) -> UInt8 {
+    let limits = Limits.lifetimeSeconds
+    return min(max(UInt8(clamping: seconds), limits.lowerBound), limits.upperBound)
   }
 }

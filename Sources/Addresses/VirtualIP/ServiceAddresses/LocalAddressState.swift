@@ -81,6 +81,8 @@ struct LocalAddressState: Hashable, Sendable {
 
   /// Handles a rejected claim or a lost address.
   mutating func refused(_ assignment: UInt64, at now: Instant) {
+    // The host reports the end of a claim once, and a request to release may cross that report.
+    released(assignment)
     guard phase == .claiming(assignment) || phase == .holding(assignment) else { return }
     phase = .free
     retryAt = now + Self.retryDelay

@@ -1,3 +1,4 @@
+import AddressRuntime
 import ClientProtocol
 internal import ClientServices
 import Determinism
@@ -98,14 +99,7 @@ final class Node: RunningNode {
         store: disk.store, seed: random.next(), at: BootClock.now(), since: disk.startTime),
       port: port, links: hub, storage: storage, snapshots: snapshots, scans: scans,
       address: address, log: log)
-    let replicaLoop = replica
-    services = configuration.serviceAddressContext(identity, on: loop, log: log).map { context in
-      var context = context
-      context.values = { [weak replicaLoop] in
-        replicaLoop?.replica.state.store.registrations(under: $0) ?? []
-      }
-      return LocalServiceAddressManager(context) { [weak replicaLoop] in replicaLoop?.enqueue($0) }
-    }
+    services = LocalServiceAddressManager(configuration, identity, replica, on: loop, log: log)
     target.value = replica
     relocation = disk.moved.map { [gateway] in
       MemberAddressUpdater($0, disk.files, gateway, on: loop, log: log)

@@ -1,3 +1,4 @@
+import AddressRuntime
 import ChildProcesses
 import Glibc
 import NetworkTypes

@@ -1,3 +1,4 @@
+import AddressRuntime
 import ChildProcesses
 import ClientProtocol
 import Determinism

@@ -50,14 +50,7 @@ extension VIPConfiguration {
   }
 
   /// How long the kernel keeps the VIP without a renewal, in whole seconds.
-  ///
-  /// vipguard refreshes the address at the first lease renewal after a third of this lifetime has
-  /// passed, and a lease lasts at most the minimum election timeout. The lifetime must therefore be
-  /// at least 1.5 times that timeout, or the address could expire during a valid lease.
   static func lifetime(_ settings: Settings) -> UInt8 {
-    let minimum = settings.electionLeast * 3 / 2
-    let seconds = (minimum.nanoseconds + 999_999_999) / 1_000_000_000
-    let limits = GuardProtocol.Limits.lifetimeSeconds
-    return min(max(UInt8(clamping: seconds), limits.lowerBound), limits.upperBound)
+    GuardHello.lifetime(outlasting: settings.electionLeast)
   }
 }

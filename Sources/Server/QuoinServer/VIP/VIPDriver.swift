@@ -1,3 +1,4 @@
+import AddressRuntime
 import ClientProtocol
 import NIOCore
 import NodeRuntime

@@ -1,7 +1,8 @@
 import ClientProtocol
 import Determinism
 import Testing
-import VirtualIP
+
+@testable import AddressHosting
 
 @Suite("When hooks run again")
 struct AddressHookSchedulerTests {

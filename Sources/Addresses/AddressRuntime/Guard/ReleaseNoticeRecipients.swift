@@ -1,8 +1,8 @@
-import BinaryCodec
-import PeerProtocol
+internal import BinaryCodec
+package import PeerProtocol
 
 /// The peers that vipguard notifies when it releases this node's addresses after the node dies.
-struct ReleaseNoticeRecipients {
+package struct ReleaseNoticeRecipients {
   /// Returns the open peer sockets on which vipguard can send an address release notice.
   var sockets: () -> [Int32] = { [] }
   /// Encodes an address release notice in the format that peers accept from vipguard.
@@ -10,5 +10,11 @@ struct ReleaseNoticeRecipients {
     var writer = ByteWriter()
     frame.write(to: &writer)
     return writer.bytes
+  }
+
+  init() {}
+
+  package init(sockets: @escaping () -> [Int32], encode: @escaping (PeerFrame) -> [UInt8]) {
+    (self.sockets, self.encode) = (sockets, encode)
   }
 }

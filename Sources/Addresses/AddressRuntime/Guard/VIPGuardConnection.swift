@@ -1,12 +1,13 @@
-import BinaryCodec
-import CProcess
-import Glibc
-import GuardProtocol
-import NIOCore
-import NIOPosix
+internal import BinaryCodec
+internal import CProcess
+internal import Glibc
+internal import GuardProtocol
+internal import NIOCore
+internal import NIOPosix
+internal import NodeRuntime
 
 /// A Unix socket connection to the vipguard helper. Confined to the node's event loop.
-final class VIPGuardConnection {
+package final class VIPGuardConnection {
   struct ConnectionError: Error, CustomStringConvertible {
     let description: String
   }
@@ -14,22 +15,26 @@ final class VIPGuardConnection {
   private let descriptor: Int32
   private var channel: (any Channel)?
   private var isClosed = false
-  /// Called on the event loop for each reply.
-  private let onReply: (GuardReply) -> Void
-  /// Called once on the event loop, with the reason for the disconnect.
-  private let onClose: (String) -> Void
+  private let loop: any EventLoop
+  private let peerSockets: () -> [Int32]
+  private var queue: [(bytes: [UInt8], withPeerSockets: Bool)] = []
+  private var retry: Scheduled<Void>?
+  private var hasSent = false
+  /// Whether `onPacket` has returned at least once.
+  private(set) var hasReplied = false
+  var onPacket: (GuardPacket<GuardReply>) -> Void = { _ in }
+  /// Called once, with the reason for the disconnect.
+  var onClose: (String) -> Void = { _ in }
 
-  /// Connects to vipguard's Unix socket without blocking. The caller must send the handshake.
-  init(
-    to path: String, on loop: any EventLoop, onReply: @escaping (GuardReply) -> Void,
-    onClose: @escaping (String) -> Void
-  ) throws(ConnectionError) {
+  /// Connects without blocking. The caller must send the handshake.
+  /// - Parameter peerSockets: the sockets to pass along with a release notice.
+  init(to path: String, on loop: any EventLoop, peerSockets: @escaping () -> [Int32])
+    throws(ConnectionError)
+  {
     descriptor = try Self.connect(path)
-    self.onReply = onReply
-    self.onClose = onClose
+    (self.loop, self.peerSockets) = (loop, peerSockets)
     let copy = dup(descriptor)
     guard copy >= 0 else {
-      close(descriptor)
       throw ConnectionError(
         description: "cannot open a socket to vipguard: \(String(cString: strerror(errno)))")
     }
@@ -54,23 +59,43 @@ final class VIPGuardConnection {
         case .success(let channel): self.channel = channel
         case .failure(let error):
           Glibc.close(copy)
-          self.end("cannot read from vipguard: \(error)")
+          // Deferred, because the caller may not have set `onClose` yet.
+          loop.assumeIsolated().execute { self.end("cannot read from vipguard: \(error)") }
         }
       }
   }
 
   deinit { close(descriptor) }
 
-  /// Sends a request to vipguard. Returns false if the send buffer is full or the socket is closed.
-  /// A closed socket is also reported through `onClose`.
-  ///
-  /// - Parameter sockets: File descriptors to pass to vipguard. The caller keeps ownership.
-  func send(_ request: GuardRequest, passing sockets: [Int32] = []) -> Bool {
-    guard !isClosed else { return false }
-    let packet = request.bytes
-    let sent = process_send_passing(
-      descriptor, packet, packet.count, sockets, Int32(sockets.count))
-    return sent == packet.count
+  /// Sends the packet, now or when the socket has room. A failure is reported through `onClose`.
+  func send(_ packet: GuardPacket<GuardRequest>, withPeerSockets: Bool) {
+    queue += packet.encoded.map { ($0, withPeerSockets) }
+    guard queue.count <= Limits.maxQueuedPackets else {
+      return end("vipguard is not accepting messages; check whether it is hung")
+    }
+    sendQueued()
+  }
+
+  /// Only one packet is sent before the first reply. If vipguard rejected the connection with more
+  /// of them unread, the kernel would report a reset instead of its explanation.
+  private func sendQueued() {
+    retry.take()?.cancel()
+    while !isClosed, hasReplied || !hasSent, let (bytes, withPeerSockets) = queue.first {
+      let sockets = withPeerSockets ? peerSockets() : []
+      let count = min(sockets.count, GuardProtocol.Limits.releaseNoticeSockets)
+      let sent = process_send_passing(descriptor, bytes, bytes.count, sockets, Int32(count))
+      if sent == bytes.count {
+        hasSent = true
+        queue.removeFirst()
+      } else if sent != -Int(EAGAIN), count > 0 {
+        // Without the notice, the next holder only has to wait for the lease to end.
+        queue[0].withPeerSockets = false
+      } else {
+        // If the socket has closed, the reader finds out, with vipguard's reason.
+        retry = loop.schedule(after: Limits.sendRetryInterval) { [weak self] in self?.sendQueued() }
+        return
+      }
+    }
   }
 
   /// Closes the connection, which makes vipguard release all addresses acquired through it.
@@ -90,9 +115,12 @@ final class VIPGuardConnection {
     onClose(reason)
   }
 
-  private func read(_ packet: Bytes) -> GuardReply? {
+  private func read(_ packet: Bytes) {
+    guard !isClosed else { return }
     do {
-      return try GuardReply(packet: packet)
+      onPacket(try GuardPacket(decoding: packet))
+      hasReplied = true
+      sendQueued()
     } catch {
       end(
         """
@@ -100,11 +128,10 @@ final class VIPGuardConnection {
         version
         """
       )
-      return nil
     }
   }
 
-  static func isListening(at path: String) -> Bool {
+  package static func isListening(at path: String) -> Bool {
     guard let descriptor = try? connect(path) else { return false }
     close(descriptor)
     return true
@@ -155,11 +182,7 @@ final class VIPGuardConnection {
     init(_ link: VIPGuardConnection) { self.link = link }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-      let packet = unwrapInboundIn(data)
-      guard !link.isClosed, let reply = link.read(Array(packet.readableBytesView)[...]) else {
-        return
-      }
-      link.onReply(reply)
+      link.read(Array(unwrapInboundIn(data).readableBytesView)[...])
     }
 
     func channelInactive(context: ChannelHandlerContext) {

@@ -1,12 +1,12 @@
-import ChildProcesses
-import Determinism
-import NIOCore
-import NodeRuntime
+package import ChildProcesses
+package import Determinism
+package import NIOCore
+internal import NodeRuntime
 
 /// A child process that runs an operator-supplied program. The event loop monitors it without
 /// blocking.
-final class HookProcess {
-  enum Outcome { case succeeded, failed, timedOut }
+package final class HookProcess {
+  package enum Outcome { case succeeded, failed, timedOut }
 
   /// When the process and all its descendants are killed.
   private let deadline: Instant
@@ -19,7 +19,7 @@ final class HookProcess {
   /// - Parameter completion: called once, asynchronously, when the program exits or times out. Not
   ///   called after `kill()`.
   @discardableResult
-  init(
+  package init(
     _ arguments: [String], environment: [String: String?] = [:], until deadline: Instant,
     on loop: any EventLoop,
     completion: @escaping (Outcome) -> Void
@@ -29,7 +29,7 @@ final class HookProcess {
     poll(after: .milliseconds(1))
   }
 
-  func kill() {
+  package func kill() {
     completion = nil
     process.kill()
   }

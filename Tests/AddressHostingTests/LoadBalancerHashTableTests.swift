@@ -1,6 +1,7 @@
 import ClientProtocol
 import Testing
-import VirtualIP
+
+@testable import AddressHosting
 
 @Suite("A balancer's buckets")
 struct LoadBalancerHashTableTests {

@@ -2,25 +2,22 @@ import BinaryCodec
 import ClientProtocol
 import NetworkTypes
 import Testing
-import VirtualIP
 
-@Suite("Checks and hooks of a host")
-struct HealthCheckAndHookTests {
+@testable import AddressHosting
+
+@Suite("Health checks")
+struct HealthCheckTests {
   @Test("the first result sets the health; a change needs consecutive results")
   func thresholds() {
     var tracker = HealthCheckTracker(HealthCheck(.program("check")))
-    let changes = "+--+--+---+-++".map { tracker.record($0 == "+" ? nil : "no") ? "x" : "." }
-    #expect(changes.joined() == "x........x...x")
+    let states = "+--+--+---+-++".map { tracker.record($0 == "+" ? nil : "no").state }
+    #expect(states.map { $0 == .healthy ? "+" : "-" }.joined() == "+++++++++----+")
   }
 
-  @Test("a hook runs once for a claim and once for its end, and never where the claim failed")
-  func hooks() {
-    var state = AddressClaimState()
-    state.beginClaim(for: 1)
-    var hooks = [state.ended(), state.claimed(1)]
-    state.beginClaim(for: 2)
-    hooks += [state.claimed(1), state.claimed(2), state.claimed(2), state.ended(), state.ended()]
-    #expect(hooks == [nil, nil, nil, .claim, nil, .release, nil])
+  @Test("a check that keeps failing shows its latest reason")
+  func presentReason() {
+    var tracker = HealthCheckTracker(HealthCheck(.program("check")))
+    #expect(["refused", "404"].map { tracker.record($0).remark } == ["refused", "404"])
   }
 
   @Test(

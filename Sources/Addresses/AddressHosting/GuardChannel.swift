@@ -1,0 +1,224 @@
+internal import Determinism
+internal import GuardProtocol
+internal import NetworkTypes
+internal import RaftTypes
+
+/// A lease held through vipguard or a unit's supervisor, and what that process reports of the host.
+///
+/// The channel reopens by itself. A claim, renewal or release that is not confirmed in time closes
+/// it, so `phase` does not stay `holding` on the word of a hung process.
+struct GuardChannel: Sendable {
+  enum Phase: Equatable {
+    case free
+    case claiming(Term)
+    case holding(Term)
+    case releasing(Term)
+  }
+
+  enum Change {
+    case ready
+    case claimed(Term)
+    case rejected(Term, AddressClaimRejection)
+    case lost(Term, AddressLossReason)
+    case detected(HardwareAddress?)
+    /// The lease may still be in effect on the host, until `leaseEnd`.
+    case closed(during: Phase)
+  }
+
+  let handshake: GuardRequest
+  private(set) var phase = Phase.free
+  /// Nil until the handshake is accepted.
+  private(set) var statuses: [GuardedAddressStatus]?
+  /// The latest deadline that was sent. Nil once the end of the lease is confirmed.
+  private(set) var leaseEnd: Instant?
+  private(set) var confirmedUntil = Instant(nanoseconds: 0)
+  private(set) var announcedAt: Instant?
+  private(set) var conflicts: UInt64 = 0
+  private(set) var lastConflict: (host: HardwareAddress, at: Instant)?
+
+  private let endpoint: GuardEndpoint
+  private var id: UInt32?
+  private var reopenAt = Instant(nanoseconds: 0)
+  private var backoff = ExponentialBackoff(from: .milliseconds(50), to: .seconds(2))
+  private var conditions: [HostCondition] = []
+  /// Why the channel last closed. It stands until the next reply, or `failureExpiry`.
+  private var failure: String?
+  private var failureExpiry = Instant.distantFuture
+  private var unansweredSince: Instant?
+
+  init(to endpoint: GuardEndpoint, handshake: GuardRequest) {
+    (self.endpoint, self.handshake) = (endpoint, handshake)
+  }
+
+  var isReady: Bool { statuses != nil }
+
+  /// The term that is claimed or held.
+  var term: Term? {
+    switch phase {
+    case .claiming(let term), .holding(let term): term
+    case .free, .releasing: nil
+    }
+  }
+
+  // MARK: Conditions
+
+  func condition(_ kind: HostCondition.Kind, at now: Instant) -> HostCondition {
+    if let known = conditions.first(where: { $0.kind == kind }),
+      now < known.observedAt + HostCondition.validity
+    {
+      return known
+    }
+    return HostCondition(kind, .unknown, failure ?? silence, at: now)
+  }
+
+  /// Whether a claim can succeed: `kind`, combined with the state of the channel.
+  func readiness(_ kind: HostCondition.Kind, at now: Instant) -> HostCondition {
+    if let failure { return HostCondition(kind, .isFalse, failure, at: now) }
+    let condition = condition(kind, at: now)
+    guard condition.status == .isTrue, !isReady else { return condition }
+    return HostCondition(kind, .unknown, "waiting for \(peer)", at: now)
+  }
+
+  private var peer: String {
+    switch endpoint {
+    case .vipguard: "vipguard"
+    case .unit(let name): "the supervisor of \(name)"
+    }
+  }
+
+  private var silence: String { "no recent response from \(peer)" }
+
+  // MARK: Opening and closing
+
+  func nextDeadline(after now: Instant) -> Instant {
+    guard id != nil else { return reopenAt }
+    return conditions.reduce(min(answerDeadline, failureExpiry)) {
+      min($0, ($1.observedAt + HostCondition.validity).ifAfter(now))
+    }
+  }
+
+  private var answerDeadline: Instant {
+    guard let unansweredSince else { return .distantFuture }
+    let wait = isStoppingUnit ? HostCondition.validity : Limits.minAnswerTime
+    return max(confirmedUntil, unansweredSince + wait)
+  }
+
+  /// A stop takes as long as the unit's processes exist, so any reply counts as progress.
+  private var isStoppingUnit: Bool {
+    if case .releasing = phase { endpoint != .vipguard } else { false }
+  }
+
+  mutating func reconcile(_ context: inout HostingContext) -> Change? {
+    if id == nil, context.now >= reopenAt {
+      let id = context.makeID()
+      self.id = id
+      failureExpiry = context.now + Limits.minAnswerTime
+      context.perform(.open(id, endpoint, handshake: handshake))
+    }
+    if context.now >= failureExpiry { (failure, failureExpiry) = (nil, .distantFuture) }
+    guard context.now >= answerDeadline else { return nil }
+    return close(because: "\(peer) did not respond in time; check whether it is hung", &context)
+  }
+
+  @discardableResult
+  mutating func close(because reason: String, _ context: inout HostingContext) -> Change {
+    if let id = id.take() {
+      context.forget(id)
+      context.perform(.close(id))
+    }
+    defer { phase = .free }
+    (statuses, conditions, unansweredSince) = (nil, [], nil)
+    (failure, failureExpiry) = (reason, .distantFuture)
+    reopenAt = context.now + backoff.next(&context.random)
+    return .closed(during: phase)
+  }
+
+  // MARK: Requests
+
+  func send(_ request: GuardRequest, _ context: inout HostingContext) {
+    if let id, isReady { context.perform(.send(id, request)) }
+  }
+
+  func register(_ notice: ReleaseNotice, _ context: inout HostingContext) {
+    if let id, isReady { context.perform(.registerNotice(id, notice)) }
+  }
+
+  mutating func claim(_ term: Term, until: Instant, _ context: inout HostingContext) {
+    precondition(isReady && phase == .free, "GuardChannel: a claim while \(phase)")
+    (phase, confirmedUntil, unansweredSince) = (.claiming(term), until, context.now)
+    leaseEnd = max(leaseEnd ?? until, until)
+    send(.claim(term, until: until), &context)
+  }
+
+  mutating func renew(_ term: Term, until: Instant, _ context: inout HostingContext) {
+    guard self.term == term, let end = leaseEnd, until > end else { return }
+    leaseEnd = until
+    unansweredSince = unansweredSince ?? context.now
+    send(.renew(term, until: until), &context)
+  }
+
+  /// Releases what is claimed or held. `phase` becomes `free` on confirmation.
+  mutating func release(_ context: inout HostingContext) {
+    guard let term else { return }
+    (phase, unansweredSince) = (.releasing(term), unansweredSince ?? context.now)
+    send(.release(term), &context)
+  }
+
+  // MARK: Replies
+
+  mutating func handle(_ event: HostingEvent, _ context: inout HostingContext) -> Change? {
+    guard event.source == id else { return nil }
+    switch event {
+    case .reply(_, let reply):
+      (failure, failureExpiry) = (nil, .distantFuture)
+      if isStoppingUnit { unansweredSince = context.now }
+      return receive(reply, &context)
+    case .closed(_, let reason): return close(because: reason, &context)
+    case .finished, .registrations, .peersChanged: return nil
+    }
+  }
+
+  private mutating func receive(_ reply: GuardReply, _ context: inout HostingContext) -> Change? {
+    switch reply {
+    case .ready(let statuses):
+      // A handshake is accepted only after the remains of earlier leases are removed.
+      if !isReady { leaseEnd = nil }
+      self.statuses = statuses
+      backoff.reset()
+      return .ready
+    case .unusable(let reason):
+      backoff.useMaxDelay()
+      return close(because: reason, &context)
+    case .condition(let condition):
+      conditions.removeAll { $0.kind == condition.kind }
+      conditions.append(condition)
+    case .claimed(let term) where phase == .claiming(term):
+      phase = .holding(term)
+      confirm(confirmedUntil, at: context.now)
+      return .claimed(term)
+    case .renewed(let term, let until) where self.term == term: confirm(until, at: context.now)
+    case .refused(let term, let rejection) where phase == .claiming(term):
+      confirmEnd()
+      return .rejected(term, rejection)
+    case .lost(let term, let loss) where self.term == term:
+      confirmEnd()
+      return .lost(term, loss)
+    case .released(let term) where phase == .releasing(term): confirmEnd()
+    case .detected(let host): return .detected(host)
+    case .announced(_, let at): announcedAt = at
+    case .conflict(let address, let host):
+      conflicts += 1
+      lastConflict = (host, context.now)
+      context.log(.error, "another host, \(host), claims \(address): remove it from that host")
+    case .claimed, .renewed, .refused, .lost, .released, .carrier: break
+    }
+    return nil
+  }
+
+  private mutating func confirm(_ until: Instant, at now: Instant) {
+    confirmedUntil = max(confirmedUntil, until)
+    unansweredSince = confirmedUntil == leaseEnd ? nil : now
+  }
+
+  private mutating func confirmEnd() { (phase, leaseEnd, unansweredSince) = (.free, nil, nil) }
+}

@@ -1,0 +1,26 @@
+package import ClientProtocol
+
+/// An operation whose result arrives later, as `HostingEvent.finished` unless stated otherwise.
+package enum HostTask: Hashable, Sendable {
+  /// Has no timeout of its own; the reconciler cancels it.
+  case check(HealthCheck.Probe)
+  /// Ends by the hook's timeout, and is never canceled.
+  case hook(AddressHookScheduler.Action, AssignmentHook)
+  /// Fails unless the named hook can be run.
+  case findHook(String)
+  /// Fails only if root has not allowed the named unit on this host.
+  case findUnit(String)
+  /// Reads the values under a key prefix. The result is `HostingEvent.registrations`.
+  case readRegistrations(String)
+}
+
+/// A hook and the assignment that it runs for. It is kept on disk from the claim hook until the
+/// release hook, so that the latter also runs after a crash.
+package struct AssignmentHook: Hashable, Codable, Sendable {
+  package let hook: String
+  package let address: String
+  package let service: String
+  /// The assignment number, which increases each time the address is assigned.
+  package let fencingToken: UInt64
+  package let timeoutMilliseconds: UInt64
+}

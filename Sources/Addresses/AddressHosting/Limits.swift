@@ -1,0 +1,26 @@
+internal import Determinism
+
+enum Limits {
+  /// The least time that vipguard gets to answer, even if the lease ends sooner. A request may be
+  /// sent just before the end of a lease, and the fence does not depend on the answer.
+  static let minAnswerTime = TimeSpan.milliseconds(250)
+  /// How long a starting node waits for vipguard, which normally answers within milliseconds.
+  static let startTimeout = TimeSpan.seconds(2)
+  /// How often the hook program and the unit's socket are looked for.
+  static let fileCheckInterval = TimeSpan.seconds(1)
+  static let registrationInterval = TimeSpan.milliseconds(500)
+  /// How long a host stays ineligible after a rejected claim, so that the leader tries another.
+  static let claimPenalty = TimeSpan.seconds(3)
+  /// How long a host stays ineligible after its unit has failed. Only another start can show that
+  /// the unit works again.
+  static let unitPenalty = TimeSpan.seconds(10)
+  /// Claims are retried every 100 ms, so this many late or stale ones are not a passing delay.
+  static let maxTransientRejections = 10
+  /// How long an address conflict stays in a holder's status. It exceeds the usual interval between
+  /// announcements, which provoke the next one.
+  static let conflictMemory = TimeSpan.seconds(60)
+  /// How long a stopping node keeps its peer connections for vipguard's release notice.
+  static let noticeTime = TimeSpan.milliseconds(100)
+  /// How late the kernel may remove an address whose lifetime has ended.
+  static let lifetimeOverrun = TimeSpan.milliseconds(1300)
+}

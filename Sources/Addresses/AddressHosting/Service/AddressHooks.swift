@@ -1,0 +1,93 @@
+internal import ClientProtocol
+internal import Determinism
+internal import NetworkTypes
+
+/// Runs the hooks of one address, one at a time.
+///
+/// Each assignment for which `claim` has run gets one `release`, before any later `claim`. Nothing
+/// queues up: an assignment that ends before its turn runs no hook at all.
+struct AddressHooks: Sendable {
+  private var schedule: AddressHookScheduler
+  /// The hook of the assignment that is held. A new definition does not change it.
+  private var wanted: AssignmentHook?
+  /// The hook whose `claim` has run, and whose `release` has not.
+  private var claimed: AssignmentHook?
+  private var isReleaseDue: Bool
+  private var running: (id: UInt32, action: AddressHookScheduler.Action, hook: AssignmentHook)?
+  private var finder: PeriodicTask?
+  /// Why the hook cannot run on this host.
+  private(set) var setupFailure: String?
+
+  init(firstRetry: TimeSpan, unreleased: AssignmentHook?) {
+    schedule = AddressHookScheduler(firstRetry: firstRetry)
+    (claimed, isReleaseDue) = (unreleased, unreleased != nil)
+  }
+
+  /// Nil if nothing is wrong.
+  var health: ServiceHealth? { schedule.health(setupFailure: setupFailure) }
+  var isIdle: Bool { running == nil && claimed == nil }
+
+  var nextDeadline: Instant {
+    min(
+      running == nil ? schedule.nextDeadline : .distantFuture,
+      finder?.nextDeadline ?? .distantFuture)
+  }
+
+  mutating func configure(_ service: ServiceAddress?, _ context: inout HostingContext) {
+    if let service { schedule.configure(service.options, at: context.now) }
+    let task = service?.hook.map(HostTask.findHook)
+    guard task != finder?.task else { return }
+    finder?.cancel(&context)
+    finder = task.map { PeriodicTask($0, every: Limits.fileCheckInterval) }
+    setupFailure = nil
+  }
+
+  mutating func addressClaimed(_ service: ServiceAddress, assignment: UInt64) {
+    guard let hook = service.hook else { return }
+    let timeout = service.options.hookTimeout ?? ServiceAddressOptions.defaultHookTimeout
+    wanted = AssignmentHook(
+      hook: hook, address: "\(service.address)", service: service.name, fencingToken: assignment,
+      timeoutMilliseconds: timeout.milliseconds)
+    schedule.claimed(assignment)
+  }
+
+  mutating func addressReleased(at now: Instant) {
+    guard wanted.take() != nil else { return }
+    isReleaseDue = claimed != nil
+    schedule.released(at: now)
+  }
+
+  mutating func reconcile(_ context: inout HostingContext) {
+    finder?.reconcile(&context)
+    guard running == nil else { return }
+    if isReleaseDue, let hook = claimed.take() {
+      isReleaseDue = false
+      run(.release, hook, &context)
+    } else if claimed == nil, let wanted {
+      claimed = wanted
+      run(.claim, wanted, &context)
+    } else if let due = schedule.takeDueAction(at: context.now), let wanted {
+      run(due.verb, wanted, &context)
+    }
+  }
+
+  private mutating func run(
+    _ action: AddressHookScheduler.Action, _ hook: AssignmentHook, _ context: inout HostingContext
+  ) {
+    running = (context.start(.hook(action, hook)), action, hook)
+  }
+
+  mutating func handle(_ event: HostingEvent, _ context: inout HostingContext) {
+    guard case .finished(let id, let failure) = event else { return }
+    if finder?.finish(id, &context) == true { setupFailure = failure }
+    guard id == running?.id, let (_, action, hook) = running.take() else { return }
+    context.forget(id)
+    if failure != nil || action != .verify {
+      let command = "\(hook.hook) \(action.rawValue) \(hook.address) \(hook.service)"
+      context.log(failure == nil ? .info : .error, "hook: \(command) \(failure ?? "succeeded")")
+    }
+    guard action != .release else { return }
+    let reason = failure.map { "the \(action.rawValue) hook \($0)" }
+    schedule.finished(hook.fencingToken, failure: reason, at: context.now)
+  }
+}

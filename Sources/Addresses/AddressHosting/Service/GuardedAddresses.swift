@@ -1,0 +1,103 @@
+internal import ClientProtocol
+internal import Determinism
+internal import GuardProtocol
+internal import NetworkTypes
+
+/// Keeps vipguard prepared for a service address and its group: the handshake, conflict detection
+/// and the forwarding rule.
+struct GuardedAddresses: Sendable {
+  var channel: GuardChannel
+  var conflicts = AddressConflictDetector()
+  /// Why this host may never hold the addresses. The channel then stays closed.
+  private var violation: String?
+  private var forwarding: PortForwardingRule?
+  /// When vipguard was told that there is a load balancer. Older observations do not cover it.
+  private var forwardingSince = Instant(nanoseconds: 0)
+
+  init(_ service: ServiceAddress, _ settings: ServiceAddressHost.Settings) {
+    let hello = GuardHello(
+      cluster: settings.cluster, node: settings.node,
+      addresses: service.addresses.map {
+        .init(address: $0, interface: $0 == service.address ? service.interface : nil)
+      }, lifetimeSeconds: settings.lifetimeSeconds, port: settings.port)
+    channel = GuardChannel(to: .vipguard, handshake: .serve(hello))
+    violation = service.addresses.first { !settings.allows($0) }.map {
+      "\($0) is outside this host's addresses.networks; allow its network on this host "
+        + "(kvctl setup --networks)"
+    }
+  }
+
+  /// Whether the addresses could be claimed.
+  func readiness(at now: Instant) -> HostCondition {
+    let kind = HostCondition.Kind.addressUsable
+    if let violation { return HostCondition(kind, .isFalse, violation, at: now) }
+    let usable = channel.readiness(kind, at: now)
+    guard usable.status == .isTrue else { return usable }
+    switch conflicts.state {
+    case .clear: return usable
+    case .probing:
+      return HostCondition(kind, .unknown, "checking that no other host uses the address", at: now)
+    case .conflict(let host): return HostCondition(kind, .isFalse, Self.describe(host), at: now)
+    }
+  }
+
+  var canClaim: Bool { channel.isReady && channel.phase == .free && conflicts.state == .clear }
+
+  /// Whether clients' packets would get through.
+  func traffic(at now: Instant) -> HostCondition {
+    let traffic = channel.condition(.trafficPasses, at: now)
+    guard traffic.observedAt >= forwardingSince else {
+      return HostCondition(.trafficPasses, .unknown, "checking the load balancer's path", at: now)
+    }
+    // A holder defends its address and never yields it (RFC 5227, 2.4c), so this is only a remark.
+    guard traffic.status == .isTrue, channel.term != nil, let conflict = channel.lastConflict,
+      now < conflict.at + Limits.conflictMemory
+    else { return traffic }
+    return HostCondition(.trafficPasses, .isTrue, Self.describe(conflict.host), at: now)
+  }
+
+  private static func describe(_ host: HardwareAddress) -> String {
+    "another host, \(host), uses the address; remove it from that host"
+  }
+
+  func nextDeadline(after now: Instant) -> Instant {
+    guard violation == nil else { return .distantFuture }
+    return min(
+      channel.nextDeadline(after: now), channel.isReady ? conflicts.nextDeadline : .distantFuture)
+  }
+
+  mutating func reconcile(forwarding wanted: PortForwardingRule?, _ context: inout HostingContext)
+    -> GuardChannel.Change?
+  {
+    guard violation == nil else { return nil }
+    let change = channel.reconcile(&context)
+    guard channel.isReady else {
+      forwarding = nil
+      conflicts.interrupt(at: context.now)
+      return change
+    }
+    if conflicts.takeDueProbe(at: context.now) { channel.send(.detect, &context) }
+    if forwarding != wanted {
+      if forwarding == nil { forwardingSince = context.now }
+      forwarding = wanted
+      channel.send(.forward(wanted), &context)
+    }
+    return change
+  }
+
+  mutating func handle(_ event: HostingEvent, _ context: inout HostingContext)
+    -> GuardChannel.Change?
+  {
+    let change = channel.handle(event, &context)
+    if case .detected(let host) = change { conflicts.detected(host, at: context.now) }
+    if case .rejected(_, .conflict(let host)) = change {
+      conflicts.recordConflict(host, at: context.now)
+    }
+    if case .ready = change, channel.statuses?.contains(where: { $0.tier != .fence }) == true,
+      let lifetime = channel.handshake.hello?.lifetimeSeconds
+    {
+      context.report(.serviceExpiryMargin(.seconds(UInt64(lifetime)) + Limits.lifetimeOverrun))
+    }
+    return change
+  }
+}

@@ -1,0 +1,285 @@
+internal import ClientProtocol
+internal import Determinism
+internal import GuardProtocol
+internal import NetworkTypes
+internal import RaftTypes
+internal import VirtualIP
+
+/// One service address on this host. Inputs only record facts; `reconcile` derives the actions.
+///
+/// Invariant: the end of a hold is reported only after the addresses are released and the unit has
+/// stopped, because the leader then assigns the address without waiting.
+struct HostedAddress: Sendable {
+  private struct Hold: Sendable {
+    let term: Term
+    let service: ServiceAddress
+    /// Whether vipguard has confirmed the claim, and not yet its end.
+    var hasAddress = false
+    /// What to report once everything has stopped. Nil while the hold goes on.
+    var end: ServiceAddressEvent?
+  }
+
+  /// Nil once the address is removed, or the node stops.
+  private(set) var entry: ServiceAddressEntry?
+  private(set) var nextDeadline = Instant.distantFuture
+
+  private let address: IPAddress
+  private let settings: ServiceAddressHost.Settings
+  private var guarded: GuardedAddresses?
+  private var unit: ManagedUnit?
+  private var check = ServiceCheck()
+  private var pool: BackendPool
+  private var hooks: AddressHooks
+  private var hold: Hold?
+  /// A failure that only another attempt could disprove. It counts for a while, so that the leader
+  /// tries another host first.
+  private var penalty: (health: ServiceHealth, until: Instant)?
+  private var transientRejections = 0
+  private var reportedHealth: ServiceHealth?
+  private var isNodeStopping = false
+  private var noticeSentBy = Instant(nanoseconds: 0)
+
+  init(
+    _ address: IPAddress, _ settings: ServiceAddressHost.Settings, unreleased: AssignmentHook? = nil
+  ) {
+    (self.address, self.settings) = (address, settings)
+    pool = BackendPool(networks: settings.networks.filter { $0.address.family == address.family })
+    hooks = AddressHooks(firstRetry: settings.firstHookRetry, unreleased: unreleased)
+  }
+
+  func isFinished(at now: Instant) -> Bool {
+    entry == nil && hold == nil && hooks.isIdle && now >= noticeSentBy
+  }
+
+  // MARK: Inputs
+
+  mutating func update(_ new: ServiceAddressEntry?, _ context: inout HostingContext) {
+    let old = entry?.service
+    entry = new
+    if new?.service != old {
+      (penalty, reportedHealth) = (nil, nil)
+      hooks.configure(new?.service, &context)
+      pool.configure(new?.service.options.balancer, &context)
+    }
+    guard let new else { return }
+    let service = new.service
+    // A new unit also needs a new channel, because the old one has a release notice.
+    if service.addresses != old?.addresses || service.interface != old?.interface
+      || service.options.unit != old?.options.unit
+    {
+      closeChannel(&context)
+      guarded = GuardedAddresses(service, settings)
+    }
+    let holder = new.hold?.node
+    guarded?.conflicts.update(
+      isAssigned: holder != nil, elsewhere: holder != nil && holder != settings.node,
+      at: context.now)
+  }
+
+  mutating func stop(_ context: inout HostingContext) {
+    isNodeStopping = true
+    update(nil, &context)
+  }
+
+  mutating func perform(_ action: AddressLeaseAction, _ context: inout HostingContext) {
+    switch action {
+    case .claim(let number, let until): claim(Term(number), until: until, &context)
+    case .renew(let number, let until):
+      guarded?.channel.renew(Term(number), until: until, &context)
+      unit?.renew(Term(number), until: until, &context)
+    case .release(let number):
+      if hold?.term.number == number, hold?.end == nil { hold?.end = .released(number) }
+    }
+  }
+
+  private mutating func claim(_ term: Term, until: Instant, _ context: inout HostingContext) {
+    let readiness = readiness(at: context.now).health
+    guard let service = entry?.service, hold == nil, readiness.state != .unable,
+      guarded?.canClaim == true, unit?.canStart != false
+    else {
+      if readiness.state != .unable { countRejection(readiness.remark, at: context.now) }
+      return context.report(.service(address, .refused(term.number)))
+    }
+    (hold, penalty) = (Hold(term: term, service: service), nil)
+    registerNotice(&context)
+    guarded?.channel.claim(term, until: until, &context)
+  }
+
+  /// vipguard cannot confirm that a unit has stopped, so it gets no notice while there is one.
+  private func registerNotice(_ context: inout HostingContext) {
+    guard let hold, unit == nil else { return }
+    guarded?.channel.register(.assignment(hold.term.number), &context)
+  }
+
+  mutating func handle(_ event: HostingEvent, _ context: inout HostingContext) {
+    if case .peersChanged = event { return registerNotice(&context) }
+    if let change = guarded?.handle(event, &context) { apply(change, &context) }
+    unit?.handle(event, &context)
+    check.handle(event, &context)
+    pool.handle(event, &context)
+    hooks.handle(event, &context)
+  }
+
+  private mutating func apply(_ change: GuardChannel.Change, _ context: inout HostingContext) {
+    switch change {
+    case .claimed(let term):
+      guard !isNodeStopping, let service = hold?.service, let until = guarded?.channel.leaseEnd
+      else { return }
+      hold?.hasAddress = true
+      transientRejections = 0
+      context.log(.notice, "holds \(address) (\(service.name))")
+      context.report(.service(address, .claimed(term.number)))
+      unit?.start(term, until: until, &context)
+      hooks.addressClaimed(service, assignment: term.number)
+    case .rejected(_, let rejection):
+      switch rejection {
+      case .late, .staleTerm: countRejection("\(rejection)", at: context.now)
+      case .unavailable(let reason):
+        penalty = (ServiceHealth(.unable, reason), context.now + Limits.claimPenalty)
+      case .conflict: break
+      }
+      giveUp()
+    case .lost(_, let loss):
+      context.log(.error, "lost \(address): \(loss)")
+      giveUp()
+    case .closed(let phase): if phase != .free { hold?.end = .guardGone }
+    case .ready, .detected: break
+    }
+  }
+
+  /// The leader evicts no holder for unknown health, so claims that keep failing must say more.
+  private mutating func countRejection(_ reason: String, at now: Instant) {
+    transientRejections += 1
+    guard transientRejections >= Limits.maxTransientRejections else { return }
+    transientRejections = 0
+    let health = ServiceHealth(.unable, "cannot claim the address: \(reason)")
+    penalty = (health, now + Limits.claimPenalty)
+  }
+
+  private mutating func giveUp() {
+    if let number = hold?.term.number, hold?.end == nil { hold?.end = .refused(number) }
+  }
+
+  private mutating func closeChannel(_ context: inout HostingContext) {
+    if let change = guarded?.channel.close(because: "", &context) { apply(change, &context) }
+    guarded = nil
+  }
+
+  // MARK: Reconciling
+
+  mutating func reconcile(_ context: inout HostingContext) {
+    let now = context.now
+    if let until = penalty?.until, now >= until { penalty = nil }
+    pool.reconcile(&context)
+    if let change = guarded?.reconcile(forwarding: pool.forwarding, &context) {
+      apply(change, &context)
+    }
+    reconcileUnit(&context)
+    if isNodeStopping { shutDown(&context) }
+    let end = finishHold(&context)
+    if hold == nil { replaceOutdatedParts(&context) }
+    check.reconcile(entry?.service, unitRuns: unit?.activity(at: now)?.status == .isTrue, &context)
+    hooks.reconcile(&context)
+    // The health goes first, so that the leader does not hand the address back to a failed host.
+    if entry != nil, case let health = health(at: now), health != reportedHealth {
+      reportedHealth = health
+      context.report(.service(address, .health(health)))
+    }
+    if let end { context.report(.service(address, end)) }
+    nextDeadline = min(
+      min(
+        guarded?.nextDeadline(after: now) ?? .distantFuture, check.nextDeadline, pool.nextDeadline),
+      min(unit?.nextDeadline(after: now) ?? .distantFuture, hooks.nextDeadline),
+      min(penalty?.until ?? .distantFuture, noticeSentBy.ifAfter(now)))
+  }
+
+  private mutating func reconcileUnit(_ context: inout HostingContext) {
+    let isOurs = entry?.hold != nil || guarded?.conflicts.state == .clear
+    unit?.reconcile(mayTakeControl: isOurs, &context)
+    guard unit?.isLeased == false, hold?.hasAddress == true, hold?.end == nil, !isNodeStopping
+    else { return }
+    if let failure = unit?.failure {
+      context.log(.error, "releasing \(address): \(failure)")
+      penalty = (ServiceHealth(.unable, failure), context.now + Limits.unitPenalty)
+    }
+    giveUp()
+  }
+
+  /// Takes down an ending hold.
+  /// - Returns: the event to report, once that is complete.
+  private mutating func finishHold(_ context: inout HostingContext) -> ServiceAddressEvent? {
+    guard let end = hold?.end, let name = hold?.service.name else { return nil }
+    if let failure = check.unitFailure, let stopTimeout = unit?.definition.stopTimeout,
+      penalty == nil
+    {
+      penalty = (ServiceHealth(.failing, failure), context.now + stopTimeout + Limits.unitPenalty)
+    }
+    unit?.stop(&context)
+    guarded?.channel.release(&context)
+    guard guarded?.channel.phase ?? .free == .free else { return nil }
+    if hold?.hasAddress == true {
+      hold?.hasAddress = false
+      context.log(.notice, "has released \(address) (\(name))")
+      hooks.addressReleased(at: context.now)
+    }
+    guard unit?.hasStopped(at: context.now) != false else { return nil }
+    hold = nil
+    return end
+  }
+
+  private mutating func replaceOutdatedParts(_ context: inout HostingContext) {
+    if entry == nil { closeChannel(&context) }
+    let wanted = entry?.service.options.unit
+    guard wanted != unit?.definition else { return }
+    unit?.close(&context)
+    unit = wanted.map { ManagedUnit($0, at: address, settings) }
+    reconcileUnit(&context)
+  }
+
+  /// The replica has stopped and reports nothing more. So the unit stops first, and closing the
+  /// channel then makes vipguard send the release notice.
+  private mutating func shutDown(_ context: inout HostingContext) {
+    unit?.stop(&context)
+    guard unit?.isPastKillDeadline(at: context.now) != false else { return }
+    let hasStopped = unit?.hasStopped(at: context.now)
+    unit?.close(&context)
+    unit = nil
+    if hasStopped == true, hold != nil {
+      registerNotice(&context)
+      noticeSentBy = context.now + Limits.noticeTime
+    }
+    closeChannel(&context)
+    // The unit may have survivors, so this must not count as a confirmed release.
+    hold?.end = .guardGone
+  }
+
+  // MARK: Health
+
+  /// Whether this host could take the address, apart from the health of the service.
+  private func readiness(at now: Instant) -> HealthSummary {
+    var summary = HealthSummary()
+    summary.add(guarded?.readiness(at: now), ifFalse: .unable)
+    summary.add(unit?.readiness(at: now), ifFalse: .unable)
+    if penalty?.health.state == .unable { summary.add(penalty?.health) }
+    return summary
+  }
+
+  private func health(at now: Instant) -> ServiceHealth {
+    var summary = readiness(at: now)
+    if summary.health.state == .unknown, hold == nil {
+      // Not `failing`: the leader falls back on such a node, and this one cannot claim yet.
+      summary.add(hooks.setupFailure.map { ServiceHealth(.unable, $0) })
+    } else {
+      summary.add(penalty?.health)
+      summary.add(unit?.activity(at: now), ifFalse: .failing)
+      summary.add(check.health)
+      summary.add(hooks.health)
+      summary.add(guarded?.traffic(at: now), ifFalse: .failing)
+      summary.add(pool.health)
+    }
+    var health = summary.health
+    let isFirst = entry?.hold == nil && entry?.past.isEmpty == true
+    health.blocksTakeover = unit?.blocksTakeover(isFirstTakeover: isFirst, at: now) ?? false
+    return health
+  }
+}

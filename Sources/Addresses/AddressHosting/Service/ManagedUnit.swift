@@ -1,0 +1,146 @@
+internal import ClientProtocol
+internal import Determinism
+internal import GuardProtocol
+internal import NetworkTypes
+internal import RaftTypes
+
+/// Runs an address's systemd unit through its supervisor, and knows whether it may still be running.
+struct ManagedUnit: Sendable {
+  let definition: ManagedSystemdUnit
+  private var channel: GuardChannel
+  private var finder: PeriodicTask
+  /// Whether root has not allowed the unit on this host.
+  private var isForbidden = false
+  /// When the supervisor was first asked to stop whatever ran before.
+  private var controlledSince: Instant?
+  private var hasConfirmedStop = false
+  /// The last report of processes outside a lease. Silence does not clear it.
+  private var survivors: String?
+  /// Why the unit ended under the current lease.
+  private(set) var failure: String?
+
+  init(
+    _ definition: ManagedSystemdUnit, at address: IPAddress, _ settings: ServiceAddressHost.Settings
+  ) {
+    self.definition = definition
+    // The supervisor reads only the lifetime, as the stop timeout.
+    let hello = GuardHello(
+      cluster: settings.cluster, node: settings.node,
+      addresses: [.init(address: address, interface: "lo")],
+      lifetimeSeconds: GuardHello.lifetime(clamping: UInt64(definition.stopSeconds)),
+      port: settings.port)
+    channel = GuardChannel(to: .unit(definition.name), handshake: .serve(hello))
+    finder = PeriodicTask(.findUnit(definition.name), every: Limits.fileCheckInterval)
+  }
+
+  // MARK: Conditions
+
+  /// Whether the unit could be started here.
+  func readiness(at now: Instant) -> HostCondition {
+    let kind = HostCondition.Kind.unitManageable
+    if isForbidden, !channel.isReady {
+      let reason = "\(definition.name) is not allowed on this host (kvctl setup --unit)"
+      return HostCondition(kind, .isFalse, reason, at: now)
+    }
+    let manageable = channel.readiness(kind, at: now)
+    guard manageable.status != .isFalse, channel.term == nil else { return manageable }
+    if let survivors { return HostCondition(kind, .unknown, survivors, at: now) }
+    return manageable.status == .isTrue ? channel.condition(.unitContained, at: now) : manageable
+  }
+
+  /// Nil unless the unit should be running.
+  func activity(at now: Instant) -> HostCondition? {
+    switch channel.phase {
+    case .claiming: HostCondition(.unitActive, .unknown, "\(definition.name) is starting", at: now)
+    case .holding: channel.condition(.unitActive, at: now)
+    case .free, .releasing: nil
+    }
+  }
+
+  /// By this time the unit has been killed, even if nobody confirms it.
+  private var killDeadline: Instant? { channel.leaseEnd.map { $0 + definition.stopTimeout } }
+
+  func isPastKillDeadline(at now: Instant) -> Bool { now >= killDeadline ?? now }
+
+  func hasStopped(at now: Instant) -> Bool { survivors == nil && isPastKillDeadline(at: now) }
+
+  /// - Parameter isFirstTakeover: the unit may then run without a lease, so no deadline ends it.
+  func blocksTakeover(isFirstTakeover: Bool, at now: Instant) -> Bool {
+    if survivors != nil || channel.term == nil && !hasStopped(at: now) { return true }
+    guard !hasConfirmedStop, !isForbidden else { return false }
+    guard !isFirstTakeover else { return true }
+    return controlledSince.map { now < $0 + definition.stopTimeout } ?? false
+  }
+
+  // MARK: The lease
+
+  var canStart: Bool { channel.isReady && channel.phase == .free }
+
+  mutating func start(_ term: Term, until: Instant, _ context: inout HostingContext) {
+    guard canStart else {
+      failure = "cannot start \(definition.name): it has no supervisor"
+      return
+    }
+    channel.claim(term, until: until, &context)
+  }
+
+  mutating func renew(_ term: Term, until: Instant, _ context: inout HostingContext) {
+    channel.renew(term, until: until, &context)
+  }
+
+  var isLeased: Bool { channel.term != nil }
+
+  mutating func stop(_ context: inout HostingContext) {
+    failure = nil
+    channel.release(&context)
+  }
+
+  mutating func close(_ context: inout HostingContext) {
+    finder.cancel(&context)
+    channel.close(because: "", &context)
+  }
+
+  // MARK: Observing
+
+  func nextDeadline(after now: Instant) -> Instant {
+    let search = channel.isReady ? .distantFuture : finder.nextDeadline
+    guard let controlledSince else { return search }
+    return min(
+      search, channel.nextDeadline(after: now), killDeadline?.ifAfter(now) ?? .distantFuture,
+      (controlledSince + definition.stopTimeout).ifAfter(now))
+  }
+
+  /// - Parameter mayTakeControl: whether the address is Quoin's. Taking control stops the unit,
+  ///   which until then may be serving the address under other software.
+  mutating func reconcile(mayTakeControl: Bool, _ context: inout HostingContext) {
+    if !channel.isReady { finder.reconcile(&context) }
+    if mayTakeControl, controlledSince == nil { controlledSince = context.now }
+    if controlledSince != nil, let change = channel.reconcile(&context) { apply(change) }
+  }
+
+  mutating func handle(_ event: HostingEvent, _ context: inout HostingContext) {
+    if case .finished(let id, let failure) = event, finder.finish(id, &context) {
+      isForbidden = failure != nil
+      // Root has taken the unit back, and no supervisor will report on it again.
+      if isForbidden { survivors = nil }
+    }
+    if let change = channel.handle(event, &context) { apply(change) }
+    guard case .reply(_, .condition(let condition)) = event else { return }
+    if condition.kind == .unitContained, condition.status != .unknown {
+      survivors = condition.status == .isTrue ? nil : condition.reason
+    }
+  }
+
+  private mutating func apply(_ change: GuardChannel.Change) {
+    let name = definition.name
+    switch change {
+    case .ready: (hasConfirmedStop, isForbidden) = (true, false)
+    // A lease that came or was renewed too late is not the unit's fault.
+    case .rejected(_, .late), .lost(_, .expired): break
+    case .rejected(_, let rejection): failure = "cannot start \(name): \(rejection)"
+    case .lost: failure = "\(name) stopped or failed to start; see journalctl -u \(name)"
+    case .closed(.claiming), .closed(.holding): failure = "the supervisor of \(name) exited or hung"
+    case .closed(.free), .closed(.releasing), .claimed, .detected: break
+    }
+  }
+}

@@ -1,0 +1,121 @@
+package import ClientProtocol
+package import Determinism
+internal import GuardProtocol
+package import NetworkTypes
+package import RaftTypes
+package import VirtualIP
+
+/// Holds the service addresses that are assigned to this node, keeps it able to take over the
+/// others, and reports its health for each.
+package struct ServiceAddressHost: HostReconciler, Sendable {
+  package struct Settings: Sendable {
+    let cluster: ClusterID
+    let node: NodeID
+    /// The networks in which this host may hold addresses and have backends.
+    let networks: [IPNetwork]
+    let port: UInt16
+    /// How long the kernel keeps an address without a renewal. It outlasts the sublease, so that
+    /// the fence is what ends a hold.
+    let lifetimeSeconds: UInt8
+    package var firstHookRetry = TimeSpan.seconds(5)
+
+    package init(
+      cluster: ClusterID, node: NodeID, networks: [IPNetwork], port: UInt16,
+      times: ServiceAddressTiming
+    ) {
+      (self.cluster, self.node, self.networks, self.port) = (cluster, node, networks, port)
+      lifetimeSeconds = GuardHello.lifetime(outlasting: times.sublease)
+    }
+
+    func allows(_ address: IPAddress) -> Bool { networks.contains { $0.contains(address) } }
+  }
+
+  private let settings: Settings
+  private var addresses = SortedMap<IPAddress, HostedAddress>()
+  private var context: HostingContext
+  private var isStopping = false
+  /// May be too early, because only `tick` looks at every address.
+  package private(set) var nextDeadline = Instant.distantFuture
+
+  package init(_ settings: Settings, seed: UInt64) {
+    self.settings = settings
+    context = HostingContext(seed: seed)
+  }
+
+  /// Runs the release hooks that an earlier process left undone. Call this first.
+  package mutating func start(unreleased hooks: [AssignmentHook], at now: Instant) {
+    for hook in hooks {
+      guard let address = IPAddress(hook.address) else { continue }
+      addresses[address] = HostedAddress(address, settings, unreleased: hook)
+      step(address, at: now) { _, _ in }
+    }
+  }
+
+  /// Sets the definitions and assignments. An address that is left out is released and forgotten.
+  package mutating func update(_ entries: [ServiceAddressEntry], at now: Instant) {
+    guard !isStopping else { return }
+    let wanted = SortedMap(entries.map { ($0.service.address, $0) })
+    for address in wanted.keys where addresses[address] == nil {
+      addresses[address] = HostedAddress(address, settings)
+    }
+    for address in addresses.keys where addresses[address]?.entry != wanted[address] {
+      step(address, at: now) { $0.update(wanted[address], &$1) }
+    }
+  }
+
+  /// Each claim ends with exactly one of the events `refused`, `released` and `guardGone`.
+  package mutating func perform(
+    _ action: AddressLeaseAction, on address: IPAddress, at now: Instant
+  ) {
+    if case .claim(let number, _) = action, addresses[address] == nil {
+      context.report(.service(address, .refused(number)))
+    }
+    step(address, at: now) { $0.perform(action, &$1) }
+  }
+
+  /// Stops the units, releases the addresses and runs the release hooks, until `hasStopped`.
+  package mutating func stop(at now: Instant) {
+    isStopping = true
+    for address in addresses.keys { step(address, at: now) { $0.stop(&$1) } }
+  }
+
+  package var hasStopped: Bool { isStopping && addresses.isEmpty }
+
+  package mutating func handle(_ event: HostingEvent, at now: Instant) {
+    guard let source = event.source else {
+      for address in addresses.keys { step(address, at: now) { $0.handle(event, &$1) } }
+      return
+    }
+    if let address = context.owners[source] { step(address, at: now) { $0.handle(event, &$1) } }
+  }
+
+  package mutating func tick(at now: Instant) {
+    var due: [IPAddress] = []
+    var next = Instant.distantFuture
+    addresses.updateAll { address, hosted in
+      if hosted.nextDeadline <= now {
+        due.append(address)
+      } else {
+        next = min(next, hosted.nextDeadline)
+      }
+    }
+    nextDeadline = next
+    for address in due { step(address, at: now) { _, _ in } }
+  }
+
+  package mutating func takeActions() -> [HostingAction] { context.takeActions() }
+
+  private mutating func step(
+    _ address: IPAddress, at now: Instant,
+    _ change: (inout HostedAddress, inout HostingContext) -> Void
+  ) {
+    (context.now, context.owner) = (now, address)
+    let isFinished = addresses.update(address) { hosted in
+      change(&hosted, &context)
+      hosted.reconcile(&context)
+      nextDeadline = min(nextDeadline, hosted.nextDeadline)
+      return hosted.isFinished(at: now)
+    }
+    if isFinished == true { addresses[address] = nil }
+  }
+}

@@ -1,0 +1,210 @@
+package import ClientProtocol
+package import Determinism
+package import GuardProtocol
+internal import NetworkTypes
+package import RaftTypes
+package import VirtualIP
+
+/// Holds the cluster's VIP on an interface when the replica says so, and reports whether this host
+/// could serve it.
+package struct VIPHost: HostReconciler, Sendable {
+  private let hello: GuardHello
+  private var channel: GuardChannel
+  private var context: HostingContext
+  private var listenerProblem: String?
+  private var reportedProblem: String?
+  private var reportedTier: FencingTier?
+  /// Set until vipguard's first verdict, or the end of the wait for it.
+  private var startDeadline: Instant?
+  /// While this is true, the node must do nothing that lets another node claim the VIP.
+  package private(set) var isReleasing = false
+
+  package init(_ hello: GuardHello, seed: UInt64, at now: Instant) {
+    self.hello = hello
+    channel = GuardChannel(to: .vipguard, handshake: .hello(hello))
+    context = HostingContext(seed: seed)
+    startDeadline = now + Limits.startTimeout
+  }
+
+  /// A node waits for this before it campaigns, because its first log entry states its fencing tier.
+  package var hasStarted: Bool { startDeadline == nil }
+
+  package var nextDeadline: Instant {
+    let release = isReleasing ? channel.leaseEnd : nil
+    return min(
+      channel.nextDeadline(after: context.now), startDeadline ?? .distantFuture,
+      release ?? .distantFuture)
+  }
+
+  package mutating func takeActions() -> [HostingAction] { context.takeActions() }
+
+  package mutating func setListenerProblem(_ problem: String?, at now: Instant) {
+    listenerProblem = problem
+    tick(at: now)
+  }
+
+  package mutating func perform(_ action: VIPHostAction, at now: Instant) {
+    context.now = now
+    switch action {
+    case .probe: channel.send(.probe, &context)
+    case .claim(let term, let until): claim(term, until: until)
+    case .renew(let term, let until): channel.renew(term, until: until, &context)
+    case .release:
+      if heldTerm != nil { context.log(.notice, "releasing the VIP") }
+      context.report(.servesVIP(false))
+      if case .claiming(let term) = channel.phase { context.report(.vip(.refused(term, .busy))) }
+      channel.release(&context)
+      isReleasing = true
+    case .announce(let term): channel.send(.announce(term), &context)
+    case .tickle(let flows): channel.send(.tickle(flows), &context)
+    }
+    tick(at: now)
+  }
+
+  private mutating func claim(_ term: Term, until: Instant) {
+    let obstacle = channel.isReady ? nil : channel.readiness(.addressUsable, at: context.now).reason
+    if let reason = obstacle ?? listenerProblem {
+      return context.report(.vip(.refused(term, .unavailable(reason))))
+    }
+    guard channel.phase == .free else { return context.report(.vip(.refused(term, .busy))) }
+    channel.register(.vip(term), &context)
+    channel.claim(term, until: until, &context)
+  }
+
+  package mutating func handle(_ event: HostingEvent, at now: Instant) {
+    context.now = now
+    if case .peersChanged = event, let term = channel.term {
+      channel.register(.vip(term), &context)
+    }
+    if let change = channel.handle(event, &context) { apply(change) }
+    reconcile()
+  }
+
+  package mutating func tick(at now: Instant) {
+    context.now = now
+    if let change = channel.reconcile(&context) { apply(change) }
+    reconcile()
+  }
+
+  private mutating func reconcile() {
+    let now = context.now
+    if isReleasing, now >= channel.leaseEnd ?? now { isReleasing = false }
+    if let deadline = startDeadline {
+      guard now >= deadline || channel.readiness(.addressUsable, at: now).status != .unknown else {
+        return
+      }
+      startDeadline = nil
+    }
+    let problem = problem(at: now)
+    if problem != reportedProblem { context.report(.vipProblem(problem)) }
+    reportedProblem = problem
+  }
+
+  private mutating func apply(_ change: GuardChannel.Change) {
+    switch change {
+    case .ready: reportTier()
+    case .claimed(let term):
+      context.report(.servesVIP(true))
+      context.log(.notice, "holds the VIP in term \(term.number)")
+      context.report(.vip(.claimed(term)))
+    case .rejected(let term, let rejection):
+      context.log(.info, "vipguard rejected the VIP claim in term \(term.number): \(rejection)")
+      context.report(.vip(.refused(term, VIPClaimRejection(rejection))))
+    case .lost(let term, let loss):
+      context.report(.servesVIP(false))
+      context.log(.error, "lost the VIP in term \(term.number): \(loss)")
+      context.report(.vip(.lost(term, VIPLossReason(loss))))
+    case .closed(.holding(let term)), .closed(.releasing(let term)):
+      context.report(.servesVIP(false))
+      context.report(.vip(.lost(term, .guardGone)))
+    case .closed(.claiming(let term)):
+      // vipguard may have added the address, and then sent the release notice for this term.
+      context.report(.vip(.lost(term, .guardGone)))
+      context.report(.vip(.refused(term, .unavailable(problem(at: context.now) ?? ""))))
+    case .closed(.free), .detected: break
+    }
+  }
+
+  // MARK: Status
+
+  package var heldTerm: Term? { if case .holding(let term) = channel.phase { term } else { nil } }
+
+  /// A leader with a problem hands over. So a condition that is only unknown is none for a holder,
+  /// whose renewals vipguard still confirms.
+  private func problem(at now: Instant) -> String? {
+    func reason(_ condition: HostCondition) -> String? {
+      let counts = heldTerm == nil ? condition.status != .isTrue : condition.status == .isFalse
+      return counts ? condition.reason : nil
+    }
+    return reason(channel.readiness(.addressUsable, at: now)) ?? listenerProblem
+      ?? reason(channel.condition(.trafficPasses, at: now))
+  }
+
+  /// Why one of the addresses has no fence. The next leader must then wait longer for all of them.
+  private var missingFence: String? {
+    for case .lifetimeOnly(let reason) in (channel.statuses ?? []).map(\.tier) { return reason }
+    return nil
+  }
+
+  private var tier: FencingTier {
+    !channel.isReady ? .none : missingFence == nil ? .gate : .lifetime
+  }
+
+  private mutating func reportTier() {
+    guard tier != reportedTier else { return }
+    reportedTier = tier
+    context.report(.vipTier(tier))
+    guard let missingFence else {
+      return context.log(.info, "vipguard is ready, and fences the VIP with nftables")
+    }
+    context.log(
+      .warning,
+      "vipguard has no nftables fence (\(missingFence)): if this node hangs, it keeps the VIP for "
+        + "up to \(hello.lifetimeSeconds) s longer")
+  }
+
+  package func report(at now: Instant) -> VIPReport {
+    var report = VIPReport()
+    report.mode = .interface
+    report.endpoints = hello.addresses.map {
+      "\(HostPort(host: "\($0.address)", port: hello.port))"
+    }
+    report.interface = hello.addresses.first?.interface
+    let reasons = [.addressUsable, .trafficPasses].map { channel.condition($0, at: now).reason }
+    report.remark = problem(at: now) ?? missingFence ?? reasons.first { !$0.isEmpty } ?? ""
+    report.tier = tier
+    report.hardware = channel.statuses?.first?.hardware.description
+    report.heldTerm = heldTerm
+    report.leaseLeftMilliseconds = heldTerm.map { _ in
+      channel.confirmedUntil.since(now).milliseconds
+    }
+    report.announcedMillisecondsAgo = channel.announcedAt.map { now.since($0).milliseconds }
+    report.conflicts = channel.conflicts
+    report.lastConflict = channel.lastConflict.map {
+      .init(hardware: $0.host.description, millisecondsAgo: now.since($0.at).milliseconds)
+    }
+    return report
+  }
+}
+
+extension VIPClaimRejection {
+  fileprivate init(_ rejection: AddressClaimRejection) {
+    self =
+      switch rejection {
+      case .staleTerm, .late: .busy
+      case .conflict(let host): .conflict(host)
+      case .unavailable(let reason): .unavailable(reason)
+      }
+  }
+}
+
+extension VIPLossReason {
+  fileprivate init(_ loss: AddressLossReason) {
+    self =
+      switch loss {
+      case .carrier: .carrier
+      case .deleted: .deleted
+      case .expired: .expired
+      }
+  }
+}

@@ -1,0 +1,90 @@
+internal import AddressHosting
+internal import ChildProcesses
+internal import ClientProtocol
+internal import Determinism
+internal import Foundation
+internal import Logging
+internal import NIOCore
+internal import NIOPosix
+internal import NodeRuntime
+
+/// Runs the operator's hook programs.
+///
+/// A file is written before a claim hook and deleted after the release hook. After a crash, the
+/// remaining files show which release hooks still need to run.
+struct HookRunner {
+  let programs: String?
+  let directory: String
+  let loop: any EventLoop
+  let log: Logger
+
+  var unreleased: [AssignmentHook] {
+    let names = (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
+    return names.compactMap { FileManager.default.contents(atPath: "\(directory)/\($0)") }
+      .compactMap { try? JSONDecoder().decode(AssignmentHook.self, from: $0) }
+      .filter { ServiceAddress.isName($0.hook) }
+  }
+
+  /// Why the hook cannot run on this host.
+  func problem(with hook: String) -> String? {
+    guard let programs else {
+      return "addresses.programs is not set on this host; set it to the directory that contains "
+        + "the hook \(hook)"
+    }
+    let path = "\(programs)/\(hook)"
+    guard access(path, X_OK) != 0 else { return nil }
+    return errno == ENOENT ? "\(path) is missing" : "\(path) is not executable by kvnode's user"
+  }
+
+  /// - Parameter completion: called with the failure message, or nil on success.
+  func run(
+    _ action: AddressHookScheduler.Action, _ claim: AssignmentHook,
+    completion: @escaping (String?) -> Void
+  ) {
+    let done = loop.makeSucceededVoidFuture()
+    let recorded = action == .claim ? record(claim, isHeld: true) : done
+    recorded.assumeIsolated().flatMap { execute(action, claim) }.flatMap { failure in
+      // A failed release hook is not retried after a restart, when another node may hold the
+      // address.
+      (action == .release ? record(claim, isHeld: false) : done).map { failure }
+    }.whenSuccess(completion)
+  }
+
+  private func execute(_ action: AddressHookScheduler.Action, _ claim: AssignmentHook)
+    -> EventLoopFuture<String?>
+  {
+    guard let programs else {
+      return loop.makeSucceededFuture(
+        "cannot run: addresses.programs is not set on this host")
+    }
+    let result = loop.makePromise(of: String?.self)
+    do throws(SpawnError) {
+      try HookProcess(
+        ["\(programs)/\(claim.hook)", action.rawValue, claim.address, claim.service],
+        environment: ["QUOIN_FENCING_TOKEN": "\(claim.fencingToken)"],
+        until: BootClock.now() + .milliseconds(claim.timeoutMilliseconds), on: loop
+      ) { outcome in
+        switch outcome {
+        case .succeeded: result.succeed(nil)
+        case .failed: result.succeed("failed")
+        case .timedOut: result.succeed("was killed after \(claim.timeoutMilliseconds) ms")
+        }
+      }
+    } catch {
+      result.succeed("cannot run: \(error)")
+    }
+    return result.futureResult
+  }
+
+  private func record(_ claim: AssignmentHook, isHeld: Bool) -> EventLoopFuture<Void> {
+    NIOThreadPool.singleton.runIfActive(eventLoop: loop) {
+      let file = URL(filePath: "\(directory)/\(claim.address)")
+      guard isHeld else { return try? FileManager.default.removeItem(at: file) }
+      try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
+      try JSONEncoder().encode(claim).write(to: file, options: .atomic)
+      return ()
+    }.map { (_: Void?) in }.recover {
+      log.warning("cannot record the claim of \(claim.address) in \(directory): \($0)")
+    }
+  }
+}

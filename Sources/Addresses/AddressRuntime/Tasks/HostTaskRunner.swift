@@ -1,0 +1,71 @@
+package import AddressHosting
+internal import ChildProcesses
+internal import ClientProtocol
+internal import Determinism
+internal import Glibc
+internal import GuardProtocol
+package import Logging
+package import NIOCore
+
+/// Runs checks, hooks and lookups for the service addresses. Confined to the node's event loop.
+package final class HostTaskRunner {
+  var onEvent: (HostingEvent) -> Void = { _ in }
+
+  private let programs: String?
+  private let hooks: HookRunner
+  private let registrations: (String) -> [String]
+  private let loop: any EventLoop
+  private var cancellations: [UInt32: () -> Void] = [:]
+
+  /// - Parameters:
+  ///   - programs: the directory of the allowed check and hook programs.
+  ///   - claimsDirectory: where to record the hooks whose `release` has yet to run.
+  ///   - registrations: reads the values under a key prefix from this node's store.
+  package init(
+    programs: String?, claimsDirectory: String, on loop: any EventLoop, log: Logger,
+    registrations: @escaping (String) -> [String]
+  ) {
+    (self.programs, self.loop, self.registrations) = (programs, loop, registrations)
+    hooks = HookRunner(programs: programs, directory: claimsDirectory, loop: loop, log: log)
+  }
+
+  package var unreleasedHooks: [AssignmentHook] { hooks.unreleased }
+
+  func start(_ task: HostTask, as id: UInt32) {
+    let finish: (String?) -> Void = { [weak self] in
+      self?.cancellations[id] = nil
+      self?.onEvent(.finished(id, failure: $0))
+    }
+    switch task {
+    case .check(.program(let name)): cancellations[id] = run(name, completion: finish)
+    case .check(let probe):
+      let check = NetworkCheck(completion: finish)
+      cancellations[id] = check.cancel
+      check.start(probe, on: loop)
+    case .hook(let action, let hook): hooks.run(action, hook, completion: finish)
+    case .findHook(let name): finish(hooks.problem(with: name))
+    case .findUnit(let name):
+      let path = SystemdUnitPaths.path(of: name)
+      finish(access(path, F_OK) != 0 && errno == ENOENT ? "\(path) is missing" : nil)
+    case .readRegistrations(let prefix): onEvent(.registrations(id, registrations(prefix)))
+    }
+  }
+
+  func cancel(_ id: UInt32) { cancellations.removeValue(forKey: id)?() }
+
+  /// - Returns: a function that kills the program, or nil if it did not start.
+  private func run(_ name: String, completion: @escaping (String?) -> Void) -> (() -> Void)? {
+    guard let programs else {
+      completion("cannot run \(name): addresses.programs is not set on this host")
+      return nil
+    }
+    do throws(SpawnError) {
+      return try HookProcess(["\(programs)/\(name)"], until: .distantFuture, on: loop) {
+        completion($0 == .succeeded ? nil : "the program failed")
+      }.kill
+    } catch {
+      completion(error.description)
+      return nil
+    }
+  }
+}

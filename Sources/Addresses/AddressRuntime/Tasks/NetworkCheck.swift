@@ -1,0 +1,123 @@
+internal import ClientProtocol
+internal import Glibc
+internal import NIOCore
+internal import NIOPosix
+internal import NIOSSL
+internal import NetworkTypes
+
+/// One run of a TCP, HTTP or HTTPS health check. Confined to the node's event loop.
+final class NetworkCheck {
+  private var completion: ((String?) -> Void)?
+  private var channel: (any Channel)?
+
+  /// - Parameter completion: called once, with the reason for a failure or nil, unless canceled.
+  init(completion: @escaping (String?) -> Void) { self.completion = completion }
+
+  func start(_ probe: HealthCheck.Probe, on loop: any EventLoop) {
+    switch probe {
+    case .tcp(let address, let port): connect(address, port, path: nil, isTLS: false, on: loop)
+    case .http(let address, let port, let path):
+      connect(address, port, path: path, isTLS: false, on: loop)
+    case .https(let address, let port, let path):
+      connect(address, port, path: path, isTLS: true, on: loop)
+    case .program: preconditionFailure("NetworkCheck: \(probe) needs no network")
+    }
+  }
+
+  func cancel() {
+    completion = nil
+    channel.take()?.close(promise: nil)
+  }
+
+  private func finish(_ failure: String?) {
+    let completion = completion
+    cancel()
+    completion?(failure)
+  }
+
+  /// The TLS context for HTTPS checks. Certificate verification is disabled, because a service's
+  /// certificate seldom covers the loopback address.
+  private static let encryption = Result {
+    var configuration = TLSConfiguration.makeClientConfiguration()
+    configuration.certificateVerification = .none
+    configuration.trustRoots = .certificates([])
+    return try NIOSSLContext(configuration: configuration)
+  }
+
+  private func connect(
+    _ address: IPAddress, _ port: UInt16, path: String?, isTLS: Bool, on loop: any EventLoop
+  ) {
+    let endpoint = HostPort(host: "\(address)", port: port)
+    guard let target = try? SocketAddress(ipAddress: endpoint.host, port: Int(port)) else {
+      return finish("\(address) is not an IP address")
+    }
+    let this = NIOLoopBound(self, eventLoop: loop)
+    ClientBootstrap(group: loop)
+      .channelInitializer { channel in
+        channel.eventLoop.makeCompletedFuture {
+          // Kept from the start, so that a timeout also ends an unanswered connection attempt.
+          this.value.channel = channel
+          let pipeline = channel.pipeline.syncOperations
+          if isTLS {
+            try pipeline.addHandler(
+              NIOSSLClientHandler(context: Self.encryption.get(), serverHostname: nil))
+          }
+          if path != nil { try pipeline.addHandler(HTTPStatusReader(ended: this.value.finish)) }
+        }
+      }
+      .connect(to: target)
+      .assumeIsolated()
+      .whenComplete { result in
+        switch result {
+        case .failure(let error):
+          self.finish("cannot connect to \(endpoint): \(Self.cause(of: error))")
+        case .success(let channel):
+          guard let path, self.completion != nil else { return self.finish(nil) }
+          let request = "GET \(path) HTTP/1.1\r\nHost: \(endpoint)\r\nConnection: close\r\n\r\n"
+          channel.writeAndFlush(ByteBuffer(string: request), promise: nil)
+        }
+      }
+  }
+
+  /// Describes a connection error, omitting the internal details of NIO and BoringSSL.
+  private static func cause(of error: any Error) -> String {
+    switch error {
+    case let error as IOError: String(cString: strerror(error.errnoCode))
+    case ChannelError.connectTimeout: "connection timed out"
+    case is ChannelError, NIOSSLError.uncleanShutdown: "connection closed by the service"
+    case is NIOSSLError, is BoringSSLError:
+      "TLS error; if the service uses plain HTTP, use an http:// check"
+    default: "\(error)"
+    }
+  }
+
+  /// Reads the status line of an HTTP reply (RFC 9112 §4).
+  private final class HTTPStatusReader: ChannelInboundHandler {
+    typealias InboundIn = ByteBuffer
+    private var line: [UInt8] = []
+    private let ended: (String?) -> Void
+
+    init(ended: @escaping (String?) -> Void) { self.ended = ended }
+
+    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+      line += unwrapInboundIn(data).readableBytesView.prefix(16)
+      // Wait for the first 12 bytes, which contain the version and status code, as in "HTTP/1.1
+      // 200".
+      guard line.count >= 12 else { return }
+      let text = String(decoding: line.prefix(12), as: UTF8.self)
+      guard text.hasPrefix("HTTP/1."), let status = Int(text.suffix(3)) else {
+        return ended("the response is not HTTP")
+      }
+      ended((200..<400).contains(status) ? nil : "returned HTTP status \(status)")
+    }
+
+    func channelInactive(context: ChannelHandlerContext) {
+      ended("the connection closed before a response was received")
+    }
+
+    func errorCaught(context: ChannelHandlerContext, error: any Error) {
+      ended("the connection broke: \(NetworkCheck.cause(of: error))")
+      context.close(promise: nil)
+    }
+  }
+}

@@ -1,0 +1,66 @@
+import AddressHosting
+import ClientProtocol
+import Determinism
+import GuardProtocol
+import NetworkTypes
+import RaftTypes
+import Testing
+import VirtualIP
+
+@Suite("The VIP on its host")
+struct VIPHostTests {
+  private func at(_ milliseconds: UInt64) -> Instant {
+    Instant(nanoseconds: milliseconds * 1_000_000)
+  }
+
+  private func standby() throws -> VIPHost {
+    let hello = GuardHello(
+      cluster: ClusterID(1, epoch: 1), node: NodeID(1),
+      addresses: [.init(address: try #require(IPAddress("10.0.0.100")), interface: "eth0")],
+      lifetimeSeconds: 2, port: 7379)
+    var host = VIPHost(hello, seed: 1, at: at(0))
+    host.tick(at: at(0))
+    for kind in [HostCondition.Kind.addressUsable, .trafficPasses] {
+      host.handle(.reply(1, .condition(HostCondition(kind, .isTrue, at: at(0)))), at: at(0))
+    }
+    host.handle(.reply(1, .ready([])), at: at(0))
+    #expect(host.hasStarted && reports(&host) == [.vipTier(.gate)])
+    return host
+  }
+
+  private func holder(until: Instant) throws -> VIPHost {
+    var host = try standby()
+    host.perform(.claim(Term(1), until: until), at: at(0))
+    host.handle(.reply(1, .claimed(Term(1))), at: at(0))
+    #expect(reports(&host) == [.servesVIP(true), .vip(.claimed(Term(1)))])
+    return host
+  }
+
+  private func reports(_ host: inout VIPHost) -> [HostingReport] {
+    host.takeActions().compactMap { if case .report(let report) = $0 { report } else { nil } }
+  }
+
+  @Test("outdated conditions are a problem for a standby, and only false ones for a holder")
+  func conditions() throws {
+    var (standby, holder) = (try standby(), try holder(until: at(60_000)))
+    standby.tick(at: standby.nextDeadline)
+    #expect(reports(&standby) == [.vipProblem("no recent response from vipguard")])
+    holder.tick(at: at(5000))
+    #expect(reports(&holder).isEmpty)
+    let blocked = HostCondition(.trafficPasses, .isFalse, "blocked", at: at(5000))
+    holder.handle(.reply(1, .condition(blocked)), at: at(5000))
+    #expect(reports(&holder) == [.vipProblem("blocked")] && holder.heldTerm == Term(1))
+  }
+
+  @Test("a hung guard loses the VIP, and the release waits for the last lease that it was sent")
+  func hungGuard() throws {
+    var host = try holder(until: at(300))
+    host.perform(.renew(Term(1), until: at(350)), at: at(50))
+    host.tick(at: host.nextDeadline)
+    #expect(reports(&host).prefix(2) == [.servesVIP(false), .vip(.lost(Term(1), .guardGone))])
+    host.perform(.release, at: at(349))
+    #expect(host.isReleasing)
+    host.tick(at: at(350))
+    #expect(!host.isReleasing)
+  }
+}
