@@ -1,15 +1,13 @@
 import CProcess
-package import Glibc
-import LinuxNetwork
+import Glibc
+package import GuardCore
 package import NetworkTypes
 
 /// The vipguard service. It configures floating IPs on this host for a kvnode, and removes them if
 /// kvnode stops renewing their leases.
 package enum AddressGuardDaemon {
   /// Serves kvnode at the socket `path` until a signal stops it.
-  package static func serve(
-    at path: String, user: uid_t, networks: [IPNetwork], enforcesLeases: Bool
-  ) throws {
+  package static func serve(at path: String, settings: GuardSettings) throws {
     // A write to a disconnected kvnode must fail instead of killing the process.
     signal(SIGPIPE, SIG_IGN)
     process_ignore_reload_signals()
@@ -17,18 +15,17 @@ package enum AddressGuardDaemon {
     _ = process_take_precedence()
     let signals = process_signals()
     guard signals >= 0 else { throw SystemError("signalfd", code: -signals) }
-    let listener = try SeqPacketSocket.listen(at: path, owner: user)
+    let listener = try SeqPacketSocket.listen(at: path, owner: settings.user)
     defer { unlink(path) }
     try ProcessCapabilities.dropAllExceptNetwork()
     raiseFileLimit()
-    let loop = try GuardEventLoop(
-      listener, user: user, signals: signals, networks: networks, enforcesLeases: enforcesLeases)
+    let loop = try GuardEventLoop(listener, signals: signals, settings: settings)
     _ = process_notify("READY=1\nSTATUS=waiting for kvnode at \(path)")
     try loop.run()
     _ = process_notify("STOPPING=1")
   }
 
-  /// Raises the limit on open files, because each managed address needs several file descriptors.
+  /// Raises the limit on open files, because protocol version 1 needs a socket for each address.
   private static func raiseFileLimit() {
     var limit = rlimit()
     guard getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit) == 0 else { return }
@@ -39,27 +36,6 @@ package enum AddressGuardDaemon {
   /// Removes the addresses and nftables rules that earlier vipguard processes left on this host.
   /// Cleans up only `addresses`, or everything if the list is empty.
   package static func clean(_ addresses: [IPAddress]) throws {
-    do throws(NetworkError) {
-      for address in addresses.isEmpty ? try OrphanedAddressFinder.addresses() : addresses {
-        // Remove the address before its fence (the nftables rules that block its traffic), so that
-        // the address never exists without the fence.
-        let hadAddress = try AddressLease.removeLeftovers(of: address)
-        _ = try? LoadBalancerNFTable(for: address).install(nil, by: NFTablesSocket())
-        let hadFence = try removeFence(of: address)
-        if hadAddress || hadFence { logLine("removed the stale address and rules of \(address)") }
-      }
-    } catch {
-      throw SystemError(message: error.message)
-    }
-  }
-
-  private static func removeFence(of address: IPAddress) throws(NetworkError) -> Bool {
-    do throws(NetworkError) {
-      return try AddressFence.removeLeftovers(of: address)
-    } catch {
-      // If the kernel does not support nf_tables, no fence rules can have been left behind.
-      if case .unsupported = error { return false }
-      throw error
-    }
+    for line in try LinuxHostNetwork.clean(addresses) { logLine(line) }
   }
 }

@@ -1,34 +1,24 @@
-import Determinism
-import GuardProtocol
-import LinuxNetwork
-
-/// One kvnode connection, which manages either the VIP or one service address.
+/// A socket to kvnode, with the replies that did not fit into its buffer.
 final class KVNodeConnection {
   let socket: SeqPacketSocket
-  let peer: SeqPacketSocket.PeerCredentials
-  let network: LinuxHostNetwork
-  let policy: GuardPolicy<LinuxHostNetwork>
-  /// Whether this connection manages a service address rather than the VIP. A service address must
-  /// lie within the networks given by vipguard's `--networks` option.
-  var isServiceAddress: Bool
-  var registeredDescriptors: [Int32] = []
-  /// A cached copy of `policy.nextDeadline`, taken after the last event was handled.
-  var deadline = Instant.distantFuture
+  private var unsent: ArraySlice<[UInt8]> = []
+  private(set) var unsentBytes = 0
 
-  init(
-    _ socket: SeqPacketSocket, _ peer: SeqPacketSocket.PeerCredentials, network: LinuxHostNetwork,
-    claimedTerms: LatestClaimTermByAddress,
-    isServiceAddress: Bool
-  ) {
-    self.socket = socket
-    self.peer = peer
-    self.network = network
-    self.isServiceAddress = isServiceAddress
-    policy = GuardPolicy(kernel: network, claimedTerms: claimedTerms)
+  init(_ socket: SeqPacketSocket) { self.socket = socket }
+
+  func send(_ packet: [UInt8]) {
+    unsent.append(packet)
+    unsentBytes += packet.count
+    flush()
   }
 
-  var logPrefix: String {
-    guard isServiceAddress, let entry = policy.client?.hello.addresses.first else { return "" }
-    return "\(entry.address): "
+  /// Sends as much as the socket takes. A closed socket is noticed when it is read, so that a reply
+  /// to a dead kvnode does not cost its release notice.
+  func flush() {
+    while let packet = unsent.first, socket.send(packet) {
+      unsent.removeFirst()
+      unsentBytes -= packet.count
+    }
+    if unsent.isEmpty { unsent = [] }
   }
 }

@@ -1,11 +1,12 @@
 import AddressGuard
 import Glibc
+import GuardCore
 import NetworkTypes
 
 /// The parsed command-line arguments of vipguard.
 struct CommandLineOptions: Equatable {
   enum RunMode: Equatable {
-    case serve(socket: String, user: uid_t, networks: [IPNetwork])
+    case serve(socket: String, GuardSettings)
     /// Remove the listed IP addresses left behind by an earlier vipguard process, then exit. An
     /// empty list removes all of them.
     case clean([IPAddress])
@@ -16,14 +17,12 @@ struct CommandLineOptions: Equatable {
   }
 
   let mode: RunMode
-  /// The undocumented `--negative-control` disables fencing, address expiry and conflict probes, to
-  /// verify that tests detect the resulting violations.
-  let isNegativeControl: Bool
 
   static let usage = """
     vipguard: hold virtual IPs for one kvnode, and release them if it stops renewing
 
     usage: vipguard --socket PATH [--uid USER] [--networks LIST]
+                    [--vip-networks LIST] [--forwarding LIST]
            vipguard --clean [ADDRESS ...]
            vipguard --hold UNIT    used by the units that kvctl setup --unit writes
            vipguard --version
@@ -32,18 +31,24 @@ struct CommandLineOptions: Equatable {
       --uid USER       Name or ID of the user that runs kvnode. Default: root.
       --networks LIST  Networks allowed for service addresses, such as
                        10.77.0.0/24,fd77::/64. Default: none.
+      --vip-networks LIST
+                       Networks allowed for the cluster's VIP, or none.
+                       Default: any address.
+      --forwarding LIST
+                       Keep the sysctls that load balancers need enabled, for
+                       ipv4, ipv6 or ipv4,ipv6. Default: change no sysctl.
       --clean          Remove the addresses and nftables rules that a killed
-                       vipguard left behind (default: all), and exit. Do not use
-                       it on addresses that a running vipguard holds.
+                       vipguard left behind (default: all), and exit. Those of a
+                       running vipguard are skipped.
     """
 
   init(_ arguments: [String]) throws(SystemError) {
     var socket: String?
     var user: uid_t?
-    var networks: [IPNetwork] = []
+    // `--negative-control` is for tests, and deliberately missing from the usage text.
+    var settings = GuardSettings(enforcesLeases: !arguments.contains("--negative-control"))
     var wantsClean = false
     var addresses: [IPAddress] = []
-    isNegativeControl = arguments.contains("--negative-control")
     var rest = arguments.dropFirst().filter { $0 != "--negative-control" }[...]
     while let argument = rest.popFirst() {
       switch argument {
@@ -64,7 +69,13 @@ struct CommandLineOptions: Equatable {
           throw SystemError(message: "--uid \(text): no such user, see getent passwd")
         }
         user = number
-      case "--networks": networks = try Self.networks(try Self.value(of: argument, in: &rest))
+      case "--networks":
+        settings.networks = try Self.networks(Self.value(of: argument, in: &rest), of: argument)
+      case "--vip-networks":
+        let text = try Self.value(of: argument, in: &rest)
+        settings.vipNetworks = text == "none" ? [] : try Self.networks(text, of: argument)
+      case "--forwarding":
+        settings.forwarding = try Self.families(Self.value(of: argument, in: &rest))
       case _ where wantsClean && IPAddress(argument) != nil:
         IPAddress(argument).map { addresses.append($0) }
       case _: throw SystemError(message: "unknown option \(argument); see --help")
@@ -78,7 +89,8 @@ struct CommandLineOptions: Equatable {
       return
     }
     guard let socket else { throw SystemError(message: "--socket PATH is required; see --help") }
-    mode = .serve(socket: socket, user: user ?? 0, networks: networks)
+    settings.user = user ?? 0
+    mode = .serve(socket: socket, settings)
   }
 
   /// Parses a user ID or name. `uid_t.max` is rejected because chown(2) reserves it.
@@ -87,12 +99,21 @@ struct CommandLineOptions: Equatable {
     return getpwnam(text)?.pointee.pw_uid
   }
 
-  private static func networks(_ text: String) throws(SystemError) -> [IPNetwork] {
+  private static func families(_ text: String) throws(SystemError) -> [IPAddress.Family] {
+    switch text {
+    case "ipv4": [.v4]
+    case "ipv6": [.v6]
+    case "ipv4,ipv6", "ipv6,ipv4": [.v4, .v6]
+    case _: throw SystemError(message: "--forwarding \(text): use ipv4, ipv6 or ipv4,ipv6")
+    }
+  }
+
+  private static func networks(_ text: String, of flag: String) throws(SystemError) -> [IPNetwork] {
     var networks: [IPNetwork] = []
     for argument in text.split(separator: ",", omittingEmptySubsequences: false) {
       guard let network = IPNetwork(String(argument)) else {
         throw SystemError(
-          message: "--networks: \"\(argument)\" is not a network such as 10.77.0.0/24")
+          message: "\(flag): \"\(argument)\" is not a network such as 10.77.0.0/24")
       }
       networks.append(network)
     }

@@ -20,9 +20,8 @@ enum VIPGuard {
       case .version: print("vipguard " + String(cString: build_version()))
       case .hold(let unit): try SystemdUnitSupervisor(unit).run()
       case .clean(let addresses): try AddressGuardDaemon.clean(addresses)
-      case .serve(let socket, let user, let networks):
-        try AddressGuardDaemon.serve(
-          at: socket, user: user, networks: networks, enforcesLeases: !flags.isNegativeControl)
+      case .serve(let socket, let settings):
+        try AddressGuardDaemon.serve(at: socket, settings: settings)
       }
     } catch {
       GuardLog.terminate(1, "\(error)")

@@ -1,0 +1,81 @@
+import Determinism
+import GuardProtocol
+import NetworkTypes
+import RaftTypes
+
+/// A group of addresses that kvnode claims and releases together.
+final class GuardChannel {
+  /// Where a channel's replies go.
+  struct Endpoint: Comparable {
+    let socket: GuardSocketID
+    /// Nil in protocol version 1, where the channel has the socket to itself.
+    let number: UInt32?
+
+    static func < (a: Self, b: Self) -> Bool {
+      (a.socket, a.number.map(Int64.init) ?? -1) < (b.socket, b.number.map(Int64.init) ?? -1)
+    }
+  }
+
+  struct Claim {
+    let term: Term
+    var until: Instant
+    /// Whether a renewal arrived, which is confirmed together with the claim.
+    var isRenewed = false
+  }
+
+  enum Phase {
+    case free
+    /// A claim is waiting for responses to the conflict probe.
+    case probing(Claim)
+    case holding(HeldLease)
+    case ended
+  }
+
+  let endpoint: Endpoint
+  let hello: GuardHello
+  let addresses: [IPAddress]
+  let isVIP: Bool
+  var phase = Phase.free
+  /// One for each address, from the latest observation that had a usable interface for all.
+  var placements: [AddressPlacement] = []
+  var health = ChannelHealth()
+  /// False until the host is seen without a foreign copy of the addresses. A fence would cut off
+  /// the software that still uses them, such as keepalived before a migration.
+  var isFenced = false
+  /// When the latest conflict probe was sent, unless it has been answered or used by a claim.
+  var probedAt: Instant?
+  var detection: (probesLeft: Int, next: Instant)?
+  /// The load balancer that kvnode wants while the addresses are held.
+  var forwarding: PortForwardingRule?
+  var releaseNotice: [UInt8]?
+
+  init(_ hello: GuardHello, isVIP: Bool, at endpoint: Endpoint) {
+    (self.hello, self.isVIP, self.endpoint) = (hello, isVIP, endpoint)
+    addresses = hello.addresses.map(\.address)
+  }
+
+  var lease: HeldLease? { if case .holding(let lease) = phase { lease } else { nil } }
+  var claim: Claim? { if case .probing(let claim) = phase { claim } else { nil } }
+  var hasEnded: Bool { if case .ended = phase { true } else { false } }
+  var isMultiplexed: Bool { endpoint.number != nil }
+  var isPlaced: Bool { !placements.isEmpty && health.placementProblem == nil }
+  var hasCarrier: Bool { isPlaced && placements.allSatisfy(\.link.hasCarrier) }
+  var logPrefix: String { isVIP ? "" : "\(addresses[0]): " }
+
+  var isForwardingOutdated: Bool {
+    lease.map { $0.awaitsForwarding || $0.forwarding != forwarding } ?? false
+  }
+
+  /// When the channel next has work, apart from periodic announcements.
+  var deadline: Instant {
+    switch phase {
+    case .ended: .distantFuture
+    case .free: detection?.next ?? .distantFuture
+    case .probing(let claim):
+      probedAt.map { min(claim.until, $0 + Limits.probeTimeout) } ?? .immediately
+    case .holding(let lease):
+      lease.needsAdding || !lease.tickles.isEmpty || isForwardingOutdated
+        ? .immediately : min(lease.until, lease.announcements.burstAt)
+    }
+  }
+}

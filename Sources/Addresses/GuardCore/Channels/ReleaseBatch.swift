@@ -1,0 +1,10 @@
+import NetworkTypes
+
+/// The addresses of ended leases, whose fences are closed in one transaction.
+struct ReleaseBatch {
+  var addresses: [IPAddress] = []
+  /// Those whose connections are reset first, while the resets can still reach the clients.
+  var resetting: [IPAddress] = []
+  /// Those that a load balancer would keep forwarding even after their removal.
+  var translated: [IPAddress] = []
+}

@@ -1,0 +1,5 @@
+/// The channels for which one packet requests kernel work, so that they can share transactions.
+struct RequestBatch {
+  var renewed: [GuardChannel] = []
+  var claimed: [GuardChannel] = []
+}

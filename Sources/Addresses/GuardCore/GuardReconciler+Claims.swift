@@ -1,0 +1,127 @@
+import Determinism
+import GuardProtocol
+import NetworkTypes
+import RaftTypes
+
+// From a claim to a lease.
+extension GuardReconciler {
+  func beginClaim(_ claim: GuardChannel.Claim, on channel: GuardChannel) {
+    release(channel, resetting: true)
+    channel.detection = nil
+    if let rejection = rejection(of: claim, on: channel) {
+      return send(.refused(claim.term, rejection), on: channel)
+    }
+    channels.record(claim.term, of: channel)
+    channel.phase = .probing(claim)
+    if let sent = channel.probedAt, kernel.now() >= sent + Limits.probeValidity {
+      channel.probedAt = nil
+    }
+  }
+
+  /// Sends the claim's probe, and returns whether it has gone unanswered for long enough.
+  func advanceProbe(of channel: GuardChannel, for claim: GuardChannel.Claim) -> Bool {
+    if let rejection = rejection(of: claim, on: channel) {
+      refuse(claim.term, on: channel, rejection)
+      return false
+    }
+    guard let sent = channel.probedAt else {
+      probeBeforeClaim(channel)
+      return false
+    }
+    return kernel.now() >= sent + Limits.probeTimeout
+  }
+
+  /// Grants claims in this order: rules, open fence, address, announcement.
+  func acquire(_ claimants: [GuardChannel]) {
+    guard !claimants.isEmpty else { return }
+    var failure: HostNetworkError?
+    for _ in 0..<Limits.rewriteAttempts {
+      if failure == nil { rules.verify() }
+      repairRules()
+      let grants = claimants.compactMap(beginLease)
+      guard !grants.isEmpty else { return }
+      var isInstalled = false
+      do throws(HostNetworkError) {
+        try rules.update(to: desiredRules)
+        isInstalled = true
+        let late = try openFences(of: grants.map(\.channel))
+        for (channel, claim) in grants {
+          complete(claim, on: channel, isLate: channel.addresses.contains(where: late.contains))
+        }
+        return
+      } catch {
+        failure = error
+        for (channel, claim) in grants { abandonLease(of: channel, returningTo: claim) }
+        // Only a flush during the claim is worth another attempt.
+        rules.verify()
+        if isInstalled { rules.distrust() }
+        if rules.state != .needsRewrite { break }
+      }
+    }
+    rules.scheduleUpdate()
+    for channel in claimants {
+      guard let claim = channel.claim, let reason = failure?.description else { continue }
+      refuse(claim.term, on: channel, .unavailable(reason))
+      suspend(channel, because: reason)
+    }
+  }
+
+  func refuse(_ term: Term, on channel: GuardChannel, _ rejection: AddressClaimRejection) {
+    release(channel, resetting: false)
+    send(.refused(term, rejection), on: channel)
+  }
+
+  private func rejection(of claim: GuardChannel.Claim, on channel: GuardChannel)
+    -> AddressClaimRejection?
+  {
+    if let known = channels.latestTerm(of: channel), claim.term < known {
+      return .staleTerm(known: known)
+    }
+    guard kernel.now() < claim.until else { return .late }
+    let usable = usability(of: channel)
+    return usable.status == .isTrue ? nil : .unavailable(usable.reason)
+  }
+
+  private func beginLease(_ channel: GuardChannel)
+    -> (channel: GuardChannel, claim: GuardChannel.Claim)?
+  {
+    guard let claim = channel.claim else { return nil }
+    channel.probedAt = nil
+    if let rejection = rejection(of: claim, on: channel) {
+      refuse(claim.term, on: channel, rejection)
+      return nil
+    }
+    let lease = HeldLease(claim.term, until: claim.until, at: kernel.now())
+    channel.phase = .holding(lease)
+    adoptForwarding(of: channel)
+    return (channel, claim)
+  }
+
+  /// Undoes `beginLease` after a transaction failed. No address was added, but rules may exist.
+  private func abandonLease(of channel: GuardChannel, returningTo claim: GuardChannel.Claim) {
+    for address in channel.lease?.translated ?? [] {
+      released.insert(address, on: nil, hasFlows: true, fenceUntil: kernel.now())
+    }
+    rules.close(channel.addresses)
+    channel.phase = .probing(claim)
+  }
+
+  private func complete(_ claim: GuardChannel.Claim, on channel: GuardChannel, isLate: Bool) {
+    guard let lease = channel.lease, !isLate else { return refuse(claim.term, on: channel, .late) }
+    do throws(HostNetworkError) {
+      for address in channel.addresses where try released.reclaim(address) {
+        lease.translated.append(address)
+      }
+      try addAddresses(of: channel, under: lease)
+    } catch {
+      refuse(claim.term, on: channel, .unavailable(error.description))
+      return suspend(channel, because: error.description)
+    }
+    guard kernel.now() < lease.until else { return refuse(claim.term, on: channel, .late) }
+    send(.claimed(claim.term), on: channel)
+    if claim.isRenewed, channel.isMultiplexed {
+      send(.renewed(claim.term, until: claim.until), on: channel)
+    }
+    announceBurst(of: channel, under: lease)
+  }
+}

@@ -1,0 +1,126 @@
+import Determinism
+import GuardProtocol
+import NetworkTypes
+
+// Deriving conditions from the evidence, and reporting them.
+extension GuardReconciler {
+  func queueCheck(of channel: GuardChannel) {
+    guard !channel.health.isCheckQueued else { return }
+    channel.health.isCheckQueued = true
+    checkQueue.append(channel)
+  }
+
+  func checkQueuedChannels() {
+    let end = kernel.now() + Limits.timeSlice
+    while let channel = checkQueue.popFirst() {
+      channel.health.isCheckQueued = false
+      guard !channel.hasEnded else { continue }
+      let (status, reason) = checkTraffic(of: channel)
+      let now = kernel.now()
+      channel.health.traffic = HostCondition(.trafficPasses, status, reason, at: now)
+      report(channel)
+      if now >= end { return }
+    }
+    checkQueue = []
+  }
+
+  func usability(of channel: GuardChannel) -> HostCondition {
+    guard let time = channel.health.observedAt else {
+      return HostCondition(
+        .addressUsable, .unknown, "vipguard has not examined this host yet", at: kernel.now())
+    }
+    if let reason = channel.health.foreignCopy ?? obstacle(to: channel) {
+      return HostCondition(.addressUsable, .isFalse, reason, at: time)
+    }
+    if let reason = doubt(about: channel) {
+      return HostCondition(.addressUsable, .unknown, reason, at: time)
+    }
+    if let down = channel.placements.first(where: { !$0.link.hasCarrier }) {
+      let reason = "the link is down: \(down.link.name) has no carrier; see ip link show"
+      return HostCondition(.addressUsable, .isFalse, reason, at: time)
+    }
+    return HostCondition(.addressUsable, .isTrue, at: time)
+  }
+
+  private func obstacle(to channel: GuardChannel) -> String? {
+    if rules.isAbsent, channel.forwarding != nil {
+      return "a load balancer needs the nftables fence, which this kernel lacks"
+    }
+    return channel.health.placementProblem ?? rules.failure ?? channel.health.suspension?.reason
+  }
+
+  private func doubt(about channel: GuardChannel) -> String? {
+    channel.health.queryFailure ?? rules.doubt ?? listener.failure
+  }
+
+  private func checkTraffic(of channel: GuardChannel) -> (HostCondition.Status, String) {
+    if let reason = channel.health.queryFailure { return (.unknown, reason) }
+    guard channel.hasCarrier else { return (.isFalse, usability(of: channel).reason) }
+    let check = TrafficCheck(kernel: kernel, host: host, queries: queries)
+    do throws(HostNetworkError) {
+      // The repair budget bounds this loop.
+      while let link = try check.linkWithoutForwarding(for: channel) {
+        guard channel.addresses[0].family == .v4, sysctls.repair(link) else {
+          let remedy =
+            settings.forwarding.contains(channel.addresses[0].family)
+            ? "vipguard cannot keep it on; see its log, and check what else sets the sysctl"
+            : "run kvctl setup --balancer"
+          let reason = "IP forwarding is off on \(link.name): \(remedy)"
+          if !channel.isMultiplexed { reject(channel, because: reason) }
+          return (.isFalse, reason)
+        }
+        queries.invalidate()
+      }
+      return try check.problem(of: channel).map { (.isFalse, $0) } ?? (.isTrue, "")
+    } catch {
+      return (.unknown, error.description)
+    }
+  }
+
+  /// Sends both conditions if one has changed or a repeat is due, and `ready` after them.
+  func report(_ channel: GuardChannel) {
+    guard !channel.hasEnded, let traffic = channel.health.traffic else { return }
+    let usable = usability(of: channel)
+    let isUsableNew = logChange(from: channel.health.reportedUsable, to: usable, on: channel)
+    let isTrafficNew = logChange(from: channel.health.reportedTraffic, to: traffic, on: channel)
+    (channel.health.reportedUsable, channel.health.reportedTraffic) = (usable, traffic)
+    let isReady = channel.isFenced && obstacle(to: channel) == nil && doubt(about: channel) == nil
+    guard channel.isMultiplexed else { return reportInVersion1(channel, usable, isReady: isReady) }
+    if isUsableNew || isTrafficNew || channel.health.isRepeatDue {
+      channel.health.isRepeatDue = false
+      send(.condition(usable), on: channel)
+      send(.condition(traffic), on: channel)
+    }
+    if isReady { reportStatuses(of: channel) }
+  }
+
+  /// Version 1 has no conditions. A problem ends the channel, and kvnode repeats the handshake.
+  private func reportInVersion1(_ channel: GuardChannel, _ usable: HostCondition, isReady: Bool) {
+    if channel.health.reportedStatuses == nil {
+      guard isReady else { return reject(channel, because: usable.reason) }
+      reportStatuses(of: channel)
+    }
+    if let reason = obstacle(to: channel) { return reject(channel, because: reason) }
+    guard channel.hasCarrier != channel.health.reportedCarrier else { return }
+    channel.health.reportedCarrier = channel.hasCarrier
+    send(.carrier(channel.hasCarrier), on: channel)
+  }
+
+  private func reportStatuses(of channel: GuardChannel) {
+    let statuses = channel.placements.compactMap { placement in
+      placement.link.hardware.map { GuardedAddressStatus(tier: rules.tier, hardware: $0) }
+    }
+    guard statuses != channel.health.reportedStatuses else { return }
+    channel.health.reportedStatuses = statuses
+    send(.ready(statuses), on: channel)
+  }
+
+  /// Returns whether the condition has changed.
+  private func logChange(from old: HostCondition?, to new: HostCondition, on channel: GuardChannel)
+    -> Bool
+  {
+    guard old?.status != new.status || old?.reason != new.reason else { return false }
+    if new.status != .isTrue { log.writeOnce(channel.logPrefix + new.reason) }
+    return true
+  }
+}

@@ -1,0 +1,157 @@
+import Determinism
+import GuardProtocol
+import NetworkTypes
+import RaftTypes
+
+// Keeping and ending leases.
+extension GuardReconciler {
+  /// Does one time slice of the channels' due work, and schedules the rest.
+  func advance(_ candidates: [GuardChannel]) throws(AddressReleaseError) {
+    guard !candidates.isEmpty else { return }
+    let start = kernel.now()
+    var claimants: [GuardChannel] = []
+    var outdated: [GuardChannel] = []
+    var (addresses, balancers, hasTime) = (0, 0, true)
+    for channel in candidates where channel.deadline <= start {
+      if let lease = channel.lease, start >= lease.until { lose(channel, .expired) }
+      guard hasTime else { continue }
+      switch channel.phase {
+      case .ended: break
+      case .free: advanceDetection(of: channel)
+      case .probing(let claim):
+        guard advanceProbe(of: channel, for: claim) else { break }
+        claimants.append(channel)
+        addresses += channel.addresses.count
+        if channel.forwarding != nil { balancers += 1 }
+      case .holding(let lease):
+        if channel.isForwardingOutdated { outdated.append(channel) }
+        if !lease.awaitsForwarding { maintain(channel, under: lease) }
+      }
+      // The VIP's claim shares its transaction with nothing.
+      hasTime =
+        claimants.first?.isVIP != true && addresses < Limits.addressesPerStep
+        && balancers + outdated.count < Limits.balancersPerStep
+        && kernel.now() < start + Limits.timeSlice
+    }
+    try commit()
+    acquire(claimants)
+    try commit()
+    installForwarding(of: outdated)
+    try commit()
+    for channel in candidates { schedule(channel) }
+  }
+
+  private func maintain(_ channel: GuardChannel, under lease: HeldLease) {
+    do throws(HostNetworkError) {
+      if lease.needsAdding { try addAddresses(of: channel, under: lease) }
+    } catch {
+      return suspend(channel, because: error.description)
+    }
+    guard kernel.now() < lease.until else { return lose(channel, .expired) }
+    if kernel.now() >= lease.announcements.burstAt { announceBurst(of: channel, under: lease) }
+    guard !lease.tickles.isEmpty else { return }
+    let flows = Array(lease.tickles.prefix(Limits.ticklesPerIteration))
+    lease.tickles.removeFirst(flows.count)
+    log.attempt { () throws(HostNetworkError) in try kernel.tickle(flows) }
+  }
+
+  func addAddresses(of channel: GuardChannel, under lease: HeldLease) throws(HostNetworkError) {
+    let seconds = channel.hello.lifetimeSeconds
+    // Renewals in between extend only the fence, because refreshing an address wakes every netlink
+    // listener on the host.
+    lease.refreshLifetimeAt = kernel.now() + TimeSpan.seconds(UInt64(seconds)) / 3
+    (lease.needsAdding, lease.isMissing) = (false, false)
+    for placement in channel.placements where kernel.now() < lease.until {
+      try kernel.add(
+        placement.address, to: placement.link,
+        lifetimeSeconds: settings.enforcesLeases ? UInt32(seconds) : .max)
+    }
+  }
+
+  /// Accepts a renewal, and returns whether it must be passed to `confirmRenewals`. One that
+  /// expired before it was read has no effect.
+  func extend(_ channel: GuardChannel, in term: Term, until: Instant) -> Bool {
+    if let claim = channel.claim, claim.term == term {
+      channel.phase = .probing(.init(term: term, until: max(until, claim.until), isRenewed: true))
+    }
+    let now = kernel.now()
+    guard let lease = channel.lease, lease.term == term, now < max(until, lease.until) else {
+      return false
+    }
+    lease.until = max(until, lease.until)
+    if now >= lease.refreshLifetimeAt { lease.needsAdding = true }
+    return true
+  }
+
+  func confirmRenewals(of renewed: [GuardChannel]) {
+    guard !renewed.isEmpty else { return }
+    extendFences(of: renewed)
+    for channel in renewed {
+      // Without a fence, the lifetime is all that the kernel knows of the lease.
+      if rules.isAbsent, let lease = channel.lease { maintain(channel, under: lease) }
+      guard let lease = channel.lease, channel.isMultiplexed else { continue }
+      send(.renewed(lease.term, until: lease.until), on: channel)
+    }
+  }
+
+  /// Ends a lease on the guard's own initiative.
+  func lose(_ channel: GuardChannel, _ reason: AddressLossReason) {
+    guard let lease = channel.lease else { return }
+    release(channel, resetting: false)
+    send(.lost(lease.term, reason), on: channel)
+  }
+
+  /// Gives up the addresses, and reports them as unusable for a while.
+  func suspend(_ channel: GuardChannel, because reason: String) {
+    lose(channel, .deleted)
+    channel.health.suspension = (reason, kernel.now() + Limits.repairPause)
+    observations.request()
+    report(channel)
+  }
+
+  /// Ends the claim or the lease. The kernel follows in `commit`.
+  func release(_ channel: GuardChannel, resetting: Bool) {
+    let lease = channel.lease
+    channel.phase = .free
+    guard let lease else { return }
+    for placement in channel.placements {
+      let hasFlows = lease.translated.contains(placement.address)
+      released.insert(
+        placement.address, on: placement.link.index, hasFlows: hasFlows,
+        fenceUntil: kernel.now() + (hasFlows ? Limits.balancerFenceDelay : Limits.cleanupDelay))
+    }
+    rules.scheduleUpdate(at: kernel.now() + Limits.cleanupDelay)
+    releases.addresses += channel.addresses
+    releases.translated += lease.translated
+    if resetting { releases.resetting += channel.addresses }
+    schedule(channel)
+  }
+
+  /// Stops the traffic of ended leases, either by a closed fence that is known to be intact or by
+  /// removing everything behind it. Throws if neither is possible.
+  func applyReleases() throws(HostNetworkError) {
+    let batch = releases
+    releases = ReleaseBatch()
+    if !batch.resetting.isEmpty {
+      log.attempt { () throws(HostNetworkError) in try kernel.resetConnections(of: batch.resetting)
+      }
+    }
+    rules.close(batch.addresses)
+    if rules.state == .needsRewrite { rules.scheduleUpdate() }
+    let isRemoved =
+      log.attempt { () throws(HostNetworkError) in
+        try released.removeFromLinks(batch.addresses.prefix(Limits.addressesPerStep))
+      } && batch.addresses.count <= Limits.addressesPerStep
+    if isRemoved, batch.translated.isEmpty { return }
+    if !isRemoved { released.expedite() }
+    rules.verify()
+    if rules.doubt != nil { rules.distrust() }
+    repairRules()
+    guard rules.state != .intact else { return }
+    try released.removeFromLinks(batch.addresses)
+    guard !batch.translated.isEmpty else { return }
+    // Repairs are paused, but the forwarding rules may have outlived their fence.
+    try rules.rewrite(desiredRules)
+    released.clean(at: kernel.now(), isFenced: true, log: log)
+  }
+}

@@ -1,0 +1,95 @@
+import Determinism
+import GuardProtocol
+import NetworkTypes
+import RaftTypes
+
+// Channels' lifecycle, and requests as changes to the desired state.
+extension GuardReconciler {
+  func accept(
+    _ request: GuardRequest, at endpoint: GuardChannel.Endpoint, into batch: inout RequestBatch
+  ) {
+    guard let channel = channels[endpoint] else { return open(endpoint, with: request) }
+    switch request {
+    case .hello, .serve: reject(channel, because: "protocol error: duplicate handshake")
+    case .probe: if channel.lease == nil { probeBeforeClaim(channel) }
+    case .detect: channel.detection = (Limits.detectionProbes, kernel.now())
+    case .forward(let rule): forward(rule, on: channel)
+    case .claim(let term, let until):
+      beginClaim(.init(term: term, until: until), on: channel)
+      // `advance` schedules the channel after it has sent the probe.
+      return batch.claimed.append(channel)
+    case .renew(let term, let until):
+      if extend(channel, in: term, until: until) { batch.renewed.append(channel) }
+    case .release(let term):
+      release(channel, resetting: true)
+      send(.released(term), on: channel)
+    case .announce(let term):
+      if channel.lease?.term == term { announce(channel.placements, of: channel) }
+    case .tickle(let flows):
+      guard let lease = channel.lease else { return }
+      let own = flows.filter { channel.addresses.contains($0.local) }
+      lease.tickles += own.prefix(Limits.maxPendingTickles - lease.tickles.count)
+    case .releaseNotice(let bytes): channel.releaseNotice = bytes
+    case .close: end(channel, notifying: true)
+    }
+    schedule(channel)
+  }
+
+  private func open(_ endpoint: GuardChannel.Endpoint, with request: GuardRequest) {
+    guard let hello = request.hello else {
+      // In version 2, this is a late message for a channel that has ended.
+      guard endpoint.number == nil else { return }
+      return close(
+        endpoint.socket, because: "protocol error: request received before the handshake")
+    }
+    let channel = GuardChannel(hello, isVIP: request == .hello(hello), at: endpoint)
+    if let reason = channels.rejection(of: channel) { return reject(channel, because: reason) }
+    if channel.isVIP, let peer = channels.sockets[endpoint.socket] {
+      log.writeOnce("serving process \(peer.process) of user \(peer.user)")
+    }
+    channels.insert(channel)
+    observations.request()
+  }
+
+  private func forward(_ rule: PortForwardingRule?, on channel: GuardChannel) {
+    if let rule, let reason = channels.rejection(of: rule, on: channel) {
+      return reject(channel, because: reason)
+    }
+    channel.forwarding = rule
+    channel.health.traffic = nil
+    channel.health.isRepeatDue = true
+    queries.invalidate()
+    if channel.health.observedAt != nil { queueCheck(of: channel) }
+  }
+
+  func reject(_ channel: GuardChannel, because reason: String) {
+    send(.unusable(reason), on: channel)
+    if channels[channel.endpoint] === channel { end(channel, notifying: false) }
+    guard !channel.isMultiplexed else { return }
+    forget(channel.endpoint.socket, notifying: false)
+    outbox.closing.append(channel.endpoint.socket)
+  }
+
+  func close(_ socket: GuardSocketID, because reason: String) {
+    forget(socket, notifying: false)
+    outbox.append(.unusable(reason), to: .init(socket: socket, number: nil))
+    outbox.closing.append(socket)
+  }
+
+  func forget(_ socket: GuardSocketID, notifying: Bool) {
+    channels.sockets[socket] = nil
+    for channel in channels.all where channel.endpoint.socket == socket {
+      end(channel, notifying: notifying)
+    }
+  }
+
+  private func end(_ channel: GuardChannel, notifying: Bool) {
+    if notifying, channel.lease != nil, let notice = channel.releaseNotice {
+      outbox.notices.append(notice)
+    }
+    release(channel, resetting: true)
+    channel.phase = .ended
+    channels.remove(channel)
+    rules.scheduleUpdate(at: kernel.now() + Limits.cleanupDelay)
+  }
+}

@@ -1,0 +1,135 @@
+import Determinism
+import GuardProtocol
+import NetworkTypes
+
+// Fences and load balancers.
+extension GuardReconciler {
+  var desiredRules: [AddressRules] {
+    var desired = released.addresses.filter { channels[$0]?.isFenced != true }.map {
+      AddressRules($0, isFullFence: true)
+    }
+    for channel in channels.all where channel.isFenced {
+      let isFull = channel.lease != nil || channel.health.foreignCopy != nil || mayHaveLeftovers
+      for (index, address) in channel.addresses.enumerated() {
+        desired.append(
+          AddressRules(
+            address, isFullFence: isFull || released.contains(address),
+            forwarding: index == 0 ? channel.lease?.forwarding : nil))
+      }
+    }
+    return desired
+  }
+
+  /// - Parameter afterLinkChange: see `repairRules`.
+  func reconcileRules(afterLinkChange: Bool = false) {
+    rules.verify()
+    if rules.updateAt != .distantFuture {
+      do throws(HostNetworkError) { try rules.update(to: desiredRules) } catch { rules.distrust() }
+    }
+    repairRules(afterLinkChange: afterLinkChange)
+  }
+
+  /// Rewrites damaged rules and reopens the holders' fences, or else ends every lease. Load
+  /// balancers follow in later steps, because hundreds would take longer than the VIP's lease.
+  /// - Parameter afterLinkChange: whether a new or renamed interface explains the repair, which
+  ///   then does not count as interference.
+  func repairRules(afterLinkChange: Bool = false) {
+    let isRepair = rules.wasEverInstalled
+    guard rules.state == .needsRewrite, isRepair || channels.all.contains(where: \.isFenced) else {
+      return
+    }
+    for channel in channels.all where isRepair { discardForwarding(of: channel) }
+    var failure =
+      "another program keeps changing Quoin's nftables rules; make it leave the quoin tables alone"
+    if !isRepair || afterLinkChange || rules.spendRepair() {
+      for _ in 0..<Limits.rewriteAttempts {
+        do throws(HostNetworkError) {
+          try rules.rewrite(desiredRules)
+          try reopenFences(of: channels.all)
+          if isRepair {
+            log.writeOnce("reinstalled the nftables rules after a change on this host")
+          }
+          return
+        } catch {
+          failure = error.description
+        }
+      }
+    }
+    rules.fail(failure)
+    for channel in channels.all {
+      lose(channel, .deleted)
+      report(channel)
+    }
+  }
+
+  private func discardForwarding(of channel: GuardChannel) {
+    if let lease = channel.lease {
+      (lease.forwarding, lease.awaitsForwarding) = (nil, channel.forwarding != nil)
+      schedule(channel)
+    } else if channel.forwarding != nil, channel.isFenced {
+      // A ruleset that was saved while this host held the address may have translated new flows.
+      released.insert(channel.addresses[0], on: nil, hasFlows: true, fenceUntil: kernel.now())
+    }
+  }
+
+  /// Opens the holders' fences in one transaction, and returns the addresses that were too late.
+  func openFences(of holders: [GuardChannel]) throws(HostNetworkError) -> [IPAddress] {
+    var leases: [(address: IPAddress, until: Instant)] = []
+    for channel in holders {
+      guard let lease = channel.lease, !lease.awaitsForwarding else { continue }
+      for address in channel.addresses { leases.append((address, lease.until)) }
+    }
+    return try rules.open(leases)
+  }
+
+  /// Gives the kernel the holders' deadlines. Afterwards each is fenced or has lost its lease.
+  func extendFences(of holders: [GuardChannel]) {
+    do throws(HostNetworkError) { try reopenFences(of: holders) } catch { rules.distrust() }
+    repairRules()
+  }
+
+  private func reopenFences(of holders: [GuardChannel]) throws(HostNetworkError) {
+    for address in try openFences(of: holders) {
+      if let channel = channels[address] { lose(channel, .expired) }
+    }
+    // The process may have been paused past a deadline since it last read the clock.
+    let now = kernel.now()
+    for channel in holders {
+      if let lease = channel.lease, now >= lease.until { lose(channel, .expired) }
+    }
+  }
+
+  /// Makes the channel's load balancer part of the desired rules.
+  func adoptForwarding(of channel: GuardChannel) {
+    guard let lease = channel.lease else { return }
+    (lease.forwarding, lease.awaitsForwarding) = (channel.forwarding, false)
+    guard channel.forwarding != nil, !rules.isAbsent else { return }
+    if !lease.translated.contains(channel.addresses[0]) {
+      lease.translated.append(channel.addresses[0])
+    }
+  }
+
+  func installForwarding(of holders: [GuardChannel]) {
+    guard !holders.isEmpty else { return }
+    rules.verify()
+    repairRules()
+    for channel in holders { adoptForwarding(of: channel) }
+    do throws(HostNetworkError) { try rules.update(to: desiredRules) } catch {
+      rules.verify()
+      // Unless it was a flush, the kernel rejects these load balancers, and the others can stay.
+      if rules.state != .needsRewrite {
+        for channel in holders { suspend(channel, because: error.description) }
+      }
+      return repairRules()
+    }
+    extendFences(of: holders)
+  }
+
+  /// Removes forwarding rules before tracked flows, and those before the full fence.
+  func cleanUp(at time: Instant) {
+    reconcileRules()
+    let count = released.addresses.count
+    released.clean(at: time, isFenced: rules.state == .intact, log: log)
+    if released.addresses.count != count { rules.scheduleUpdate() }
+  }
+}

@@ -1,0 +1,91 @@
+import Determinism
+import GuardProtocol
+import NetworkTypes
+
+// ARP and neighbor discovery (RFC 5227).
+extension GuardReconciler {
+  /// A probe that cannot be sent does not block a claim: leases keep holders apart, not probes.
+  func probeBeforeClaim(_ channel: GuardChannel) {
+    guard channel.hasCarrier else { return }
+    channel.probedAt = kernel.now()
+    _ = probe(channel)
+  }
+
+  func advanceDetection(of channel: GuardChannel) {
+    let now = kernel.now()
+    guard let (left, next) = channel.detection, now >= next else { return }
+    // Silence proves nothing unless the probes left and a response could have arrived.
+    guard channel.hasCarrier, listener.failure == nil, left == 0 || probe(channel) else {
+      channel.detection = (Limits.detectionProbes, now + Limits.detectionInterval)
+      return
+    }
+    let wait = left == 1 ? Limits.detectionSilence : Limits.detectionInterval
+    channel.detection = left == 0 ? nil : (left - 1, now + wait)
+    if left == 0 { send(.detected(nil), on: channel) }
+  }
+
+  private func probe(_ channel: GuardChannel) -> Bool {
+    // A probe would find the stale holder, and prevent the violation that a negative control needs.
+    guard settings.enforcesLeases else { return true }
+    return channel.placements.reduce(true) { areSent, placement in
+      log.attempt { () throws(HostNetworkError) in
+        try kernel.probe(placement.address, on: placement.link)
+      } && areSent
+    }
+  }
+
+  /// Another host's use of an address rejects a claim, but a holder defends and never yields.
+  func handleConflict(on address: IPAddress, with other: HardwareAddress) {
+    guard let channel = channels[address] else { return }
+    channel.probedAt = nil
+    switch channel.phase {
+    case .ended: break
+    // The other host is usually the legitimate holder.
+    case .free: if channel.detection.take() != nil { send(.detected(other), on: channel) }
+    case .probing(let claim):
+      send(.conflict(address, other), on: channel)
+      refuse(claim.term, on: channel, .conflict(other))
+    case .holding(let lease):
+      guard kernel.now() < lease.until else { return }
+      let reaction = lease.recordConflict(with: other, at: kernel.now())
+      if reaction.report { send(.conflict(address, other), on: channel) }
+      if reaction.defend { announce(channel.placements, of: channel) }
+    }
+  }
+
+  func announce(_ placements: [AddressPlacement], of channel: GuardChannel) {
+    guard let lease = channel.lease else { return }
+    for placement in placements {
+      // After a pause, an announcement would draw the clients away from the next holder.
+      guard kernel.now() < lease.until else { return }
+      log.attempt { () throws(HostNetworkError) in
+        try kernel.announce(placement.address, on: placement.link)
+      }
+    }
+    send(.announced(lease.term, at: kernel.now()), on: channel)
+  }
+
+  func announceBurst(of channel: GuardChannel, under lease: HeldLease) {
+    announce(channel.placements, of: channel)
+    lease.announcements.advanceBurst(at: kernel.now())
+  }
+
+  /// Announces at most one address: the VIP if it is due, or else the most overdue one.
+  func announcePeriodically() {
+    let now = kernel.now()
+    var next: (channel: GuardChannel, lease: HeldLease, at: Instant)?
+    for channel in channels.all {
+      guard let lease = channel.lease else { continue }
+      let due = lease.announcements.refreshAt
+      if due < next?.at ?? .distantFuture { next = (channel, lease, due) }
+      if channel.isVIP, due <= now { break }
+    }
+    guard let (channel, lease, due) = next else { return }
+    if now >= max(due, periodicAnnouncementAllowedAt) {
+      let index = lease.announcements.advanceRefresh(of: channel.placements.count, at: now)
+      announce([channel.placements[index]], of: channel)
+      periodicAnnouncementAllowedAt = now + Limits.announcementSpacing
+    }
+    channelDeadline = min(channelDeadline, max(due, periodicAnnouncementAllowedAt))
+  }
+}

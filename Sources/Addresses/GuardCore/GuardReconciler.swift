@@ -1,0 +1,177 @@
+package import Determinism
+package import GuardProtocol
+import NetworkTypes
+
+/// All of vipguard's decisions: it compares the host with what kvnode has requested, repairs the
+/// difference, and reports what it cannot repair.
+///
+/// kvnode decides which node holds an address, but the guard enforces for how long. Each address
+/// has a fence: nftables rules that let its traffic pass only while the fence is open.
+///
+/// Invariants:
+/// - A fence is open only under a lease, and never past its deadline.
+/// - An address is added, announced or forwarded only under a lease, behind the full fence.
+/// - The full fence stays while the host may have the address, its rules or its tracked flows.
+/// - No reply or release notice leaves before the kernel has stopped the traffic of ended leases.
+/// - A claim with a lower term than an earlier claim is rejected.
+/// - A channel holds all of its addresses or none.
+package final class GuardReconciler<Kernel: HostNetwork> {
+  let kernel: Kernel
+  let settings: GuardSettings
+  let log: GuardLogger
+  private let output: (GuardOutput) -> Void
+
+  var channels: ChannelTable
+  var outbox = GuardOutbox()
+  /// Leases that have ended, but not yet in the kernel. Empty between calls.
+  var releases = ReleaseBatch()
+  /// The channels whose conditions are to be checked and reported.
+  var checkQueue: ArraySlice<GuardChannel> = []
+  /// No channel has work before this time. Caching it keeps a renewal's cost constant.
+  var channelDeadline = Instant.distantFuture
+  var periodicAnnouncementAllowedAt = Instant.immediately
+
+  var host = HostSnapshot()
+  var observations = ObservationSchedule()
+  let queries: HostQueries
+  let rules: InstalledRules
+  var released: ReleasedAddresses
+  var sysctls: ForwardingSysctls
+  var listener = SegmentListener()
+  /// Until a killed guard's flows are known to be gone, every fence is a full one.
+  var mayHaveLeftovers = true
+
+  /// - Parameter output: performs an action at once. It must not call the reconciler.
+  package init(kernel: Kernel, settings: GuardSettings, output: @escaping (GuardOutput) -> Void) {
+    (self.kernel, self.settings, self.output) = (kernel, settings, output)
+    log = GuardLogger(kernel)
+    channels = ChannelTable(settings)
+    queries = HostQueries(kernel)
+    rules = InstalledRules(kernel, isEnabled: settings.enforcesLeases)
+    released = ReleasedAddresses(kernel)
+    sysctls = ForwardingSysctls(kernel, families: settings.forwarding, log: log)
+  }
+
+  /// When `tick` must be called next. Any call may change it.
+  package var nextDeadline: Instant {
+    guard checkQueue.isEmpty else { return .immediately }
+    return min(min(channelDeadline, observations.deadline), min(released.deadline, rules.updateAt))
+  }
+
+  /// The socket to read first, because the VIP has the shortest lease.
+  package var vipSocket: GuardSocketID? { channels.vip?.endpoint.socket }
+
+  /// Accepts or closes a new socket. A rejection uses protocol version 1, which every kvnode reads.
+  package func connect(_ socket: GuardSocketID, process: Int32, user: UInt32) {
+    guard let reason = channels.rejection(ofProcess: process, user: user) else {
+      channels.sockets[socket] = (process, user)
+      return
+    }
+    log.writeOnce("rejected a connection from process \(process) of user \(user): \(reason)")
+    close(socket, because: reason)
+    flush()
+  }
+
+  package func receive(_ packet: GuardPacket<GuardRequest>, from socket: GuardSocketID)
+    throws(AddressReleaseError)
+  {
+    guard channels.sockets[socket] != nil else { return }
+    var batch = RequestBatch()
+    switch packet {
+    case .single(let request): accept(request, at: .init(socket: socket, number: nil), into: &batch)
+    case .multiplexed(let envelopes):
+      for envelope in envelopes {
+        accept(envelope.message, at: .init(socket: socket, number: envelope.channel), into: &batch)
+      }
+    }
+    try commit()
+    confirmRenewals(of: batch.renewed)
+    try commit()
+    try advance(batch.claimed)
+  }
+
+  /// Closes a socket whose packet could not be decoded.
+  package func reject(_ socket: GuardSocketID, because reason: String) throws(AddressReleaseError) {
+    log.writeOnce(reason)
+    close(socket, because: reason)
+    try commit()
+  }
+
+  /// Ends the socket's channels.
+  /// - Parameter isDead: whether kvnode closed it. Otherwise kvnode notifies its peers itself.
+  package func disconnect(_ socket: GuardSocketID, isDead: Bool) throws(AddressReleaseError) {
+    if isDead, let channel = channels.all.first(where: { $0.endpoint.socket == socket }) {
+      log.write("\(channel.isMultiplexed ? "" : channel.logPrefix)kvnode has disconnected")
+    }
+    forget(socket, notifying: isDead)
+    try commit()
+  }
+
+  package func handle(_ event: HostNetworkEvent) {
+    switch event {
+    case .changed: observations.request()
+    case .claimed(let address, let other): handleConflict(on: address, with: other)
+    }
+    flush()
+  }
+
+  /// Does a bounded part of the work that is due. Deliver waiting events and requests first: they
+  /// may answer a probe or extend a lease.
+  package func tick() throws(AddressReleaseError) {
+    if kernel.now() >= channelDeadline {
+      channelDeadline = .distantFuture
+      try advance(channels.all)
+      announcePeriodically()
+    }
+    if kernel.now() >= observations.deadline {
+      try observe()
+    } else if kernel.now() >= released.deadline {
+      cleanUp(at: kernel.now())
+    } else if kernel.now() >= rules.updateAt {
+      reconcileRules()
+    }
+    try commit()
+    checkQueuedChannels()
+    try commit()
+  }
+
+  /// Releases everything before the process exits. A fence stays if its address or its flows cannot
+  /// be removed; the next guard or `vipguard --clean` finishes the job.
+  package func shutDown() throws(AddressReleaseError) {
+    for socket in channels.sockets.keys {
+      forget(socket, notifying: false)
+      outbox.closing.append(socket)
+    }
+    try commit()
+    for _ in 0..<Limits.cleanupStepsAtExit where !released.addresses.isEmpty {
+      cleanUp(at: .distantFuture)
+    }
+    reconcileRules()
+    flush()
+  }
+
+  func send(_ reply: GuardReply, on channel: GuardChannel) {
+    log.record(reply, on: channel)
+    outbox.append(reply, to: channel.endpoint)
+  }
+
+  func schedule(_ channel: GuardChannel) {
+    channelDeadline = min(channelDeadline, channel.deadline)
+  }
+
+  /// Applies pending releases to the kernel, and only then lets the replies out.
+  func commit() throws(AddressReleaseError) {
+    do throws(HostNetworkError) {
+      while !releases.addresses.isEmpty { try applyReleases() }
+    } catch {
+      outbox = GuardOutbox()
+      throw AddressReleaseError(reason: error)
+    }
+    flush()
+  }
+
+  private func flush() {
+    outbox.flush(to: output)
+    log.flush(to: output)
+  }
+}

@@ -1,0 +1,76 @@
+import Determinism
+import NetworkTypes
+
+/// What the kernel may still have of addresses that are no longer held. Each keeps the full fence
+/// until nothing is left, even if its channel has ended.
+struct ReleasedAddresses {
+  private struct Remainder {
+    /// The interface on which the address may still be configured.
+    var link: Int32?
+    var hasFlows: Bool
+    var fenceUntil: Instant
+  }
+
+  private let kernel: any HostNetwork
+  private var remainders = SortedMap<IPAddress, Remainder>()
+  private(set) var deadline = Instant.distantFuture
+
+  init(_ kernel: any HostNetwork) { self.kernel = kernel }
+
+  var addresses: [IPAddress] { remainders.keys }
+
+  func contains(_ address: IPAddress) -> Bool { remainders[address] != nil }
+
+  mutating func insert(_ address: IPAddress, on link: Int32?, hasFlows: Bool, fenceUntil: Instant) {
+    let old = remainders[address]
+    remainders[address] = Remainder(
+      link: link ?? old?.link, hasFlows: hasFlows || old?.hasFlows == true,
+      fenceUntil: max(fenceUntil, old?.fenceUntil ?? fenceUntil))
+    deadline = min(deadline, fenceUntil, kernel.now() + Limits.cleanupDelay)
+  }
+
+  /// Hands the address to a new lease, and returns whether that inherits tracked flows.
+  mutating func reclaim(_ address: IPAddress) throws(HostNetworkError) -> Bool {
+    try removeFromLinks([address])
+    return remainders.remove(address)?.hasFlows ?? false
+  }
+
+  /// Tries every address, even after a failure.
+  mutating func removeFromLinks(_ addresses: some Sequence<IPAddress>) throws(HostNetworkError) {
+    var failure: HostNetworkError?
+    for address in addresses {
+      guard let link = remainders[address]?.link else { continue }
+      do throws(HostNetworkError) {
+        try kernel.remove(address, from: link)
+        remainders[address]?.link = nil
+      } catch {
+        failure = error
+      }
+    }
+    if let failure { throw failure }
+  }
+
+  mutating func expedite() { deadline = .immediately }
+
+  /// Takes one bounded step, and forgets the addresses that need no fence at `time`.
+  /// - Parameter isFenced: whether the rules are known to prevent new flows.
+  mutating func clean(at time: Instant, isFenced: Bool, log: GuardLogger) {
+    let configured = remainders.filter { $1.link != nil }.map(\.0)
+    let isRemoved = log.attempt { () throws(HostNetworkError) in
+      try removeFromLinks(configured.prefix(Limits.addressesPerStep))
+    }
+    if isRemoved, configured.count > Limits.addressesPerStep { return expedite() }
+    let tracked = remainders.filter { $1.hasFlows }.map(\.0)
+    var delay = Limits.cleanupDelay
+    log.attempt { () throws(HostNetworkError) in
+      guard !tracked.isEmpty else { return }
+      if try !kernel.deleteTrackedFlows(of: tracked) {
+        delay = Limits.timeSlice
+      } else if isFenced {
+        remainders.updateAll { $1.hasFlows = false }
+      }
+    }
+    remainders.removeAll { $1.link == nil && !$1.hasFlows && $1.fenceUntil <= time }
+    deadline = remainders.isEmpty ? .distantFuture : kernel.now() + delay
+  }
+}

@@ -1,0 +1,87 @@
+import Determinism
+
+/// The guard's timeouts, intervals and size limits.
+enum Limits {
+  /// How long to wait for a response to an address conflict probe. Within one network segment, a
+  /// response takes well under a millisecond. A response that misses the timeout is reported as a
+  /// conflict after the address has been acquired.
+  static let probeTimeout = TimeSpan.milliseconds(5)
+  /// How long an unanswered probe counts as evidence that the address is unused. This is the
+  /// longest expected time between a leader election and the new leader's claim of the address.
+  static let probeValidity = TimeSpan.milliseconds(500)
+  /// The times at which an address is announced, measured from its acquisition. The first
+  /// announcement is immediate. The repeats are for switches that were still learning, switches
+  /// that drop the first frame from a new port, and neighbor caches that lock an entry for a second
+  /// after a change (net.ipv4.neigh.default.locktime).
+  static let announcements: [TimeSpan] = [
+    .zero, .milliseconds(50), .milliseconds(1100), .seconds(2), .seconds(5),
+  ]
+  /// The interval between announcements once the initial `announcements` schedule has ended. After
+  /// a partition heals, neighbor caches are corrected within this time, up to 100 addresses.
+  static let announcementPeriod = TimeSpan.seconds(30)
+  /// DEFEND_INTERVAL of RFC 5227: at most one defensive announcement per interval, so that two
+  /// conflicting hosts do not flood the network.
+  static let defendInterval = TimeSpan.seconds(10)
+  /// How often a conflict with the same host is reported to kvnode.
+  static let conflictReportInterval = TimeSpan.seconds(1)
+  /// The maximum number of tickle ACKs sent per event-loop iteration. Each costs up to 0.1 ms on a
+  /// busy host, so a batch of a thousand could delay a lease renewal.
+  static let ticklesPerIteration = 64
+  /// The maximum number of queued tickle ACKs. It matches the number of TCP connections that a node
+  /// tracks for an address's previous holder.
+  static let maxPendingTickles = 16 * 1024
+  /// How long an identical log line is suppressed.
+  static let logRepeatInterval = TimeSpan.seconds(60)
+  /// The address conflict detection constants PROBE_NUM, PROBE_MIN and ANNOUNCE_WAIT of RFC 5227.
+  /// The RFC's random delays are omitted, so that all nodes finish probing and become candidates at
+  /// the same time.
+  static let detectionProbes = 3
+  static let detectionInterval = TimeSpan.seconds(1)
+  static let detectionSilence = TimeSpan.seconds(2)
+  /// The host-wide gap between periodic announcements. At two frames each, no second has more than
+  /// eight. Switches with ARP inspection disable a port at 15.
+  static let announcementSpacing = TimeSpan.milliseconds(300)
+  /// How many distinct lines are remembered for suppression: a few for each channel.
+  static let suppressedLogLines = 1024
+  /// The VIP and 256 service addresses, twice over for those that are being replaced. Protocol
+  /// version 1 needs as many sockets.
+  static let channels = 514
+  /// How many addresses' terms are remembered before those without a channel are forgotten.
+  static let rememberedTerms = 4096
+  /// The shortest gap between observations that events cause, so that a busy routing daemon cannot
+  /// keep the guard busy too.
+  static let observationSpacing = TimeSpan.milliseconds(50)
+  /// How often to look for leftovers when no event suggests any.
+  static let leftoverPeriod = TimeSpan.seconds(2)
+  /// How long a loop over channels may run before requests are read again. The VIP's lease can be
+  /// as short as 80 ms.
+  static let timeSlice = TimeSpan.milliseconds(2)
+  /// How many addresses one step adds or removes, for the same reason.
+  static let addressesPerStep = 32
+  /// How many load balancers one step installs. Each has a map of 1,024 elements.
+  static let balancersPerStep = 4
+  /// How long after a release its rules and flows are deleted, and how soon a failure is retried.
+  /// Deleting is slow, and must not compete with the failover.
+  static let cleanupDelay = TimeSpan.milliseconds(100)
+  /// How long a released load balancer keeps the full fence: until neighbors have seen the next
+  /// holder's third announcement. A packet that this host routed meanwhile would be tracked without
+  /// translation, and its connection would be reset when the address moves back.
+  static let balancerFenceDelay = TimeSpan.milliseconds(1500)
+  /// How many cleanup steps an exiting guard takes, enough for 256 groups of eight addresses.
+  static let cleanupStepsAtExit = 128
+  /// How often in a row the rules are rewritten. A firewall reload flushes them once or twice.
+  static let rewriteAttempts = 4
+  /// More than five flushes a second are no longer firewall reloads.
+  static let ruleRepairs = RepairBudget(repairs: 10, per: .seconds(2))
+  /// Three removals of an address could be accidents; more indicate a program that insists.
+  static let addressRepairs = RepairBudget(repairs: 3, per: .seconds(10))
+  /// Each change of a forwarding sysctl flushes the kernel's route cache.
+  static let sysctlRepairs = RepairBudget(repairs: 3, per: .seconds(4))
+  /// How long the guard reports a failed or abandoned repair before it tries again. This gives the
+  /// leader time to move the address.
+  static let repairPause = TimeSpan.seconds(2)
+  /// How many neighbors' routes are tried, since a single one may have a host route of its own.
+  static let routeSamples = 3
+  /// How many interface names an error message lists.
+  static let listedInterfaces = 8
+}
