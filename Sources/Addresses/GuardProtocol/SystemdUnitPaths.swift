@@ -10,4 +10,15 @@ package enum SystemdUnitPaths {
 
   /// The path of the permit file. systemd starts `unit` only while this file exists.
   package static func permit(of unit: String) -> String { "\(directory)/\(unit).held" }
+
+  /// The script that systemd runs if the supervisor of `unit` dies or hangs.
+  package static func killScript(of unit: String) -> String { "\(directory)/\(unit).kill" }
+
+  /// A file that exists from a change to the drop-ins of `unit` until systemd has loaded them.
+  package static func reloadMarker(of unit: String) -> String { "\(directory)/\(unit).reload" }
+
+  /// The name of the supervisor's socket unit and service template, without a suffix.
+  package static func supervisor(of unit: String) -> String {
+    "quoin-hold-" + String(unit.dropLast(".service".count).map { $0 == "@" ? "_" : $0 })
+  }
 }

@@ -39,4 +39,8 @@ package enum Limits {
   static let namedProcesses = 4
   /// Units per query. Each costs systemd a few milliseconds.
   package static let units = 128
+  /// Nested slices. A slice's name has at most 255 bytes, and two for each level.
+  static let sliceDepth = 128
+  /// Words of an inline shell script that are searched for a launcher such as `docker run`.
+  static let commandWords = 256
 }

@@ -1,6 +1,8 @@
+internal import AddressGuard
 internal import AdminSupport
 internal import Glibc
 internal import GuardProtocol
+internal import UnitSupervision
 
 /// Writes the systemd files that let the cluster run a unit on this host.
 struct ManagedUnitSetup {
@@ -15,10 +17,14 @@ struct ManagedUnitSetup {
     for unit in units where try await !SystemdController.isInstalled(unit) {
       throw CommandFailure("--unit \(unit) is not installed; nothing was changed", status: .usage)
     }
+    for unit in units {
+      guard let rejection = try await inspect(unit).snapshot.rejection else { continue }
+      throw CommandFailure("--unit \(unit): \(rejection); nothing was changed", status: .usage)
+    }
   }
 
   func allow(_ unit: String) async throws(CommandFailure) {
-    let holder = "quoin-hold-" + String(unit.dropLast(8).map { $0 == "@" ? "_" : $0 })
+    let holder = SystemdUnitPaths.supervisor(of: unit)
     let permit = SystemdUnitPaths.permit(of: unit)
     let files = [
       "\(holder).socket": """
@@ -49,21 +55,14 @@ struct ManagedUnitSetup {
       WatchdogSignal=SIGKILL
       Nice=-20
       OOMScoreAdjust=-900
-      # For a holder that died or hung.
+      # For a supervisor that died or hung. A drop-in extends this to the unit's members.
       ExecStopPost=-rm -f \(permit)
       ExecStopPost=-systemctl kill --quiet --signal=KILL \(unit)
       ExecStopPost=-systemctl stop --no-block \(unit)
       """,
       "\(unit).d/50-quoin.conf": "[Unit]\nConditionPathExists=\(permit)\nStartLimitIntervalSec=0",
     ]
-    // Record whether the systemd unit is running, so that a rollback can restart it. kvnode will
-    // stop the unit on taking control of it.
-    if !unit.hasSuffix("@.service") { try await transaction.recordRunning(unit) }
-    try await transaction.changeUnitFiles { () throws(CommandFailure) in
-      for (name, text) in files {
-        try transaction.write(Self.notice + text + "\n", to: "\(Self.systemd)/\(name)")
-      }
-    }
+    try await install(files, for: unit)
     let socket = "\(holder).socket"
     try await transaction.enable(socket)
     guard try await SystemdController.state(of: socket) == .inactive else { return }
@@ -72,5 +71,36 @@ struct ManagedUnitSetup {
       unlink(SystemdUnitPaths.path(of: unit))
     }
     try await SystemdController.control("start", socket)
+  }
+
+  /// The supervisor maintains the drop-ins too, but runs only once the unit has an address.
+  private func install(_ files: [String: String], for unit: String) async throws(CommandFailure) {
+    let inspection = try await inspect(unit)
+    // kvnode stops these units on taking control of them, so a rollback must start them again.
+    for status in inspection.snapshot.units { try await transaction.recordRunning(status.name) }
+    let dropIns = UnitDropIns(unit)
+    let former = dropIns.restrictedNames()
+    try await transaction.changeUnitFiles { () throws(CommandFailure) in
+      for (name, text) in files {
+        try transaction.write(Self.notice + text + "\n", to: "\(Self.systemd)/\(name)")
+      }
+      try transaction.write(dropIns.supervisorText, to: "\(Self.systemd)/\(dropIns.supervisorFile)")
+      transaction.onUndo { try dropIns.restrict(former) }
+      do throws(SystemError) { try dropIns.restrict(inspection.restrictedNames) } catch {
+        throw CommandFailure(error.description)
+      }
+    }
+  }
+
+  private func inspect(_ unit: String) async throws(CommandFailure) -> UnitInspector.Inspection {
+    let inspector = UnitInspector(unit)
+    while true {
+      do throws(SystemError) {
+        if let inspection = try inspector.advance() { return inspection }
+      } catch {
+        throw CommandFailure("cannot inspect \(unit): \(error)")
+      }
+      try? await Task.sleep(for: .milliseconds(10))
+    }
   }
 }

@@ -1,0 +1,115 @@
+import Determinism
+import Glibc
+import GuardProtocol
+import LinuxNetwork
+import UnitSupervision
+
+/// Carries out the requests of `UnitSupervisor`, and keeps the drop-ins and the kill script in step
+/// with the members that it finds.
+final class LinuxUnitHost: UnitHost {
+  private let unit: String
+  private let inspector: UnitInspector
+  private var isRequestInProgress = false
+  private var job: SystemctlCommand?
+  private var jobError: String?
+  private var reload: SystemctlCommand?
+  private var nextReload = Instant(nanoseconds: 0)
+  private var lastError: String?
+
+  init(_ unit: String) { (self.unit, inspector) = (unit, UnitInspector(unit)) }
+
+  /// What `advance` waits for. A nil element means that it must be called again at once.
+  var descriptors: [Int32?] {
+    (isRequestInProgress ? [(job ?? inspector.command)?.descriptor] : [])
+      + (reload.map { [$0.descriptor] } ?? [])
+  }
+
+  func submit(_ request: SystemdRequest) {
+    (isRequestInProgress, jobError) = (true, nil)
+    do throws(SystemError) {
+      switch request {
+      case .query: break
+      case .start: job = try SystemctlCommand(["start", "--no-block", "--", unit])
+      case .stop(let names): job = try SystemctlCommand(["stop", "--no-block", "--"] + names)
+      }
+    } catch { jobError = error.description }
+  }
+
+  /// Continues the request in progress, and calls `complete` if it has ended.
+  func advance(complete: (UnitSnapshot?) -> Void) {
+    advanceReload()
+    guard isRequestInProgress else { return }
+    do throws(SystemError) {
+      if let job, try job.result() == nil { return }
+    } catch { jobError = error.description }
+    job = nil
+    do throws(SystemError) {
+      guard let inspection = try inspector.advance() else { return }
+      lastError = nil
+      complete(reconcile(inspection))
+    } catch {
+      if lastError != error.description { log("cannot inspect \(unit): \(error)") }
+      lastError = error.description
+      complete(nil)
+    }
+    isRequestInProgress = false
+  }
+
+  func setPermit(_ isPermitted: Bool) -> String? {
+    let path = SystemdUnitPaths.permit(of: unit)
+    do throws(SystemError) {
+      try isPermitted ? UnitFileAccess.write("", to: path) : UnitFileAccess.remove(path)
+      return nil
+    } catch { return error.description }
+  }
+
+  func processes(of unit: UnitStatus) -> [Int32]? {
+    guard let cgroup = unit.cgroup else { return [] }
+    return try? inspector.hierarchy?.processes(in: cgroup)
+  }
+
+  func kill(_ unit: UnitStatus) {
+    if let cgroup = unit.cgroup { inspector.hierarchy?.kill(cgroup) }
+  }
+
+  func log(_ line: String) { logLine(line) }
+
+  private func reconcile(_ inspection: UnitInspector.Inspection) -> UnitSnapshot {
+    var snapshot = inspection.snapshot
+    snapshot.jobError = jobError
+    snapshot.isPackageManagerRunning = Self.isPackageManagerRunning
+    do throws(SystemError) {
+      if let hierarchy = inspector.hierarchy {
+        let path = SystemdUnitPaths.killScript(of: unit)
+        let script = UnitKillScript.text(for: snapshot.units, in: hierarchy)
+        if try UnitFileAccess.read(path) != script { try UnitFileAccess.write(script, to: path) }
+      }
+      // A reload in progress could miss a change, and would still remove the marker.
+      if reload == nil { try UnitDropIns(unit).reconcile(restricting: inspection.restrictedNames) }
+      snapshot.needsReload = UnitFileAccess.exists(SystemdUnitPaths.reloadMarker(of: unit))
+      if snapshot.needsReload, reload == nil, BootClock.now() >= nextReload {
+        reload = try SystemctlCommand(["daemon-reload"], timeout: Limits.reloadTimeout)
+      }
+    } catch { snapshot.rejection = snapshot.rejection ?? error.description }
+    return snapshot
+  }
+
+  private func advanceReload() {
+    guard let running = reload else { return }
+    do throws(SystemError) {
+      guard try running.result() != nil else { return }
+      try UnitFileAccess.remove(SystemdUnitPaths.reloadMarker(of: unit))
+    } catch { log("cannot load the drop-ins of \(unit): \(error)") }
+    (reload, nextReload) = (nil, BootClock.now() + Limits.reloadInterval)
+  }
+
+  /// Tests the locks of dpkg and rpm without taking them.
+  private static var isPackageManagerRunning: Bool {
+    ["/var/lib/dpkg/lock-frontend", "/var/lib/rpm/.rpm.lock"].contains { path in
+      let file = open(path, O_RDONLY | O_CLOEXEC)
+      guard file >= 0 else { return false }
+      defer { close(file) }
+      return lockf(file, F_TEST, 0) != 0 && (errno == EACCES || errno == EAGAIN)
+    }
+  }
+}

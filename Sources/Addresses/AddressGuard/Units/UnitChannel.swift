@@ -1,0 +1,75 @@
+import Glibc
+import GuardProtocol
+
+/// The supervisor's connection to kvnode. The first handshake selects its one channel and its
+/// packet version.
+struct UnitChannel {
+  private let socket: SeqPacketSocket
+  private var buffer = [UInt8](repeating: 0, count: GuardProtocol.Limits.packetBytes)
+  private var hasHandshake = false
+  /// Nil in version 1.
+  private var channel: UInt32?
+  private var backlog: [[UInt8]] = []
+  private var isOpen = true
+
+  init(_ descriptor: Int32) {
+    _ = fcntl(descriptor, F_SETFL, O_NONBLOCK)
+    socket = SeqPacketSocket(descriptor)
+  }
+
+  var interest: pollfd {
+    let events = backlog.isEmpty ? POLLIN : POLLIN | POLLOUT
+    return pollfd(fd: isOpen ? socket.descriptor : -1, events: Int16(events), revents: 0)
+  }
+
+  /// The requests that have arrived, followed by `close` if the connection has ended.
+  mutating func receive() -> [GuardRequest] {
+    var requests: [GuardRequest] = []
+    for _ in 0..<Limits.unitPacketsPerIteration where isOpen {
+      switch socket.receive(into: &buffer) {
+      case .wouldBlock: return requests
+      case .closed: isOpen = false
+      case .packet(let bytes, _):
+        do { requests += accept(try GuardPacket(decoding: bytes)) } catch {
+          logLine("closing the connection after an invalid packet from kvnode: \(error)")
+          isOpen = false
+        }
+      }
+    }
+    return isOpen ? requests : requests + [.close]
+  }
+
+  mutating func send(_ replies: [GuardReply]) {
+    guard isOpen else { return }
+    // Conditions are repeated, so they need not pile up for a kvnode that is not reading.
+    let kept = replies.filter {
+      if case .condition = $0 { return channel != nil && backlog.isEmpty }
+      if case .renewed = $0 { return channel != nil }
+      return true
+    }
+    if let channel {
+      backlog += GuardPacket.multiplexed(kept.map { .init($0, on: channel) }).encoded
+    } else {
+      backlog += kept.flatMap { GuardPacket.single($0).encoded }
+    }
+    while let packet = backlog.first, socket.send(packet) { backlog.removeFirst() }
+    isOpen = backlog.count <= Limits.unitReplyBacklog
+  }
+
+  private mutating func accept(_ packet: GuardPacket<GuardRequest>) -> [GuardRequest] {
+    let messages: [(GuardRequest, UInt32?)] =
+      switch packet {
+      case .single(let request): [(request, nil)]
+      case .multiplexed(let envelopes): envelopes.map { ($0.message, $0.channel) }
+      }
+    return messages.compactMap { request, number in
+      if !hasHandshake, request.hello != nil { (hasHandshake, channel) = (true, number) }
+      if number == channel { return request }
+      if let number, request.hello != nil {
+        let reply = GuardReply.unusable("another address manages the unit")
+        backlog += GuardPacket.multiplexed([.init(reply, on: number)]).encoded
+      }
+      return nil
+    }
+  }
+}

@@ -1,0 +1,88 @@
+import Glibc
+import GuardProtocol
+
+/// The drop-ins that extend the permit and the supervisor's `ExecStopPost=` to a unit's members.
+/// They run no program of Quoin, so they also work with the vipguard of another release.
+package struct UnitDropIns: Sendable {
+  private static let persistent = "/etc/systemd/system"
+  /// Used if /etc is read-only or full.
+  private static let runtime = "/run/systemd/system"
+  private static let directories = [persistent, runtime]
+
+  private let unit: String
+
+  package init(_ unit: String) { self.unit = unit }
+
+  package var supervisorFile: String {
+    SystemdUnitPaths.supervisor(of: unit) + "@.service.d/50-quoin.conf"
+  }
+
+  package var supervisorText: String {
+    """
+    # Written by Quoin, for a supervisor that died or hung.
+    [Service]
+    ExecStopPost=
+    ExecStopPost=-rm -f \(SystemdUnitPaths.permit(of: unit))
+    ExecStopPost=-sh -c 'test ! -e "$$0" || . "$$0"' \(SystemdUnitPaths.killScript(of: unit))
+    ExecStopPost=-systemctl kill --quiet --signal=KILL \(unit)
+    ExecStopPost=-systemctl stop --no-block \(unit)
+
+    """
+  }
+
+  /// The units that have a drop-in for this unit's permit, in ascending order.
+  package func restrictedNames() -> [String] {
+    let names = Self.directories.flatMap { directory in
+      ((try? UnitFileAccess.subdirectories(of: directory)) ?? []).filter { $0.hasSuffix(".d") }
+        .map { String($0.dropLast(2)) }.filter {
+          UnitFileAccess.exists(link(of: $0, in: directory))
+        }
+    }
+    return Set(names).sorted()
+  }
+
+  /// Makes exactly these units depend on the permit. Each gets a symbolic link to the managed
+  /// unit's drop-in, so that deleting that one file frees them all.
+  package func restrict(_ names: [String]) throws(SystemError) {
+    let present = restrictedNames()
+    for name in names where !present.contains(name) {
+      let isLinked = Self.directories.contains { directory in
+        mkdir("\(directory)/\(name).d", 0o755)
+        return symlink(permitDropIn, link(of: name, in: directory)) == 0
+      }
+      guard isLinked else { throw SystemError("cannot create a drop-in for \(name)") }
+    }
+    for name in present where !names.contains(name) {
+      for path in Self.directories.map({ link(of: name, in: $0) }).filter(UnitFileAccess.exists) {
+        try UnitFileAccess.remove(path)
+        rmdir(UnitFileAccess.parent(of: path))
+      }
+    }
+  }
+
+  /// Repairs the drop-ins, and leaves the reload marker if that changed anything.
+  func reconcile(restricting names: [String]) throws(SystemError) {
+    guard UnitFileAccess.exists(permitDropIn) else {
+      throw SystemError(message: "\(permitDropIn) is missing; run kvctl setup --unit \(unit)")
+    }
+    let hasSupervisorFile = Self.directories.contains {
+      (try? UnitFileAccess.read("\($0)/\(supervisorFile)")) == supervisorText
+    }
+    guard !hasSupervisorFile || restrictedNames() != names else { return }
+    try UnitFileAccess.write("", to: SystemdUnitPaths.reloadMarker(of: unit))
+    if !hasSupervisorFile {
+      do {
+        try UnitFileAccess.write(supervisorText, to: "\(Self.persistent)/\(supervisorFile)")
+      } catch {
+        try UnitFileAccess.write(supervisorText, to: "\(Self.runtime)/\(supervisorFile)")
+      }
+    }
+    try restrict(names)
+  }
+
+  private var permitDropIn: String { "\(Self.persistent)/\(unit).d/50-quoin.conf" }
+
+  private func link(of name: String, in directory: String) -> String {
+    "\(directory)/\(name).d/50-\(SystemdUnitPaths.supervisor(of: unit)).conf"
+  }
+}

@@ -1,0 +1,85 @@
+package import UnitSupervision
+
+/// Queries systemd for a unit and its members. It remembers their names, so that an inspection
+/// usually takes one run of systemctl.
+package final class UnitInspector {
+  package struct Inspection {
+    package var snapshot: UnitSnapshot
+    /// See `UnitGraph.restrictedNames`.
+    package let restrictedNames: [String]
+  }
+
+  let hierarchy = CgroupHierarchy.find()
+  private(set) var command: SystemctlCommand?
+  private let unit: String
+  private var names: [String] = []
+  private var former: [String]
+  private var rounds = 0
+  /// A complete graph that waits for the list of jobs.
+  private var graph: UnitGraph?
+  /// Kept after the unit stops, because it would escape again.
+  private var escape: String?
+
+  package init(_ unit: String) {
+    self.unit = unit
+    // systemd forgets an inactive member that no loaded unit refers to. The drop-ins do not.
+    former = UnitDropIns(unit).restrictedNames()
+    setNames([])
+  }
+
+  /// Starts or continues an inspection without blocking. Returns nil until it is complete.
+  package func advance() throws(SystemError) -> Inspection? {
+    guard let running = command.take() else {
+      (rounds, graph) = (0, nil)
+      command = try SystemctlCommand(UnitGraph.query(names))
+      return nil
+    }
+    guard let output = try running.result() else {
+      command = running
+      return nil
+    }
+    if let graph { return finish(graph, jobs: output) }
+    rounds += 1
+    guard rounds <= Limits.inspectionRounds,
+      let found = UnitGraph(names: names, output: output, former: former)
+    else { throw SystemError(message: "systemctl show did not describe \(unit) and its members") }
+    let shown = names
+    setNames(found.requiredNames)
+    if !names.allSatisfy(shown.contains) {
+      command = try SystemctlCommand(UnitGraph.query(names))
+    } else if found.hasJobs {
+      graph = found
+      command = try SystemctlCommand(["list-jobs", "--full", "--no-legend"])
+    } else {
+      return finish(found, jobs: "")
+    }
+    return nil
+  }
+
+  private func setNames(_ required: [String]) {
+    let others = (required + former.filter { !required.contains($0) }).filter { $0 != unit }
+    names = [unit] + others.prefix(UnitSupervision.Limits.units)
+  }
+
+  private func finish(_ graph: UnitGraph, jobs: String) -> Inspection {
+    former = graph.restrictedNames
+    var snapshot = graph.snapshot(jobs: jobs, cgroupRoot: hierarchy?.root ?? "")
+    for (index, status) in snapshot.units.enumerated() where status.state == .active {
+      guard let main = status.mainProcess, let own = status.cgroup,
+        let other = CgroupHierarchy.cgroups(of: main).first(where: {
+          $0.hasSuffix(".scope") && !$0.hasSuffix("/init.scope") && !$0.hasPrefix(own)
+        })
+      else { continue }
+      snapshot.units[index].mainProcess = nil
+      escape =
+        "the main process of \(status.name) moves to \(other), where it cannot be tracked; "
+        + "use User= instead of su or PAMName=, then restart quoin-kvnode"
+    }
+    snapshot.rejection = snapshot.rejection ?? escape
+    if hierarchy == nil {
+      snapshot.rejection =
+        "the processes of \(unit) cannot be tracked; mount systemd's cgroups at /sys/fs/cgroup"
+    }
+    return Inspection(snapshot: snapshot, restrictedNames: former)
+  }
+}

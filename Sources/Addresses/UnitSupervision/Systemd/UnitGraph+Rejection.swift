@@ -1,0 +1,98 @@
+internal import Determinism
+
+extension UnitGraph {
+  /// Why the unit cannot be started, or why its processes cannot all be found.
+  var rejection: String? {
+    if let problem = root.loadProblem { return problem }
+    if requiredNames.count >= Limits.units {
+      return "\(root.name) involves more than \(Limits.units) units; manage a smaller part of it"
+    }
+    for setting in ["RefuseManualStart", "RefuseManualStop"] where root[setting] == "yes" {
+      return "\(root.name) sets \(setting)=; remove that setting"
+    }
+    if root.isBatchJob { return "\(root.name) never stays active; set RemainAfterExit=yes" }
+    for unit in members {
+      if unit.isQuoin { return "\(unit.name) would stop with \(root.name); remove that dependency" }
+      if let launcher = unit.commands.lazy.compactMap(externalLauncher).first {
+        return "\(unit.name) uses \(launcher), whose processes run outside the unit and cannot "
+          + "be tracked; run the server directly, or with podman run --cgroups=split"
+      }
+      if unit.isWrapper, let problem = problem(ofWrapper: unit) { return problem }
+    }
+    return nil
+  }
+
+  private func problem(ofWrapper wrapper: UnitProperties) -> String? {
+    let hasServers = members.contains { $0.type == "service" && $0.isLoaded && !$0.isWrapper }
+    let prerequisites = wrapper.units("After")
+    for name in wrapper.starts where !name.hasPrefix("systemd-") {
+      // Beside real members, a unit that starts before the wrapper is an ordinary dependency.
+      let isPrerequisite = prerequisites.contains(name) && !isMember(name)
+      guard let unit = shown[name], unit.type == "service", !unit.isBatchJob,
+        !(hasServers && isPrerequisite)
+      else { continue }
+      if let problem = unit.loadProblem {
+        if isMember(name) || !hasServers { return problem }
+      } else if !isMember(name) {
+        return "\(wrapper.name) starts \(name) but does not stop it; add PartOf=\(wrapper.name) "
+          + "to \(name), or manage that unit instead"
+      }
+    }
+    return nil
+  }
+
+  /// Recognizes the common commands that have another daemon or cgroup run the server.
+  private func externalLauncher(in command: [String]) -> String? {
+    let words = command.flatMap { $0.split { $0 == "=" || $0 == ";" } }
+    let names = words.map { $0.split(separator: "/").last ?? "" }
+    let shells: [Substring] = ["sh", "bash", "dash", "env", "sudo", "nice", "flock"]
+    let programs = names.indices.prefix(
+      shells.contains(names.first ?? "") ? Limits.commandWords : 1)
+    for index in programs {
+      let rest = words[index...].dropFirst()
+      if names[index] == "systemd-run" { return "systemd-run" }
+      guard let verb = rest.firstIndex(where: ["run", "start", "restart", "up"].contains) else {
+        continue
+      }
+      let isExternal =
+        switch names[index] {
+        case "docker", "docker-compose", "podman-compose", "nerdctl", "ctr", "machinectl", "virsh",
+          "lxc", "incus":
+          true
+        case "podman":
+          !zip(rest, rest.dropFirst()).contains {
+            $0 == "--cgroups" && ($1 == "split" || $1 == "disabled")
+          }
+        case "systemctl":
+          !rest[verb...].contains { isMember(String($0)) || isMember($0 + ".service") }
+        default: false
+        }
+      if isExternal { return "\(names[index]) \(words[verb])" }
+    }
+    return nil
+  }
+}
+
+extension UnitProperties {
+  /// The unit does nothing itself, and exists to start and stop others.
+  var isWrapper: Bool {
+    type == "target"
+      || isOneshot
+        && commands.allSatisfy {
+          ["true", "echo"].contains($0.first?.split(separator: "/").last ?? "")
+        }
+  }
+
+  var isQuoin: Bool {
+    ["quoin-kvnode.", "quoin-vipguard.", "quoin-hold-"].contains(where: name.hasPrefix)
+  }
+
+  fileprivate var loadProblem: String? {
+    switch self["LoadState"] {
+    case "loaded": nil
+    case "masked": "\(name) is masked; run systemctl unmask \(name)"
+    case "not-found": "\(name) is not installed; install it on this host"
+    default: "\(name) cannot be loaded; see systemctl status \(name)"
+    }
+  }
+}

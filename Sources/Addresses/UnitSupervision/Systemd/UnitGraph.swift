@@ -1,0 +1,101 @@
+internal import Determinism
+
+/// Finds the members of a managed unit in the output of systemctl.
+///
+/// A member stops whenever the unit or another member stops, by `PartOf=`, `BindsTo=` or
+/// `PropagatesStopTo=`. A unit that only `Requires=` it is a client, and is left to systemd.
+package struct UnitGraph: Sendable {
+  private static let memberTypes: [Substring] = [
+    "service", "socket", "timer", "path", "target", "mount", "automount", "scope",
+  ]
+  /// systemctl cannot show a template, so this instance of it is shown. It is never started.
+  private static let sample = "@quoin-sample."
+
+  let root: UnitProperties
+  /// The units that were shown, by the name in the query.
+  let shown: SortedMap<String, UnitProperties>
+  /// Begins with `root`.
+  private(set) var members: [UnitProperties]
+
+  /// The arguments with which systemctl describes these units.
+  package static func query(_ names: [String]) -> [String] {
+    ["show", "--property=" + UnitProperties.names.joined(separator: ","), "--"]
+      + names.map { name in
+        guard template(of: name) == name else { return name }
+        return name.prefix { $0 != "@" } + sample + name.drop { $0 != "@" }.dropFirst(2)
+      }
+  }
+
+  /// Nil unless `output` describes each of `names`, of which the first is the managed unit.
+  /// - Parameter former: earlier members. One that is masked or removed has lost its dependencies,
+  ///   but not its processes, so it stays a member.
+  package init?(names: [String], output: String, former: [String] = []) {
+    let units = UnitProperties.parse(output)
+    guard units.count == names.count, let first = units.first else { return nil }
+    (root, members, shown) = (first, [first], SortedMap(zip(names, units)))
+    var candidates = units.filter { Self.memberTypes.contains($0.type) && !Self.isSample($0.name) }
+    var index = 0
+    while index < members.count {
+      let (name, stopped) = (members[index].name, members[index].stops)
+      candidates.removeAll { $0.name == name }
+      for unit in candidates where !isMember(unit.name) {
+        let isLinked = stopped.contains(unit.name) || unit.stopsWith.contains(name)
+        if isLinked || !unit.isLoaded && former.contains(unit.name) { members.append(unit) }
+      }
+      index += 1
+    }
+  }
+
+  /// The units that a query must show, besides the managed unit, for the graph to be complete.
+  package var requiredNames: [String] {
+    let others = members.dropFirst().map(\.name)
+    let names =
+      others + members.flatMap(\.stops) + others.compactMap(Self.template)
+      + members.filter(\.isWrapper).flatMap(\.starts).filter { $0.hasSuffix(".service") }
+    let needed = names.filter { $0 != root.name && !Self.isSample($0) }
+    return SortedMap(needed.map { ($0, true) }).keys
+  }
+
+  /// The members that need a drop-in to keep them from starting without the permit, and the
+  /// templates whose future instances will all be members.
+  package var restrictedNames: [String] {
+    let templates = shown.filter {
+      Self.isSample($1.name) && $1.stopsWith.contains(where: isMember)
+    }
+    return
+      (tracked.dropFirst().filter { $0["Transient"] != "yes" }.map(\.name)
+      + templates.map(\.0)).sorted()
+  }
+
+  package var hasJobs: Bool { members.contains(where: \.hasJob) }
+
+  /// - Parameter jobs: the output of `systemctl list-jobs`. `show` omits a job's type.
+  package func snapshot(jobs: String = "", cgroupRoot: String = "") -> UnitSnapshot {
+    let stopJobs = jobs.split(separator: "\n").map { $0.split(separator: " ") }
+      .filter { $0.count > 2 && $0[2] == "stop" }.map { String($0[0]) }
+    let started = members.flatMap(\.starts)
+    let units = tracked.map { unit in
+      var status = unit.status(cgroupRoot: cgroupRoot, stopJobs: stopJobs)
+      let isWrapped = root.isWrapper && !unit["PartOf"].isEmpty && unit["TriggeredBy"].isEmpty
+      let isNeeded = started.contains(unit.name) || isWrapped || !unit.isLoaded
+      status.isEssential =
+        unit.name == root.name || unit.type == "service" && !unit.isBatchJob && isNeeded
+      return status
+    }
+    return UnitSnapshot(units: units, rejection: rejection)
+  }
+
+  func isMember(_ name: String) -> Bool { members.contains { $0.name == name } }
+
+  /// Quoin's own units are never restricted or killed, whatever their dependencies say.
+  private var tracked: [UnitProperties] { [root] + members.dropFirst().filter { !$0.isQuoin } }
+
+  private static func isSample(_ name: String) -> Bool { name.drop { $0 != "@" }.hasPrefix(sample) }
+
+  private static func template(of name: String) -> String? {
+    guard let at = name.firstIndex(of: "@"), let dot = name.lastIndex(of: "."), at < dot else {
+      return nil
+    }
+    return String(name[...at] + name[dot...])
+  }
+}
