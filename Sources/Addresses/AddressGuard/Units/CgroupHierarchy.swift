@@ -22,8 +22,11 @@ struct CgroupHierarchy {
   /// The cgroups in which systemd tracks a process. Empty if it has exited.
   static func cgroups(of process: Int32) -> [String] {
     let lines = ((try? UnitFileAccess.read("/proc/\(process)/cgroup")) ?? "").split(separator: "\n")
-    return lines.map { $0.split(separator: ":", maxSplits: 2, omittingEmptySubsequences: false) }
-      .filter { $0.count == 3 && ($0[1].isEmpty || $0[1] == "name=systemd") }.map { String($0[2]) }
+    return lines.compactMap { line in
+      let fields = line.split(separator: ":", maxSplits: 2, omittingEmptySubsequences: false)
+      guard fields.count == 3, ["", "name=systemd"].contains(fields[1]) else { return nil }
+      return String(fields[2])
+    }
   }
 
   /// Includes the processes of descendant cgroups.

@@ -25,10 +25,12 @@ extension UnitGraph {
   private func problem(ofWrapper wrapper: UnitProperties) -> String? {
     let hasServers = members.contains { $0.type == "service" && $0.isLoaded && !$0.isWrapper }
     let prerequisites = wrapper.units("After")
-    for name in wrapper.starts where !name.hasPrefix("systemd-") {
+    for name in wrapper.wrapped {
       // Beside real members, a unit that starts before the wrapper is an ordinary dependency.
-      let isPrerequisite = prerequisites.contains(name) && !isMember(name)
-      guard let unit = shown[name], unit.type == "service", !unit.isBatchJob,
+      // A target is ordered after all that it wants, so there the order says nothing.
+      let isPrerequisite =
+        wrapper.type != "target" && prerequisites.contains(name) && !isMember(name)
+      guard let unit = shown[name], !unit.isBatchJob,
         !(hasServers && isPrerequisite)
       else { continue }
       if let problem = unit.loadProblem {
@@ -81,6 +83,16 @@ extension UnitProperties {
         && commands.allSatisfy {
           ["true", "echo"].contains($0.first?.split(separator: "/").last ?? "")
         }
+  }
+
+  /// The units that this one starts and that may be or contain its servers.
+  var wrapped: [String] {
+    let prerequisites = units("After")
+    return starts.filter { name in
+      guard !name.hasPrefix("systemd-"), !name.hasPrefix("network") else { return false }
+      return name.hasSuffix(".service")
+        || name.hasSuffix(".target") && !prerequisites.contains(name)
+    }
   }
 
   var isQuoin: Bool {

@@ -51,7 +51,7 @@ package struct UnitGraph: Sendable {
     let others = members.dropFirst().map(\.name)
     let names =
       others + members.flatMap(\.stops) + others.compactMap(Self.template)
-      + members.filter(\.isWrapper).flatMap(\.starts).filter { $0.hasSuffix(".service") }
+      + members.filter(\.isWrapper).flatMap(\.wrapped)
     let needed = names.filter { $0 != root.name && !Self.isSample($0) }
     return SortedMap(needed.map { ($0, true) }).keys
   }
@@ -77,7 +77,7 @@ package struct UnitGraph: Sendable {
     let units = tracked.map { unit in
       var status = unit.status(cgroupRoot: cgroupRoot, stopJobs: stopJobs)
       let isWrapped = root.isWrapper && !unit["PartOf"].isEmpty && unit["TriggeredBy"].isEmpty
-      let isNeeded = started.contains(unit.name) || isWrapped || !unit.isLoaded
+      let isNeeded = started.contains(unit.name) || isWrapped
       status.isEssential =
         unit.name == root.name || unit.type == "service" && !unit.isBatchJob && isNeeded
       return status

@@ -65,7 +65,7 @@ struct UnitProperties: Sendable {
     status.invocation = self["InvocationID"]
     status.mainProcess = Int32(self["MainPID"]).flatMap { $0 > 0 ? $0 : nil }
     status.automaticRestarts = Int(UInt32(self["NRestarts"]) ?? 0)
-    status.isOneshot = isOneshot
+    status.isOneshot = isWrapper
     status.startTimeout = Self.duration(self["TimeoutStartUSec"])
     // Processes get killed there, so only a cgroup that is named after the unit is accepted.
     let actual = self["ControlGroup"]
