@@ -1,11 +1,11 @@
 """What happens to the machines around each section of the runbook, and what must hold after it."""
 
 import argparse
+import contextlib
 import pathlib
 import shutil
 import signal
 import sys
-import tempfile
 import time
 from collections.abc import Callable
 
@@ -274,7 +274,7 @@ class Drills:
 
 def main() -> None:
     parser = argparse.ArgumentParser(prog="scripts/trials/runbook")
-    for name in ("--image", "--docs", "--package", "--debs", "--previous"):
+    for name in ("--image", "--docs", "--package", "--debs", "--work", "--previous"):
         parser.add_argument(name, type=pathlib.Path, required=name != "--previous")
     parser.add_argument("--services", action="store_true")
     parser.add_argument("--only", nargs="+", choices=_SERVICE_DRILLS)
@@ -282,8 +282,9 @@ def main() -> None:
     options = parser.parse_args()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     prepare_network()
-    with tempfile.TemporaryDirectory(dir=options.image.parent) as work:
-        drills = Drills(options, pathlib.Path(work))
+    with contextlib.ExitStack() as cleanup:
+        cleanup.callback(shutil.rmtree, options.work)
+        drills = Drills(options, options.work)
         try:
             if options.services or options.only:
                 return drills.services(options)
