@@ -1,9 +1,27 @@
 import Determinism
 
 enum Limits {
-  /// Maximum bytes read from a file in /proc or /run. The largest such file, /proc/self/status, is
-  /// about 1.5 KiB.
-  static let hostFile = 8 << 10
+  /// Maximum bytes read from a file in /proc or /run. The largest, /proc/net/netlink, has about 90
+  /// bytes per socket.
+  static let hostFile = 8 << 20
+  /// The bytes reserved for a netlink request, so that most need a single allocation.
+  static let typicalMessage = 256
+  /// The size at which an nf_tables batch is committed and another begun. A batch must fit in the
+  /// send buffer of 208 KiB, which a process in a user namespace cannot enlarge at will.
+  static let batchBytes = 128 << 10
+  /// Set elements per message. Each takes up to 96 bytes of an attribute's 64 KiB.
+  static let elementsPerMessage = 512
+  /// Datagrams of about 150 tracked flows examined per call, which then takes a few milliseconds.
+  static let flowDatagramsPerCall = 8
+  /// Attempts of `vipguard --clean` to finish deleting tracked flows, enough for millions.
+  static let cleanAttempts = 4096
+  /// Listings from which a guard must be absent to count as dead. A listing in /proc can skip a
+  /// socket when another one closes between two reads.
+  static let livenessListings = 3
+  /// Address ranges per socket filter, and multicast groups per socket. Both count against
+  /// net.core.optmem_max, which is 20 KiB before Linux 6.8.
+  static let filterRanges = 64
+  static let groupsPerSocket = 128
   /// Maximum size of a received netlink datagram. The kernel sends at most 32 KiB at once
   /// (netlink_dump()).
   static let datagram = 32 << 10
@@ -17,8 +35,9 @@ enum Limits {
   static let routePollAttempts = 200
   static let routePollMicroseconds: UInt32 = 500
   /// Maximum bytes captured per Ethernet frame. ARP needs 42. NDP needs 78, which leaves room for
-  /// 54 eight-byte options; in practice the link-layer address is the first option.
-  static let frame = 512
+  /// 22 eight-byte options; in practice the link-layer address is the first option.
+  /// It must differ from `LegacyGuards.captureLength`.
+  static let frame = 256
   /// Maximum number of ARP or NDP frames processed per read, so that a flood cannot delay lease
   /// renewals. 64 frames take less than a millisecond.
   static let maxFramesPerRead = 64
@@ -28,8 +47,6 @@ enum Limits {
   /// Maximum number of TCP connections listed per call. The VIP holder sends the list to its
   /// followers; 65,536 IPv4 connections take 768 KiB.
   static let maxFlows = 65_536
-  /// Maximum number of interfaces per nftables chain (the kernel's NFT_NETDEVHOOK_MAX).
-  static let maxInterfaces = 256
   /// The longest time for which one lease renewal lets traffic pass the nftables fence. Leases are
   /// shorter than a minute, so a later deadline means that the caller used the wrong clock.
   static let maxOpenDuration = TimeSpan.seconds(60)
@@ -38,11 +55,10 @@ enum Limits {
   /// The maximum time deducted from a lease to allow for netlink call latency, which is normally
   /// about 0.1 ms. Without this cap, a stall could inflate the deduction for up to 1,000 calls.
   /// With an 80 ms election timeout, the deduction could then exceed the whole lease.
-  /// `AddressFence.open(until:)` separately detects calls that are slower than the cap.
+  /// `GuardRuleset.open` separately detects calls that are slower than the cap.
   static let maxCallAllowance = TimeSpan.milliseconds(20)
-  /// The number of netlink calls that `AddressFence.install` makes to get an initial latency
-  /// estimate. They take about 2 ms in total.
-  static let calibrationCalls = 16
+  /// The least time deducted for netlink call latency, so that a first call need not be repeated.
+  static let minCallAllowance = TimeSpan.milliseconds(1)
   /// Maximum attempts to open the fence. An attempt that took too long is retried with a fresh
   /// clock reading; after three, the host is considered too slow to enforce the deadline.
   static let openAttempts = 3

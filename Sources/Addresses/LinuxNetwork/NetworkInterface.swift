@@ -28,17 +28,6 @@ package struct NetworkInterface: Hashable, Sendable {
       hasCarrier: link.hasCarrier)
   }
 
-  /// Returns the loopback interface, on which the nftables rules of `AddressFence` can be tested
-  /// harmlessly.
-  static func loopback() throws(NetworkError) -> NetworkInterface {
-    let index = if_nametoindex("lo")
-    guard index != 0, let zeroMAC = HardwareAddress(bytes: [0, 0, 0, 0, 0, 0] as [UInt8]) else {
-      throw .noSuchInterface("lo")
-    }
-    return NetworkInterface(
-      index: Int32(index), name: "lo", hardwareAddress: zeroMAC, isUp: true, hasCarrier: true)
-  }
-
   /// The name of the interface with this index, nil when it is gone.
   package static func name(of index: Int32) -> String? {
     var name = [UInt8](repeating: 0, count: Int(IF_NAMESIZE))

@@ -1,18 +1,20 @@
 import Glibc
-import NetworkTypes
+package import NetworkTypes
 
 /// An address on an interface of this host, as RTM_NEWADDR describes it (linux/if_addr.h).
-struct ConfiguredAddress: Equatable {
+package struct ConfiguredAddress: Equatable {
   static let newAddress: UInt16 = 20  // RTM_NEWADDR
   static let deletedAddress: UInt16 = 21  // RTM_DELADDR
 
-  let address: IPAddress
-  let prefixLength: UInt8
-  let interface: Int32
+  package let address: IPAddress
+  package let prefixLength: UInt8
+  package let interface: Int32
   /// Whether this is a /32 or /128, as Quoin's addresses always are.
   var isHost: Bool { Int(prefixLength) == address.family.byteCount * 8 }
   /// Whether the address is tagged as added by Quoin.
-  let isOurs: Bool
+  package let isOurs: Bool
+  /// The guard that added the address. Earlier releases did not record it.
+  let owner: GuardID?
 
   /// Parses an RTM_NEWADDR or RTM_DELADDR message. Returns nil for other or truncated messages.
   init?(_ reply: NetlinkReply) {
@@ -41,6 +43,7 @@ struct ConfiguredAddress: Equatable {
     isOurs =
       Int(prefixLength) == address.family.byteCount * 8
       && (isTagged || looksLikeLease || label?.hasSuffix(RTNetlinkMessages.labelSuffix) == true)
+    owner = isOurs ? payload(9).flatMap { ByteOrder.host($0, at: 0) }.map(GuardID.init(port:)) : nil
   }
 
   /// Guesses whether Quoin added an IPv6 address. Kernels before 5.18 do not store the IFA_PROTO

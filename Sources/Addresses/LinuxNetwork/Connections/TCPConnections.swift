@@ -9,17 +9,17 @@ package enum TCPConnections {
     to address: IPAddress, port: UInt16? = nil
   ) throws(NetworkError) -> [Flow] {
     let socket = try NetlinkSocket(.socketDiagnostics)
-    return try entries(of: address, port: port, by: socket).prefix(Limits.maxFlows).map(\.flow)
+    return try entries(of: [address], port: port, by: socket).prefix(Limits.maxFlows).map(\.flow)
   }
 
-  /// Resets all TCP connections of `address` and returns their count. Clients receive the RST only
-  /// if the `AddressFence` is not blocking the address. Throws `unsupported` if the kernel was
+  /// Resets all TCP connections of `addresses` and returns their count. Clients receive the RST only
+  /// if the fence is not blocking the address. Throws `unsupported` if the kernel was
   /// built without INET_DIAG_DESTROY; only the process that owns the sockets can then close them.
   @discardableResult
-  package static func reset(to address: IPAddress) throws(NetworkError) -> Int {
+  package static func reset(to addresses: Set<IPAddress>) throws(NetworkError) -> Int {
     let socket = try NetlinkSocket(.socketDiagnostics)
     var count = 0
-    for entry in try entries(of: address, port: nil, by: socket) {
+    for entry in try entries(of: addresses, port: nil, by: socket) {
       do {
         try socket.request([SocketDiagnostics.destroy(entry)], "reset a connection")
         count += 1
@@ -33,7 +33,7 @@ package enum TCPConnections {
   /// Makes even idle clients notice a failover, by sending an unsolicited ACK (a "tickle ACK") on
   /// each connection of the address's previous holder. The client responds, and this host answers
   /// with a reset because it does not know the connection. Requires CAP_NET_RAW, and the
-  /// `AddressFence` must be letting traffic pass. Unreachable clients are skipped.
+  /// fence must be letting traffic pass. Unreachable clients are skipped.
   package static func tickle(_ flows: [Flow]) throws(NetworkError) {
     for family in [IPAddress.Family.v4, .v6] {
       let flows = flows.filter { $0.local.family == family }
@@ -70,17 +70,17 @@ package enum TCPConnections {
   }
 
   private static func entries(
-    of address: IPAddress, port: UInt16?, by socket: NetlinkSocket
+    of addresses: Set<IPAddress>, port: UInt16?, by socket: NetlinkSocket
   ) throws(NetworkError) -> [SocketDiagnostics.SocketEntry] {
     // For an IPv4 address, query IPv6 sockets too: the kernel lists the IPv4 connections of a
     // dual-stack listener (::) under AF_INET6.
-    let families = address.family == .v4 ? [AF_INET, AF_INET6] : [AF_INET6]
+    let families = addresses.contains { $0.family == .v4 } ? [AF_INET, AF_INET6] : [AF_INET6]
     var entries: [SocketDiagnostics.SocketEntry] = []
     for family in families {
       let list = SocketDiagnostics.list(family: family, port: port ?? 0)
       entries += try socket.dump(list, "list connections").compactMap(
         SocketDiagnostics.SocketEntry.init)
     }
-    return entries.filter { $0.flow.local == address }
+    return entries.filter { addresses.contains($0.flow.local) }
   }
 }

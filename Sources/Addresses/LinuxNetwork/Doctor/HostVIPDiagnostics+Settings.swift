@@ -5,39 +5,15 @@ extension HostVIPDiagnostics {
   /// Checks the kernel settings relevant to the address's family.
   static func settings(for address: IPAddress, on interface: String) -> [CheckResult] {
     switch address.family {
-    case .v4: [otherInterfaces(than: interface)]
-    case .v6: [otherInterfaces(than: interface), isEnabled(on: interface)]
+    case .v4: [otherInterfaces]
+    case .v6: [otherInterfaces, isEnabled(on: interface)]
     }
   }
 
-  /// Checks that the nftables fence can cover the host's other interfaces. By default, Linux
-  /// answers ARP for any local address on every interface (ip-sysctl, `arp_ignore`).
-  private static func otherInterfaces(than interface: String) -> CheckResult {
-    let subject = "other interfaces"
-    let index = Int32(bitPattern: if_nametoindex(interface))
-    guard let links = try? LinkState.all(by: NetlinkSocket(.route)) else {
-      return .init(subject: subject, severity: .unknown, message: "could not be listed")
-    }
-    let others = links.filter { $0.canAnswerARP && $0.index != index }
-    let names = others.compactMap { NetworkInterface.name(of: $0.index) }
-    if names.isEmpty {
-      return .init(
-        subject: subject, severity: .good, message: "no other interface can answer ARP for the VIP")
-    }
-    guard others.count < Limits.maxInterfaces else {
-      return .init(
-        subject: subject, severity: .warning,
-        message:
-          "\(others.count) other interfaces can answer ARP for the VIP, too many for the "
-          + "nftables fence: set net.ipv4.conf.all.arp_ignore=1"
-      )
-    }
-    return .init(
-      subject: subject, severity: .good,
-      message:
-        "the nftables fence also covers \(names.joined(separator: ", ")); restart vipguard after "
-        + "adding an interface")
-  }
+  /// By default, Linux answers ARP for any local address on every interface (`arp_ignore`).
+  private static let otherInterfaces = CheckResult(
+    subject: "other interfaces", severity: .good,
+    message: "the nftables fence applies to all interfaces, including those added later")
 
   private static func isEnabled(on interface: String) -> CheckResult {
     let subject = "disable_ipv6"

@@ -3,16 +3,13 @@ import Glibc
 package import NetworkTypes
 
 /// Diagnoses whether this host can serve a virtual IP (VIP). The only side effect is that nftables
-/// rules are temporarily installed for an unused address on loopback.
+/// rules are temporarily installed for an unused address.
 package struct HostVIPDiagnostics: Hashable, Sendable {
   /// The kernel mechanism that ends a lease if all Quoin processes are dead.
   package enum FencingSupport: Hashable, Sendable {
     /// When the lease ends, nftables rules block the address's incoming and outgoing traffic, with
     /// millisecond precision.
     case fenceAndLifetime
-    /// When the lease ends, nftables rules block only the address's incoming traffic, with
-    /// millisecond precision.
-    case ingressFenceAndLifetime
     /// No nftables rules enforce the lease. The kernel only removes the address when its lifetime,
     /// counted in whole seconds, ends.
     case lifetimeOnly

@@ -2,14 +2,22 @@ import Glibc
 
 /// Reads small status files under /proc and /run.
 enum SystemFileReader {
-  /// The beginning of the file, or nil if it is missing or unreadable.
-  static func read(_ path: String) -> String? {
+  /// The file's contents, or nil if it is missing or unreadable.
+  static func read(_ path: String) -> String? { try? contents(of: path) }
+
+  static func contents(of path: String) throws(NetworkError) -> String {
     let descriptor = open(path, O_RDONLY | O_CLOEXEC)
-    guard descriptor >= 0 else { return nil }
+    guard descriptor >= 0 else { throw .system("read \(path)", errno) }
     defer { close(descriptor) }
-    var bytes = [UInt8](repeating: 0, count: Limits.hostFile)
-    let count = Glibc.read(descriptor, &bytes, bytes.count)
-    return count >= 0 ? String(decoding: bytes.prefix(count), as: UTF8.self) : nil
+    var bytes: [UInt8] = []
+    var page = [UInt8](repeating: 0, count: Int(getpagesize()))
+    while bytes.count < Limits.hostFile {
+      let count = Glibc.read(descriptor, &page, page.count)
+      guard count >= 0 else { throw .system("read \(path)", errno) }
+      if count == 0 { return String(decoding: bytes, as: UTF8.self) }
+      bytes += page[..<count]
+    }
+    throw .system("read \(path)", EFBIG)
   }
 
   /// Parses a file that contains a single integer.

@@ -1,7 +1,7 @@
 import Determinism
 import Glibc
 
-/// The time at which an `AddressFence` starts blocking traffic unless it is renewed again,
+/// The time at which a fence starts blocking traffic unless it is renewed again,
 /// expressed both as a relative timeout and as a wall-clock deadline.
 struct FenceDeadlines: Equatable {
   /// A reading of the wall clock and the boot clock. The wall clock is read first, so that a

@@ -1,183 +1,208 @@
 import NetworkTypes
 
-/// Builds the fence's nf_tables batches. In nft(8) syntax, for 10.77.0.100 on eth0:
+/// The layout of one guard's fences (decision 29). In nft(8) syntax, for IPv4 input only:
 ///
-///     table netdev quoin_0a4d0064 {
-///       set live { type ipv4_addr; flags timeout; }        # the address, while the fence is open
-///       chain deadline { meta time >= "…" counter drop }   # rewritten with every renewal
-///       chain ingress {
-///         type filter hook ingress devices = { eth0 } priority -500; policy accept;
-///         ip daddr 10.77.0.100 ip daddr != @live counter drop
-///         ip daddr 10.77.0.100 goto deadline
-///         arp saddr ip != 10.77.0.100 arp daddr ip 10.77.0.100 arp daddr ip != @live counter drop
-///         arp saddr ip != 10.77.0.100 arp daddr ip 10.77.0.100 goto deadline
-///       }
-///       chain egress {
-///         type filter hook egress devices = { eth0 } priority -500; policy accept;
-///         ip saddr 10.77.0.100 ip saddr != @live counter drop
-///         …
-///       }
+///     table inet quoin_guard_1234567890 {
+///       set fenced4 { 10.77.0.100 }
+///       map open4 { 10.77.0.100 : jump open_0a4d0064 }
+///       set lease_1 { ip timeout 300ms }
+///       chain input { ip daddr vmap @open4; ip daddr @fenced4 counter drop }
+///       chain open_0a4d0064 { NOT-A-COPY goto lease_1 }
+///       chain lease_1 { meta time < "…" meta protocol @lease_1 accept; return }
 ///     }
 ///
-/// The timeout is relative to when the kernel processes it; the deadline is absolute, but the wall
-/// clock can be set. Neither is safe alone, so a packet must pass both. Another holder's gratuitous
-/// ARP passes a closed fence, because this host may itself be a client of the address.
+/// A table of the arp family has the same structure. A renewal rewrites only the lease. The map
+/// does not point to the lease directly, because a saved ruleset fails to load on top of a map that
+/// has another value for the same key.
 struct FenceRules {
-  let address: IPAddress
-  let interfaces: [String]
+  /// The sets of all addresses, and of those with the full fence.
+  static let fenced = "fenced"
+  static let full = "full"
+  private static let open = "open"
 
-  private static let live = "live"
-  private static let liveID: UInt32 = 1
-  private static let deadline = "deadline"
+  /// Matches every packet as installed, but none after nft(8) has listed and reloaded the rule.
+  ///
+  /// The kernel compares bytes, and no packet's length sorts before these. nft lists them as a
+  /// little-endian number, `meta length >= 16777216`, and loads that as a numeric comparison.
+  static let unlessCopied: [NFTablesExpression] = [
+    .load(.length), .compare(.atLeast, [0, 0, 0, 1]),
+  ]
+  static let unlessCopiedComment = "any length matches, except in a reloaded copy"
 
-  var table: String { Self.table(of: address) }
+  private static let loopback = ByteOrder.host(UInt16(772))  // ARPHRD_LOOPBACK
+  private static let bridge = Array("bridge".utf8) + [UInt8](repeating: 0, count: 10)
 
-  /// Returns the table name: `quoin_` followed by the address in hexadecimal, because nftables
-  /// names cannot contain the colons of an IPv6 address.
-  static func table(of address: IPAddress) -> String {
-    "quoin_"
-      + address.bytes.map { byte in
-        let digits = String(byte, radix: 16)
-        return byte < 16 ? "0" + digits : digits
-      }.joined()
+  let inet: NFTable
+  let arp: NFTable
+
+  init(of owner: GuardID) {
+    inet = NFTable(family: .inet, name: owner.table)
+    arp = NFTable(family: .arp, name: owner.table)
   }
 
-  /// Atomically replaces any existing table with a closed fence.
-  func install(withEgress: Bool) -> NFTablesBatch {
-    var batch = NFTablesBatch(table)
-    // Add the table first: deleting a missing table fails, while adding an existing one does not.
-    batch.addTable()
-    batch.deleteTable()
-    batch.addTable()
-    // Key types 7 and 8 are nft(8)'s numbers for `ipv4_addr` and `ipv6_addr`. They only affect how
-    // nft(8) displays the set.
-    switch address.family {
-    case .v4: batch.addSet(Self.live, id: Self.liveID, keyType: 7, keyLength: 4)
-    case .v6: batch.addSet(Self.live, id: Self.liveID, keyType: 8, keyLength: 16)
+  var tables: [NFTable] { [inet, arp] }
+
+  private func tables(for family: IPAddress.Family) -> [NFTable] { family == .v4 ? tables : [inet] }
+
+  // MARK: Tables
+
+  func deleteTables(in batch: inout NFTablesBatch) {
+    for table in tables {
+      batch.table = table
+      batch.deleteTable()
     }
-    batch.addChain(Self.deadline)
-    setDeadline(0, in: &batch)
-    addChain("ingress", at: .ingress, matches: incoming, to: &batch)
-    if withEgress { addChain("egress", at: .egress, matches: outgoing, to: &batch) }
-    return batch
   }
 
-  /// Builds a batch that lets the address's traffic pass until the relative timeout or the
-  /// wall-clock deadline, whichever comes first. The batch first flushes the `live` set, because
-  /// adding an existing element again does not restart its timeout.
-  func open(_ deadlines: FenceDeadlines) -> NFTablesBatch {
-    var batch = NFTablesBatch(table)
-    batch.flush(set: Self.live)
-    batch.addElement(address.bytes, to: Self.live, timeout: deadlines.timeout)
-    batch.flush(chain: Self.deadline)
-    setDeadline(deadlines.wallDeadline, in: &batch)
-    return batch
+  func addTables(in batch: inout NFTablesBatch) {
+    batch.table = arp
+    batch.addTable()
+    batch.addSet(IPAddress.Family.v4.set(Self.fenced), .plain, key: IPAddress.Family.v4.dataType)
+    batch.addSet(IPAddress.Family.v4.set(Self.open), .verdictMap, key: IPAddress.Family.v4.dataType)
+    batch.addChain("output", at: .arpOutput, priority: -500)
+    // The sender's IP address is at offset 14 (RFC 826).
+    addCheck(to: "output", [.load(.network, offset: 14, count: 4)], .v4, Self.fenced, in: &batch)
+
+    batch.table = inet
+    batch.addTable()
+    for family in IPAddress.Family.both {
+      batch.addSet(family.set(Self.fenced), .plain, key: family.dataType)
+      batch.addSet(family.set(Self.full), .plain, key: family.dataType)
+      batch.addSet(family.set(Self.open), .verdictMap, key: family.dataType)
+    }
+    addLightFence(in: &batch)
+    addFullFence(in: &batch)
   }
 
-  func close() -> NFTablesBatch {
-    var batch = NFTablesBatch(table)
-    batch.flush(set: Self.live)
-    batch.flush(chain: Self.deadline)
-    setDeadline(0, in: &batch)
-    return batch
+  /// Neighbor advertisements need no rule of their own: the kernel sends them from their target.
+  private func addLightFence(in batch: inout NFTablesBatch) {
+    addHook("input", .input, priority: -500, exceptLoopback: .inputType, in: &batch)
+    addHook("output", .output, priority: -500, exceptLoopback: .outputType, in: &batch)
+    for family in IPAddress.Family.both {
+      addCheck(to: "input", family.loadDestination, family, Self.fenced, in: &batch)
+      addCheck(to: "output", family.loadSource, family, Self.fenced, in: &batch)
+    }
   }
 
-  func uninstall() -> NFTablesBatch {
-    var batch = NFTablesBatch(table)
-    batch.deleteTable()
-    return batch
-  }
-
-  /// Adds a rule to the `deadline` chain that drops all packets once the time reaches `wall`
-  /// (CLOCK_REALTIME nanoseconds).
-  private func setDeadline(_ wall: UInt64, in batch: inout NFTablesBatch) {
+  /// Checks packets before and after all NAT, including that of other programs.
+  ///
+  /// With br_netfilter, other hosts' bridged packets pass these hooks too, and prerouting cannot
+  /// distinguish them. It therefore only exempts a bridge's packets from NAT. Those that are not
+  /// bridged then reach input, or postrouting with an input interface, and are dropped there.
+  private func addFullFence(in batch: inout NFTablesBatch) {
+    batch.addChain("closed_in")
     batch.addRule(
-      to: Self.deadline,
-      [
-        .load(.wallClock), .hostToNetwork, .compare(.atLeast, ByteOrder.network(wall)), .count,
-        .drop,
-      ])
+      to: "closed_in", [.load(.inputKind), .compare(.equal, Self.bridge), .untrack, .accept])
+    batch.addRule(to: "closed_in", [.count, .drop])
+    let routed: [NFTablesExpression] = [.load(.inputType), .compare(.unequal, Self.loopback)]
+    batch.addChain("closed_out")
+    batch.addRule(to: "closed_out", routed, [.count, .drop])
+    batch.addRule(to: "closed_out", [.load(.outputKind), .compare(.equal, Self.bridge), .accept])
+    batch.addRule(to: "closed_out", [.count, .drop])
+
+    addHook("prerouting", .prerouting, priority: -500, exceptLoopback: .inputType, in: &batch)
+    addHook("postrouting", .postrouting, priority: 500, exceptLoopback: .outputType, in: &batch)
+    for family in IPAddress.Family.both {
+      addCheck(
+        to: "prerouting", family.loadDestination, family, Self.full,
+        ifClosed: [.go(to: "closed_in")], in: &batch)
+      addCheck(
+        to: "postrouting", family.loadSource, family, Self.full,
+        ifClosed: [.go(to: "closed_out")], in: &batch)
+      batch.addRule(
+        to: "postrouting", routed, family.loadDestination,
+        [.member(of: family.set(Self.full)), .count, .drop])
+    }
   }
 
-  /// The conditions that select the address's packets, and the expression that loads the address
-  /// for a set lookup.
-  private struct PacketMatch {
-    let conditions: [NFTablesExpression]
-    let address: NFTablesExpression
-  }
-
-  private func addChain(
-    _ name: String, at hook: NFTablesBatch.Hook, matches: [PacketMatch],
-    to batch: inout NFTablesBatch
+  private func addHook(
+    _ chain: String, _ hook: NFTablesBatch.Hook, priority: Int32,
+    exceptLoopback interfaceType: NFTablesExpression.MetaKey, in batch: inout NFTablesBatch
   ) {
-    batch.addChain(name, at: hook, of: interfaces)
-    for match in matches {
+    batch.addChain(chain, at: hook, priority: priority)
+    batch.addRule(to: chain, [.load(interfaceType), .compare(.equal, Self.loopback), .accept])
+  }
+
+  private func addCheck(
+    to chain: String, _ loadAddress: [NFTablesExpression], _ family: IPAddress.Family,
+    _ set: String, ifClosed action: [NFTablesExpression] = [.count, .drop],
+    in batch: inout NFTablesBatch
+  ) {
+    batch.addRule(to: chain, loadAddress, [.dispatch(by: family.set(Self.open))])
+    batch.addRule(to: chain, loadAddress, [.member(of: family.set(set))], action)
+  }
+
+  /// Changes the members of `fenced` or `full`.
+  func update(
+    _ set: String, from old: Set<IPAddress>, to new: Set<IPAddress>, in batch: inout NFTablesBatch
+  ) {
+    let (added, removed) = (new.subtracting(old), old.subtracting(new))
+    for family in IPAddress.Family.both {
+      func elements(_ addresses: Set<IPAddress>) -> [NFTablesBatch.Element] {
+        addresses.compactMap { $0.family == family ? .init(key: $0.bytes) : nil }
+      }
+      for table in set == Self.full ? [inet] : tables(for: family) {
+        batch.table = table
+        batch.add(elements(added), to: family.set(set))
+        batch.delete(elements(removed), from: family.set(set))
+      }
+    }
+  }
+
+  // MARK: Leases
+
+  func setLease(
+    _ lease: Int, to deadlines: FenceDeadlines, isNew: Bool, in batch: inout NFTablesBatch
+  ) {
+    let name = Self.name(of: lease)
+    for table in tables {
+      batch.table = table
+      if isNew {
+        batch.addSet(name, .expiring, key: (10, 2))  // ether_type
+        batch.addChain(name)
+      }
+      // The set is only a timer: until it expires, it contains every packet's Ethernet type.
+      let types: [[UInt8]] =
+        table.family == .arp ? [[0x08, 0x06]] : [[0x08, 0x00], [0x86, 0xdd]]
+      batch.refill(name, with: types, milliseconds: deadlines.timeout)
+      batch.flush(chain: name)
       batch.addRule(
         to: name,
-        match.conditions + [
-          match.address, .absent(from: Self.live, id: Self.liveID), .count, .drop,
+        [
+          .load(.wallClock), .hostToNetwork,
+          .compare(.less, ByteOrder.network(deadlines.wallDeadline)), .load(.protocolNumber),
+          .member(of: name), .accept,
         ])
-      batch.addRule(to: name, match.conditions + [.go(to: Self.deadline)])
+      // Loading a saved ruleset appends its own deadline, which must be unreachable.
+      batch.addRule(to: name, [.leaveChain])
     }
   }
 
-  private var incoming: [PacketMatch] {
-    switch address.family {
-    case .v4:
-      // Byte offsets: the IPv4 destination address is at 16 (RFC 791 §3.1); the ARP sender and
-      // target addresses are at 14 and 24 (RFC 826).
-      [
-        packet(offset: 16),
-        match(
-          .protocolNumber, [0x08, 0x06],
-          [.load(.network, offset: 14, count: 4), .compare(.unequal, address.bytes)],
-          .load(.network, offset: 24, count: 4)),
-      ]
-    case .v6: [packet(offset: 24), neighborMessage(solicitation)]
+  func deleteLease(_ lease: Int, in batch: inout NFTablesBatch) {
+    for table in tables {
+      batch.table = table
+      batch.delete(chain: Self.name(of: lease))
+      batch.delete(set: Self.name(of: lease))
     }
   }
 
-  private var outgoing: [PacketMatch] {
-    switch address.family {
-    case .v4:
-      [
-        packet(offset: 12),
-        match(.protocolNumber, [0x08, 0x06], [], .load(.network, offset: 14, count: 4)),
-      ]
-    case .v6: [packet(offset: 8), neighborMessage(advertisement)]
+  /// Makes the address's fence follow a lease, or closes it if `lease` is nil.
+  func assign(_ address: IPAddress, to lease: Int?, hadLease: Bool, in batch: inout NFTablesBatch) {
+    let (chain, map) = ("open_" + address.hexadecimal, address.family.set(Self.open))
+    let element = NFTablesBatch.Element(key: address.bytes, chain: chain)
+    for table in tables(for: address.family) {
+      batch.table = table
+      guard let lease else {
+        batch.delete([element], from: map)
+        batch.delete(chain: chain)
+        continue
+      }
+      if hadLease { batch.flush(chain: chain) } else { batch.addChain(chain) }
+      batch.addRule(
+        to: chain, Self.unlessCopied, [.go(to: Self.name(of: lease))],
+        comment: Self.unlessCopiedComment)
+      if !hadLease { batch.add([element], to: map) }
     }
   }
 
-  /// Matches IP packets whose header contains the fenced address at byte `offset`.
-  private func packet(offset: Int) -> PacketMatch {
-    switch address.family {
-    case .v4: match(.protocolNumber, [0x08, 0x00], [], .load(.network, offset: offset, count: 4))
-    case .v6: match(.protocolNumber, [0x86, 0xdd], [], .load(.network, offset: offset, count: 16))
-    }
-  }
-
-  private var solicitation: UInt8 { 135 }
-  private var advertisement: UInt8 { 136 }
-
-  /// Matches an ICMPv6 message of this type whose target, at offset 8, is the address (RFC 4861
-  /// §4.3, §4.4). The kernel skips extension headers.
-  private func neighborMessage(_ type: UInt8) -> PacketMatch {
-    match(
-      .protocolNumber, [0x86, 0xdd],
-      [
-        .load(.transport), .compare(.equal, [58]), .load(.transport, offset: 0, count: 1),
-        .compare(.equal, [type]),
-      ], .load(.transport, offset: 8, count: 16))
-  }
-
-  private func match(
-    _ meta: NFTablesExpression.MetaKey, _ value: [UInt8], _ further: [NFTablesExpression],
-    _ address: NFTablesExpression
-  ) -> PacketMatch {
-    PacketMatch(
-      conditions: [.load(meta), .compare(.equal, value)] + further + [
-        address, .compare(.equal, self.address.bytes),
-      ],
-      address: address)
-  }
+  private static func name(of lease: Int) -> String { "lease_\(lease)" }
 }

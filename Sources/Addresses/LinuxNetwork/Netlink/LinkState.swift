@@ -1,21 +1,16 @@
-import NetworkTypes
+package import NetworkTypes
 
 /// An interface's state from RTM_NEWLINK (linux/rtnetlink.h `struct ifinfomsg`, linux/if_link.h).
-struct LinkState: Equatable {
+package struct LinkState: Equatable {
   static let newLink: UInt16 = 16  // RTM_NEWLINK
   static let deletedLink: UInt16 = 17  // RTM_DELLINK
 
-  /// Whether the message has family AF_BRIDGE. RTM_DELLINK then means that the interface left the
-  /// bridge, not that it was deleted.
-  let isBridgePort: Bool
-  let index: Int32
-  let isUp: Bool
-  let hasCarrier: Bool
-  /// Whether the interface is a port of a bridge or bond. IP addresses then belong to the bridge or
-  /// bond, not to this interface.
-  let isEnslaved: Bool
+  package let index: Int32
+  package let name: String
+  package let isUp: Bool
+  package let hasCarrier: Bool
   /// Nil if the link is not Ethernet.
-  let hardwareAddress: HardwareAddress?
+  package let hardwareAddress: HardwareAddress?
 
   /// Parses an RTM_NEWLINK or RTM_DELLINK message. Returns nil for other or truncated messages.
   init?(_ reply: NetlinkReply) {
@@ -25,21 +20,17 @@ struct LinkState: Equatable {
       let index = ByteOrder.host(reply.payload, at: 4, as: Int32.self),
       let flags = ByteOrder.host(reply.payload, at: 8, as: UInt32.self)
     else { return nil }
-    isBridgePort = reply.payload.first == 7  // AF_BRIDGE
     self.index = index
     isUp = flags & 0x1 != 0  // IFF_UP
     hasCarrier = flags & 0x10000 != 0  // IFF_LOWER_UP
     let ethernet: UInt16 = 1  // ARPHRD_ETHER
     let attributes = reply.attributes(after: 16)
-    isEnslaved = attributes.contains { $0.type == 10 }  // IFLA_MASTER
+    name = attributes[text: 3] ?? ""  // IFLA_IFNAME
     hardwareAddress =
       hardwareType == ethernet
       ? attributes.first { $0.type == 1 }  // IFLA_ADDRESS
         .flatMap { HardwareAddress(bytes: $0.payload) } : nil
   }
-
-  /// Whether the interface can answer ARP or NDP for any of this host's addresses.
-  var canAnswerARP: Bool { hardwareAddress != nil && !isEnslaved }
 
   static func all(by socket: NetlinkSocket) throws(NetworkError) -> [LinkState] {
     try socket.dump(RTNetlinkMessages.listLinks(), "list interfaces")

@@ -19,9 +19,11 @@ struct NetlinkMessage {
   private(set) var bytes: [UInt8]
 
   init(_ type: UInt16, _ flags: Flags, header: [UInt8]) {
-    bytes = ByteOrder.host(UInt32(0)) + ByteOrder.host(type)
-    bytes += ByteOrder.host(flags.union(.request).rawValue)
-    bytes += ByteOrder.host(UInt32(0)) + ByteOrder.host(UInt32(0))
+    bytes = []
+    bytes.reserveCapacity(Limits.typicalMessage)
+    bytes.append(contentsOf: repeatElement(0, count: Self.headerLength))
+    store(type, at: 4)
+    store(flags.union(.request).rawValue, at: 6)
     append(padded: header)
   }
 
@@ -29,8 +31,12 @@ struct NetlinkMessage {
     Flags(rawValue: ByteOrder.host(bytes[...], at: 6) ?? 0).contains(.acknowledge)
   }
 
+  mutating func requestAcknowledgement() {
+    store((ByteOrder.host(bytes[...], at: 6) ?? 0) | Flags.acknowledge.rawValue, at: 6)
+  }
+
   mutating func attribute(_ type: UInt16, _ payload: [UInt8]) {
-    bytes += ByteOrder.host(UInt16(4 + payload.count)) + ByteOrder.host(type)
+    appendAttributeHeader(type, length: 4 + payload.count)
     append(padded: payload)
   }
 
@@ -41,20 +47,29 @@ struct NetlinkMessage {
 
   mutating func nest(_ type: UInt16, _ body: (inout NetlinkMessage) -> Void) {
     let start = bytes.count
-    bytes += ByteOrder.host(UInt16(0)) + ByteOrder.host(type | Self.nested)
+    appendAttributeHeader(type | Self.nested, length: 0)
     body(&self)
-    bytes.replaceSubrange(start..<start + 2, with: ByteOrder.host(UInt16(bytes.count - start)))
+    store(UInt16(bytes.count - start), at: start)
   }
 
   /// The bytes to send, with the length and sequence number filled in.
   func encoded(_ sequence: UInt32) -> [UInt8] {
-    var encoded = bytes
-    encoded.replaceSubrange(0..<4, with: ByteOrder.host(UInt32(bytes.count)))
-    encoded.replaceSubrange(8..<12, with: ByteOrder.host(sequence))
-    return encoded
+    var message = self
+    message.store(UInt32(bytes.count), at: 0)
+    message.store(sequence, at: 8)
+    return message.bytes
+  }
+
+  private mutating func appendAttributeHeader(_ type: UInt16, length: Int) {
+    withUnsafeBytes(of: (UInt16(length), type)) { bytes.append(contentsOf: $0) }
+  }
+
+  private mutating func store<Value: BitwiseCopyable>(_ value: Value, at offset: Int) {
+    bytes.withUnsafeMutableBytes { $0.storeBytes(of: value, toByteOffset: offset, as: Value.self) }
   }
 
   private mutating func append(padded payload: [UInt8]) {
-    bytes += payload + [UInt8](repeating: 0, count: -payload.count & 3)
+    bytes += payload
+    while bytes.count & 3 != 0 { bytes.append(0) }
   }
 }

@@ -15,21 +15,48 @@ final class NetlinkSocket {
   private var buffer = [UInt8](repeating: 0, count: Limits.datagram)
 
   /// - Parameter groups: the RTMGRP_ multicast groups to subscribe to.
-  init(_ family: Family, groups: UInt32 = 0) throws(NetworkError) {
+  /// - Parameter port: the port ID to bind to, or zero to let the kernel choose.
+  init(_ family: Family, groups: UInt32 = 0, port: UInt32 = 0) throws(NetworkError) {
     descriptor = socket(
       AF_NETLINK, Int32(SOCK_RAW.rawValue | SOCK_CLOEXEC.rawValue | SOCK_NONBLOCK.rawValue),
       family.rawValue)
     guard descriptor >= 0 else { throw .system("open a netlink socket", errno) }
-    // struct sockaddr_nl: family, padding, port (the kernel chooses), groups.
+    // struct sockaddr_nl: family, padding, port, groups.
     let address =
-      ByteOrder.host(UInt16(AF_NETLINK)) + [0, 0] + ByteOrder.host(UInt32(0))
+      ByteOrder.host(UInt16(AF_NETLINK)) + [0, 0] + ByteOrder.host(port)
       + ByteOrder.host(groups)
     guard withSocketAddress(address, { bind(descriptor, $0, $1) }) == 0 else {
       throw .system("bind a netlink socket", errno)
     }
+    // SOL_NETLINK, NETLINK_CAP_ACK: an error must not quote its request, which may exceed `buffer`.
+    _ = setsockopt(descriptor, 270, 10, ByteOrder.host(Int32(1)), 4)
   }
 
   deinit { close(descriptor) }
+
+  /// The port ID, which also appears in the notifications that this socket's requests cause.
+  func port() throws(NetworkError) -> UInt32 {
+    var address = sockaddr()
+    var length = socklen_t(MemoryLayout<sockaddr>.size)
+    guard getsockname(descriptor, &address, &length) == 0 else {
+      throw .system("read a netlink socket's port", errno)
+    }
+    return withUnsafeBytes(of: address) { $0.loadUnaligned(fromByteOffset: 4, as: UInt32.self) }
+  }
+
+  /// Passes the queued notifications to `body`. Returns false if some were lost or remain unread.
+  func readNotifications(_ body: (NetlinkReply) -> Void) -> Bool {
+    var isComplete = true
+    for _ in 0..<Limits.maxEventsPerRead {
+      do {
+        guard let replies = try receive("read notifications") else { return isComplete }
+        replies.forEach(body)
+      } catch {
+        isComplete = false
+      }
+    }
+    return false
+  }
 
   /// Sends the messages as one datagram and reads their acknowledgements. Throws the first error,
   /// in which case an nf_tables batch has had no effect.
@@ -111,7 +138,8 @@ final class NetlinkSocket {
     }
   }
 
-  private func send(
+  /// Sends the messages as one datagram, and returns their sequence numbers.
+  func send(
     _ messages: [NetlinkMessage], _ operation: String
   ) throws(NetworkError) -> ClosedRange<UInt32> {
     // Discard replies left unread by an earlier call.

@@ -14,11 +14,14 @@ enum RTNetlinkMessages {
   static let noPrefixRoute: UInt32 = 0x200  // IFA_F_NOPREFIXROUTE
 
   /// RTM_NEWADDR: adds the address, or gives it a new lifetime in seconds.
+  /// - Parameter owner: stored as the metric, which has no effect without a prefix route.
   static func setAddress(
-    _ address: IPAddress, on interface: NetworkInterface, seconds: UInt32
+    _ address: IPAddress, on interface: (index: Int32, name: String), seconds: UInt32,
+    owner: GuardID? = nil, mode: NetlinkMessage.Flags = .replace
   ) -> NetlinkMessage {
     var message = NetlinkMessage(
-      20, [.create, .replace, .acknowledge], header: header(address, interface.index))
+      20, [.create, mode, .acknowledge], header: header(address, interface.index))
+    if let owner { message.attribute(9, ByteOrder.host(owner.port)) }  // IFA_RT_PRIORITY
     var flags = noPrefixRoute
     var preferred = seconds
     switch address.family {

@@ -55,9 +55,7 @@ struct NDPFrame: Equatable {
         [kind.rawValue, 0, 0, 0, Self.overrides, 0, 0, 0] + target.bytes
         + [Self.targetOption, 1] + hardware.bytes
     case .solicitation:
-      // RFC 4291 §2.7.1: the solicited-node group ends with the address' last 24 bits.
-      destination =
-        [0xff, 0x02] + [UInt8](repeating: 0, count: 9) + [1, 0xff] + target.bytes[13...]
+      destination = SolicitedNodeGroups.group(of: target)
       message = [kind.rawValue, 0, 0, 0, 0, 0, 0, 0] + target.bytes
     }
     let sum = InternetChecksum.ofSegment(

@@ -35,7 +35,6 @@ extension HostVIPDiagnostics.FencingSupport {
   fileprivate var name: String {
     switch self {
     case .fenceAndLifetime: "gate"
-    case .ingressFenceAndLifetime: "gate, ingress only"
     case .lifetimeOnly: "lifetime"
     case .unknown: "unknown"
     case .none: "none"

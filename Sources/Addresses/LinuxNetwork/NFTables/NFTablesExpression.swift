@@ -5,8 +5,14 @@ struct NFTablesExpression: Sendable {
 
   /// Packet metadata that a rule can load (`enum nft_meta_keys`).
   enum MetaKey: UInt32 {
+    case length = 0  // NFT_META_LEN
     case protocolNumber = 1  // NFT_META_PROTOCOL: the Ethernet type
+    case inputType = 8  // NFT_META_IIFTYPE
+    case outputType = 9  // NFT_META_OIFTYPE
+    case family = 15  // NFT_META_NFPROTO
     case transport = 16  // NFT_META_L4PROTO
+    case inputKind = 26  // NFT_META_IIFKIND
+    case outputKind = 27  // NFT_META_OIFKIND
     case wallClock = 30  // NFT_META_TIME_NS, kernel 5.4
   }
 
@@ -20,6 +26,7 @@ struct NFTablesExpression: Sendable {
   enum Comparison: UInt32 {
     case equal = 0
     case unequal = 1
+    case less = 2
     case atLeast = 5
   }
 
@@ -61,12 +68,14 @@ struct NFTablesExpression: Sendable {
       [(1, .bytes(register)), (2, number(comparison.rawValue)), (3, .nest([(1, .bytes(value))]))])
   }
 
-  /// Matches if the register's value is not in the named set. `id` is the ID with which that set
-  /// was added in the same batch.
-  static func absent(from set: String, id: UInt32) -> NFTablesExpression {
-    let inverted: UInt32 = 1  // NFT_LOOKUP_F_INV
-    return NFTablesExpression(
-      "lookup", [(1, text(set)), (2, .bytes(register)), (4, number(id)), (5, number(inverted))])
+  /// Matches if the register's value is in the set.
+  static func member(of set: String) -> NFTablesExpression {
+    NFTablesExpression("lookup", [(1, text(set)), (2, .bytes(register))])
+  }
+
+  /// Jumps to the chain that a verdict map has for the register's value, if any.
+  static func dispatch(by map: String) -> NFTablesExpression {
+    NFTablesExpression("lookup", [(1, text(map)), (2, .bytes(register)), (3, number(0))])
   }
 
   /// Connection tracking fields (`enum nft_ct_keys`).
@@ -98,11 +107,11 @@ struct NFTablesExpression: Sendable {
       ])
   }
 
-  /// Looks up the register in a map that was added in the same batch, and stores the result in the
-  /// register.
-  static func map(_ name: String, id: UInt32) -> NFTablesExpression {
-    NFTablesExpression(
-      "lookup", [(1, text(name)), (2, .bytes(register)), (3, .bytes(register)), (4, number(id))])
+  /// Replaces the register by its value in an anonymous map of the same batch.
+  static func map(id: UInt32) -> NFTablesExpression {
+    let name = text(NFTablesBatch.anonymousMap)
+    return NFTablesExpression(
+      "lookup", [(1, name), (2, .bytes(register)), (3, .bytes(register)), (4, number(id))])
   }
 
   /// Applies DNAT. The register must contain the new destination address followed by the new port.
@@ -137,6 +146,11 @@ struct NFTablesExpression: Sendable {
   static let count = NFTablesExpression("counter", [])
 
   static let drop = verdict(0, to: nil)  // NF_DROP
+  static let accept = verdict(1, to: nil)  // NF_ACCEPT
+  static let leaveChain = verdict(-5, to: nil)  // NFT_RETURN
+
+  /// Exempts the packet from connection tracking, and therefore from NAT.
+  static let untrack = NFTablesExpression("notrack", [])
 
   static func go(to chain: String) -> NFTablesExpression { verdict(-4, to: chain) }  // NFT_GOTO
 

@@ -1,0 +1,224 @@
+package import Determinism
+import Glibc
+package import NetworkTypes
+
+/// One guard's nftables tables: the fences and load balancers of all its addresses. Its record of
+/// them changes only after the kernel has committed a batch. Not thread-safe.
+package final class GuardRuleset {
+  package struct Entry {
+    let address: IPAddress
+    let isFullFence: Bool
+    let forwarding: PortForwardingRule?
+
+    package init(_ address: IPAddress, isFullFence: Bool, forwarding: PortForwardingRule? = nil) {
+      (self.address, self.forwarding) = (address, forwarding)
+      self.isFullFence = isFullFence || forwarding != nil
+    }
+  }
+
+  private let socket: NetlinkSocket
+  private let monitor: RulesetMonitor
+  private let rules: FenceRules
+  private var fenced: Set<IPAddress> = []
+  private var full: Set<IPAddress> = []
+  private var balancers: [IPAddress: PortForwardingRule] = [:]
+  private var leases: FenceLeases
+  private var inventories: [NFTable: NFTableInventory] = [:]
+  private var latency = NetlinkLatencyTracker()
+  /// The length of a jiffy, which is the granularity of nftables timeouts.
+  private let tick: TimeSpan
+  /// Tests replace the clocks to simulate a paused process or a clock step.
+  var clocks: () -> FenceDeadlines.ClockReading = FenceDeadlines.ClockReading.now
+
+  package init(_ shared: NFTablesSocket) throws(NetworkError) {
+    socket = try shared.opened()
+    monitor = try RulesetMonitor(ignoring: socket)
+    rules = FenceRules(of: monitor.id)
+    leases = FenceLeases(rules)
+    var resolution = timespec()
+    guard clock_getres(CLOCK_MONOTONIC_COARSE, &resolution) == 0 else {
+      throw .system("read the kernel's timer resolution", errno)
+    }
+    tick = .nanoseconds(UInt64(resolution.tv_nsec))
+  }
+
+  package var id: GuardID { monitor.id }
+
+  // MARK: Observing
+
+  /// Becomes readable when `takeChange()` should be called.
+  package var descriptor: Int32 { monitor.socket.descriptor }
+
+  /// Whether another program may have changed the host's ruleset since the last call.
+  package func takeChange() -> Bool { monitor.takeChange() }
+
+  /// False from another program's change to the tables until they are replaced.
+  package func isIntact() throws(NetworkError) -> Bool {
+    monitor.update()
+    guard monitor.state == .unknown else { return monitor.state == .untouched }
+    var matches = true
+    for table in rules.tables where matches {
+      matches = try inventories[table, default: .init()].matches(table, by: socket)
+    }
+    monitor.state = matches ? .untouched : .modified
+    return matches
+  }
+
+  /// Whether the address has a fence that is closed now.
+  package func isClosed(_ address: IPAddress) -> Bool {
+    guard let end = leases.closingTime(of: address) else { return fenced.contains(address) }
+    return clocks().boot >= end
+  }
+
+  // MARK: Installing
+
+  /// Makes `entries` the whole of the rules. Each load balancer takes its own transaction because
+  /// of its size, in an order that never leaves one without its full fence.
+  package func install(_ entries: [Entry], replacing: Bool) throws(NetworkError) {
+    let newFenced = Set(entries.lazy.map(\.address))
+    let newFull = Set(entries.lazy.filter(\.isFullFence).map(\.address))
+    if replacing || fenced.isEmpty || entries.isEmpty {
+      try replaceTables(fenced: newFenced, full: newFull)
+    } else {
+      let balanced = Set(entries.lazy.filter { $0.forwarding != nil }.map(\.address))
+      for address in balancers.keys where !balanced.contains(address) {
+        try setBalancer(nil, of: address)
+      }
+      try close(Array(fenced.subtracting(newFenced)))
+      var batch = NFTablesBatch(rules.inet)
+      rules.update(FenceRules.fenced, from: fenced, to: newFenced, in: &batch)
+      rules.update(FenceRules.full, from: full, to: newFull, in: &batch)
+      try commit(&batch, "update the nftables fence")
+    }
+    (fenced, full) = (newFenced, newFull)
+    for entry in entries where entry.forwarding != balancers[entry.address] {
+      try setBalancer(entry.forwarding, of: entry.address)
+    }
+  }
+
+  private func replaceTables(fenced: Set<IPAddress>, full: Set<IPAddress>) throws(NetworkError) {
+    var batch = NFTablesBatch(rules.inet)
+    rules.deleteTables(in: &batch)
+    if !fenced.isEmpty {
+      rules.addTables(in: &batch)
+      rules.update(FenceRules.fenced, from: [], to: fenced, in: &batch)
+      rules.update(FenceRules.full, from: [], to: full, in: &batch)
+    }
+    // Notifications that are queued now concern the old tables.
+    monitor.update()
+    let operation = "install the nftables fence"
+    do { try commit(&batch, operation) } catch .refused(_, ENOENT), .unsupported {
+      // The batch refers to no existing object, so the kernel lacks a family or an expression.
+      if !fenced.isEmpty { throw .unsupported(operation) }
+    }
+    monitor.state = .untouched
+    (balancers, leases) = ([:], FenceLeases(rules))
+  }
+
+  private func setBalancer(_ forwarding: PortForwardingRule?, of address: IPAddress)
+    throws(NetworkError)
+  {
+    var batch = NFTablesBatch(rules.inet)
+    let balancer = LoadBalancerRules(address: address)
+    if let forwarding {
+      if balancers.isEmpty { LoadBalancerRules.addHooks(in: &batch) }
+      balancer.set(forwarding, isNew: balancers[address] == nil, in: &batch)
+    } else {
+      balancer.delete(in: &batch)
+      if balancers.count == 1 { LoadBalancerRules.deleteHooks(in: &batch) }
+    }
+    do { try commit(&batch, "update the load balancer rules of \(address)") } catch .unsupported(
+      let operation)
+    {
+      // `unsupported` would mean that the kernel has no fence.
+      throw .refused(operation: operation, code: EOPNOTSUPP)
+    }
+    balancers[address] = forwarding
+  }
+
+  // MARK: Opening and closing
+
+  /// How long before its deadline a fence closes. It covers the netlink call's latency plus two
+  /// jiffies: a timeout starts only when the message reaches the kernel, may start one jiffy late,
+  /// and may last one jiffy too long.
+  var margin: TimeSpan { tick * 2 + max(latency.allowance, Limits.minCallAllowance) }
+
+  /// Lets each address's traffic pass until its deadline minus `margin`.
+  /// - Returns: the addresses that were closed instead, because their deadline is too near or the
+  ///   netlink calls took too long.
+  package func open(_ requests: [(address: IPAddress, until: Instant)]) throws(NetworkError)
+    -> [IPAddress]
+  {
+    guard !requests.isEmpty else { return [] }
+    // A renewal would succeed in a reloaded copy of the tables, but open nothing.
+    monitor.update()
+    guard monitor.state != .modified, requests.allSatisfy({ fenced.contains($0.address) }) else {
+      throw .refused(operation: "open the nftables fence", code: ENOENT)
+    }
+    var pending: [Instant: Set<IPAddress>] = [:]
+    for request in requests { pending[request.until, default: []].insert(request.address) }
+    for _ in 0..<Limits.openAttempts where !pending.isEmpty {
+      for deadline in try attemptOpening(pending) { pending[deadline] = nil }
+    }
+    let failed = pending.values.joined().sorted()
+    try close(failed)
+    return failed
+  }
+
+  /// Returns the deadlines by which the kernel is certain to close the fences that it has opened.
+  private func attemptOpening(_ groups: [Instant: Set<IPAddress>]) throws(NetworkError) -> [Instant]
+  {
+    let operation = "open the nftables fence"
+    var (batch, next) = (NFTablesBatch(rules.inet), leases)
+    var timeouts: [(deadline: Instant, timeout: TimeSpan)] = []
+    var isRenewalOnly = true
+    let start = clocks()
+    for (deadline, addresses) in groups {
+      // Some kernels round a timeout of less than a jiffy to zero, which means no timeout.
+      guard let limits = FenceDeadlines(until: deadline, at: start, margin: margin),
+        .milliseconds(limits.timeout) >= tick
+      else { continue }
+      let timeout = TimeSpan.milliseconds(limits.timeout)
+      timeouts.append((deadline, timeout))
+      if batch.byteCount > Limits.batchBytes { try commit(&batch, next, operation) }
+      let (lease, unassigned) = next.renew(
+        addresses, to: limits, closingAt: start.boot + timeout, in: &batch)
+      for address in unassigned {
+        isRenewalOnly = false
+        next.assign(address, to: lease, in: &batch)
+        if batch.byteCount > Limits.batchBytes { try commit(&batch, next, operation) }
+      }
+    }
+    try commit(&batch, next, operation)
+    // Assume that the kernel started the timeouts just as the call returned.
+    let end = clocks().boot
+    if isRenewalOnly { latency.record(end.since(start.boot)) }
+    return timeouts.filter { end + $0.timeout + tick * 2 <= $0.deadline }.map(\.deadline)
+  }
+
+  /// Closes the fences. Idempotent.
+  package func close(_ addresses: [IPAddress]) throws(NetworkError) {
+    let operation = "close the nftables fence"
+    var (batch, next) = (NFTablesBatch(rules.inet), leases)
+    for address in addresses {
+      next.assign(address, to: nil, in: &batch)
+      if batch.byteCount > Limits.batchBytes { try commit(&batch, next, operation) }
+    }
+    try commit(&batch, next, operation)
+  }
+
+  private func commit(_ batch: inout NFTablesBatch, _ next: FenceLeases, _ operation: String)
+    throws(NetworkError)
+  {
+    try commit(&batch, operation)
+    leases = next
+  }
+
+  /// Sends the batch and empties it.
+  private func commit(_ batch: inout NFTablesBatch, _ operation: String) throws(NetworkError) {
+    guard batch.byteCount > 0 else { return }
+    try socket.request(batch.messages, operation)
+    for (table, change) in batch.changes { inventories[table, default: .init()].apply(change) }
+    batch = NFTablesBatch(rules.inet)
+  }
+}

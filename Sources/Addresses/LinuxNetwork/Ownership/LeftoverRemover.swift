@@ -1,0 +1,131 @@
+import Glibc
+package import NetworkTypes
+
+/// Removes the addresses, tracked flows and tables that no running guard owns, in that order, so
+/// that nothing answers or forwards without its fence.
+package final class LeftoverRemover {
+  private enum Owner: Hashable {
+    case current(GuardID)
+    case legacy(IPAddress)
+  }
+
+  private struct Resources {
+    var addresses: [ConfiguredAddress] = []
+    var tables: [NFTable] = []
+  }
+
+  private let addresses: InterfaceAddresses
+  private let socket: NFTablesSocket
+  private let flows: TrackedFlowRemover
+  /// What has been removed, including by calls that then failed.
+  private var unreported: [String] = []
+
+  /// - Parameter addresses: those of the calling guard, which are never removed.
+  package init(sparing addresses: InterfaceAddresses, _ socket: NFTablesSocket) {
+    (self.addresses, self.socket, flows) = (addresses, socket, TrackedFlowRemover(socket))
+  }
+
+  /// Returns a description of each thing removed.
+  /// - Parameter selection: unless empty, limits the removal to the dead guards that served one of
+  ///   these addresses. A guard's addresses share its tables, so they are removed together.
+  /// - Parameter mayBlock: if false, throws `refused` with EINPROGRESS when there are too many
+  ///   tracked flows for one call. The next call continues.
+  package func remove(only selection: Set<IPAddress> = [], mayBlock: Bool) throws(NetworkError)
+    -> [String]
+  {
+    var tables: [NFTable] = []
+    var forwarded: Set<IPAddress> = []
+    for (owner, resources) in try abandonedResources() {
+      if !selection.isEmpty {
+        let served = try members(of: FenceRules.fenced, owner, resources.tables)
+        if selection.isDisjoint(with: served + resources.addresses.map(\.address)) { continue }
+      }
+      for entry in resources.addresses {
+        try addresses.remove(entry.address, from: entry.interface)
+        unreported.append("removed the stale address \(entry.address)")
+        forwarded.insert(entry.address)
+      }
+      forwarded.formUnion(try members(of: FenceRules.full, owner, resources.tables))
+      tables += resources.tables
+    }
+    try deleteFlows(of: forwarded, attempts: mayBlock ? Limits.cleanAttempts : 1)
+    // An earlier release's fence is in the netdev family, and must outlast its load balancer.
+    for table in tables.filter({ $0.family != .netdev }) + tables.filter({ $0.family == .netdev }) {
+      var batch = NFTablesBatch(table)
+      batch.deleteTable()
+      try socket.opened().request(batch.messages, "delete the nftables table \(table)")
+      unreported.append("removed the stale nftables table \(table)")
+    }
+    defer { unreported = [] }
+    return unreported.sorted()
+  }
+
+  /// Lists resources before guards, so that a guard that starts in between loses nothing.
+  private func abandonedResources() throws(NetworkError) -> [Owner: Resources] {
+    var found: [Owner: Resources] = [:]
+    for entry in try addresses.all() where entry.isOurs {
+      if addresses.added.contains(.init(entry.address, on: entry.interface)) { continue }
+      let owner = entry.owner.map(Owner.current) ?? .legacy(entry.address)
+      found[owner, default: .init()].addresses.append(entry)
+    }
+    for table in try allTables() {
+      let owner =
+        GuardID(table: table.name).map(Owner.current)
+        ?? LegacyGuards.address(ofTable: table.name).map(Owner.legacy)
+      if let owner { found[owner, default: .init()].tables.append(table) }
+    }
+    var (guards, legacy) = (Set<GuardID>(), Set<IPAddress>())
+    for owner in found.keys {
+      switch owner {
+      case .current(let id): if id != addresses.owner { guards.insert(id) }
+      case .legacy(let address): legacy.insert(address)
+      }
+    }
+    let dead = try GuardID.dead(among: guards)
+    let abandoned = try LegacyGuards.abandoned(among: legacy)
+    return found.filter { owner, resources in
+      switch owner {
+      case .current(let id): dead.contains(id)
+      // If in doubt, wait for the address to expire.
+      case .legacy(let address): abandoned?.contains(address) ?? resources.addresses.isEmpty
+      }
+    }
+  }
+
+  private func allTables() throws(NetworkError) -> [NFTable] {
+    do { return try NFTable.all(by: socket.opened()) } catch .unsupported, .refused(_, EINVAL) {
+      return []  // The kernel has no nf_tables.
+    }
+  }
+
+  private func members(of set: String, _ owner: Owner, _ tables: [NFTable]) throws(NetworkError)
+    -> [IPAddress]
+  {
+    if case .legacy(let address) = owner { return [address] }
+    var members: [IPAddress] = []
+    for table in tables {
+      for family in IPAddress.Family.both {
+        do {
+          members += try table.elements(of: family.set(set), by: socket.opened())
+            .compactMap { IPAddress(bytes: $0.key) }
+        } catch .refused(_, ENOENT) {
+          // The arp table has only one of the sets.
+        }
+      }
+    }
+    return members
+  }
+
+  private func deleteFlows(of candidates: Set<IPAddress>, attempts: Int) throws(NetworkError) {
+    guard !candidates.isEmpty else { return }
+    // A saved table may name an address that a running guard holds now.
+    let unheld = candidates.subtracting(try addresses.all().map(\.address))
+    do throws(NetworkError) {
+      for _ in 0..<attempts { if try flows.deleteFlows(of: unheld) { return } }
+    } catch .unsupported {
+      // Keeping the tables would block their addresses on this host forever.
+      return
+    }
+    throw .refused(operation: "delete a previous vipguard's tracked connections", code: EINPROGRESS)
+  }
+}

@@ -1,0 +1,91 @@
+import Glibc
+import NetworkTypes
+
+/// A packet(7) socket for ARP (IPv4) or NDP (IPv6). Its frames bypass the fence.
+final class PacketSocket {
+  let descriptor: Int32
+  let family: IPAddress.Family
+  private var filter: PacketFilter?
+  private var buffer = [UInt8](repeating: 0, count: Limits.frame)
+
+  /// The socket receives nothing, and costs other traffic nothing, until `listen` is called.
+  init(_ family: IPAddress.Family) throws(NetworkError) {
+    self.family = family
+    descriptor = socket(
+      AF_PACKET, Int32(SOCK_RAW.rawValue | SOCK_CLOEXEC.rawValue | SOCK_NONBLOCK.rawValue), 0)
+    guard descriptor >= 0 else { throw .system("open a packet socket", errno) }
+  }
+
+  deinit { close(descriptor) }
+
+  var isListening: Bool { filter != nil }
+
+  /// - Parameter interface: an index, or zero for all present and future interfaces.
+  func listen(_ filter: PacketFilter, on interface: Int32) throws(NetworkError) {
+    if filter != self.filter { try filter.attach(to: descriptor) }
+    guard withSocketAddress(linkAddress(interface), { bind(descriptor, $0, $1) }) == 0 else {
+      throw .system("listen for ARP and NDP packets", errno)
+    }
+    self.filter = filter
+  }
+
+  /// - Parameter isAllowed: evaluated immediately before each frame is sent.
+  func announce(
+    _ address: IPAddress, at hardware: HardwareAddress, on interface: Int32,
+    while isAllowed: () -> Bool = { true }
+  ) throws(NetworkError) {
+    let frames =
+      switch family {
+      case .v4: ARPFrame.announcements(of: address, at: hardware).map(\.bytes)
+      case .v6: [NDPFrame.announcement(of: address, at: hardware).bytes]
+      }
+    for frame in frames where isAllowed() { try send(frame, on: interface, "announce the address") }
+  }
+
+  func probe(
+    _ address: IPAddress, from hardware: HardwareAddress, on interface: Int32
+  ) throws(NetworkError) {
+    let frame =
+      switch family {
+      case .v4: ARPFrame.probe(for: address, from: hardware).bytes
+      case .v6: NDPFrame.probe(for: address, from: hardware).bytes
+      }
+    try send(frame, on: interface, "probe for the address")
+  }
+
+  /// Up to `Limits.maxFramesPerRead` queued frames, oldest first.
+  func receive() throws(NetworkError) -> [(frame: [UInt8], interface: Int32)] {
+    var frames: [(frame: [UInt8], interface: Int32)] = []
+    for _ in 0..<Limits.maxFramesPerRead {
+      var sender = sockaddr()
+      var length = socklen_t(MemoryLayout<sockaddr>.size)
+      let count = recvfrom(descriptor, &buffer, Limits.frame, 0, &sender, &length)
+      guard count >= 0 else {
+        let code = errno
+        if code == EINTR { continue }
+        if code == EAGAIN || code == ENETDOWN { break }
+        throw .system("listen for ARP and NDP packets", code)
+      }
+      let interface = withUnsafeBytes(of: sender) {
+        $0.loadUnaligned(fromByteOffset: 4, as: Int32.self)
+      }
+      frames.append((Array(buffer[..<count]), interface))
+    }
+    return frames
+  }
+
+  private func send(_ frame: [UInt8], on interface: Int32, _ operation: String) throws(NetworkError)
+  {
+    let sent = withSocketAddress(linkAddress(interface)) {
+      sendto(descriptor, frame, frame.count, 0, $0, $1)
+    }
+    guard sent == frame.count else { throw .system(operation, errno) }
+  }
+
+  /// A `sockaddr_ll` (linux/if_packet.h): family, protocol, interface index and unused fields.
+  private func linkAddress(_ interface: Int32) -> [UInt8] {
+    let etherType = family == .v4 ? ARPFrame.etherType : NDPFrame.etherType
+    return ByteOrder.host(UInt16(AF_PACKET)) + ByteOrder.network(etherType)
+      + ByteOrder.host(interface) + [UInt8](repeating: 0, count: 12)
+  }
+}
