@@ -107,7 +107,7 @@ final class SupervisorFixture {
 
   func handshake() {
     let hello = GuardHello(
-      cluster: ClusterID(1), node: NodeID(1), addresses: [], lifetimeSeconds: 3,
+      cluster: ClusterID(1, epoch: 1), node: NodeID(1), addresses: [], lifetimeSeconds: 3,
       port: 1)
     send(.serve(hello))
   }
