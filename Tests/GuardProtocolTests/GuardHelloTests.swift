@@ -65,7 +65,7 @@ struct GuardHelloTests {
 
   @Test(
     "rejects invalid interface names",
-    arguments: ["", ".", "..", "a/b", "a b", "eth0:1", "e\n", "interface-that-is-long", "ü"])
+    arguments: [".", "..", "a/b", "a b", "eth0:1", "e\n", "interface-that-is-long", "ü"])
   func interfaces(_ name: String) {
     let text = Array(name.utf8)
     let interfaceAddress = Self.address + [UInt8(text.count), 0, 0, 0] + text

@@ -35,7 +35,8 @@ struct RandomMessageGenerator {
   mutating func hello() -> GuardHello {
     var interfaceAddresses: [GuardHello.InterfaceAddress] = []
     for number in 0...random.below(UInt64(Limits.addresses)) {
-      interfaceAddresses.append(.init(address: address(), interface: "eth\(number)"))
+      interfaceAddresses.append(
+        .init(address: address(), interface: number == 1 ? nil : "eth\(number)"))
     }
     let span = Limits.lifetimeSeconds
     return GuardHello(
@@ -52,7 +53,7 @@ struct RandomMessageGenerator {
   }
 
   mutating func request() -> GuardRequest {
-    switch random.below(8) {
+    switch random.below(9) {
     case 0: .hello(hello())
     case 1: .probe
     case 2: .claim(term(), until: instant())
@@ -60,12 +61,13 @@ struct RandomMessageGenerator {
     case 4: .release(term())
     case 5: .announce(term())
     case 6: .releaseNotice(Array(bytes(Int(random.below(200)))))
+    case 7: .close
     default: .tickle((0..<random.below(9)).map { _ in flow() })
     }
   }
 
   mutating func reply() throws -> GuardReply {
-    switch random.below(9) {
+    switch random.below(11) {
     case 0:
       try .ready(
         (0...random.below(UInt64(Limits.addresses) - 1)).map { _ in
@@ -79,6 +81,12 @@ struct RandomMessageGenerator {
     case 5: .lost(term(), [.carrier, .deleted, .expired][Int(random.below(3))])
     case 6: .announced(term(), at: instant())
     case 7: .carrier(random.chance(1, in: 2))
+    case 8: .renewed(term(), until: instant())
+    case 9:
+      .condition(
+        HostCondition(
+          HostCondition.Kind.allCases[Int(random.below(5))],
+          [.isTrue, .isFalse, .unknown][Int(random.below(3))], message(), at: instant()))
     default: .conflict(address(), try hardware())
     }
   }

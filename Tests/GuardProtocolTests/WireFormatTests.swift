@@ -53,6 +53,37 @@ struct WireFormatTests {
     }
   }
 
+  @Test(
+    "multiplexed messages are split into packets that fit, and keep their order",
+    arguments: [true, false])
+  func multiplexed(areSmall: Bool) throws {
+    var generator = RandomMessageGenerator(seed: 5)
+    let sent = (0..<2000).map {
+      GuardPacket.Envelope(areSmall ? .close : generator.request(), on: $0)
+    }
+    var received: [GuardPacket<GuardRequest>.Envelope] = []
+    for bytes in GuardPacket.multiplexed(sent).encoded {
+      #expect(bytes.count <= Limits.packetBytes)
+      if case .multiplexed(let part) = try GuardPacket<GuardRequest>(decoding: bytes[...]) {
+        received += part
+      }
+    }
+    #expect(received == sent)
+  }
+
+  @Test("a mutated multiplexed packet is either rejected or re-encodes identically")
+  func mutatedMultiplexedPackets() throws {
+    var generator = RandomMessageGenerator(seed: 6)
+    for _ in 0..<2000 {
+      var bytes = try GuardPacket.multiplexed((0..<2).map { .init(try generator.reply(), on: $0) })
+        .encoded[0]
+      bytes[Int(generator.random.below(UInt64(bytes.count)))] = generator.bytes(1)[0]
+      if let packet = try? GuardPacket<GuardReply>(decoding: bytes[...]) {
+        #expect(packet.encoded == [bytes])
+      }
+    }
+  }
+
   @Test("an unknown version or message kind is named in the error")
   func unknownVersionOrKind() {
     #expect(throws: BinaryDecodingError.unknown("version", value: 2)) {
@@ -66,7 +97,7 @@ struct WireFormatTests {
         try GuardRequest(packet: [1, kind])
       }
     }
-    for kind in [UInt8(0), 11, 255] {
+    for kind in [UInt8(0), 13, 255] {
       #expect(throws: BinaryDecodingError.unknown("reply", value: UInt64(kind))) {
         try GuardReply(packet: [1, kind])
       }
@@ -92,7 +123,9 @@ struct WireFormatTests {
     let address = IPAddress.unspecified(.v6)
     let flow = Flow(local: address, localPort: 1, remote: address, remotePort: 2)
     let flows = [Flow](repeating: flow, count: Limits.flows)
-    #expect(GuardRequest.tickle(flows).bytes.count <= Limits.packetBytes)
+    #expect(
+      GuardPacket.multiplexed([.init(GuardRequest.tickle(flows), on: 1)]).encoded[0].count
+        <= Limits.packetBytes)
     var generator = RandomMessageGenerator(seed: 4)
     let status = GuardedAddressStatus(
       tier: .lifetimeOnly(String(repeating: "x", count: 10_000)), hardware: try generator.hardware()
