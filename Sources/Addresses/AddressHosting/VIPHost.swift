@@ -9,7 +9,7 @@ package import VirtualIP
 /// could serve it.
 package struct VIPHost: HostReconciler, Sendable {
   private let hello: GuardHello
-  private var channel: GuardChannel
+  private var channel: GuardClient
   private var context: HostingContext
   private var listenerProblem: String?
   private var reportedProblem: String?
@@ -21,7 +21,7 @@ package struct VIPHost: HostReconciler, Sendable {
 
   package init(_ hello: GuardHello, seed: UInt64, at now: Instant) {
     self.hello = hello
-    channel = GuardChannel(to: .vipguard, handshake: .hello(hello))
+    channel = GuardClient(to: .vipguard, handshake: .hello(hello))
     context = HostingContext(seed: seed)
     startDeadline = now + Limits.startTimeout
   }
@@ -100,7 +100,7 @@ package struct VIPHost: HostReconciler, Sendable {
     reportedProblem = problem
   }
 
-  private mutating func apply(_ change: GuardChannel.Change) {
+  private mutating func apply(_ change: GuardClient.Change) {
     switch change {
     case .ready: reportTier()
     case .claimed(let term):

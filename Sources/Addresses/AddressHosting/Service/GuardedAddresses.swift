@@ -6,7 +6,7 @@ internal import NetworkTypes
 /// Keeps vipguard prepared for a service address and its group: the handshake, conflict detection
 /// and the forwarding rule.
 struct GuardedAddresses: Sendable {
-  var channel: GuardChannel
+  var channel: GuardClient
   var conflicts = AddressConflictDetector()
   /// Why this host may never hold the addresses. The channel then stays closed.
   private var violation: String?
@@ -20,7 +20,7 @@ struct GuardedAddresses: Sendable {
       addresses: service.addresses.map {
         .init(address: $0, interface: $0 == service.address ? service.interface : nil)
       }, lifetimeSeconds: settings.lifetimeSeconds, port: settings.port)
-    channel = GuardChannel(to: .vipguard, handshake: .serve(hello))
+    channel = GuardClient(to: .vipguard, handshake: .serve(hello))
     violation = service.addresses.first { !settings.allows($0) }.map {
       "\($0) is outside this host's addresses.networks; allow its network on this host "
         + "(kvctl setup --networks)"
@@ -67,7 +67,7 @@ struct GuardedAddresses: Sendable {
   }
 
   mutating func reconcile(forwarding wanted: PortForwardingRule?, _ context: inout HostingContext)
-    -> GuardChannel.Change?
+    -> GuardClient.Change?
   {
     guard violation == nil else { return nil }
     let change = channel.reconcile(&context)
@@ -86,7 +86,7 @@ struct GuardedAddresses: Sendable {
   }
 
   mutating func handle(_ event: HostingEvent, _ context: inout HostingContext)
-    -> GuardChannel.Change?
+    -> GuardClient.Change?
   {
     let change = channel.handle(event, &context)
     if case .detected(let host) = change { conflicts.detected(host, at: context.now) }

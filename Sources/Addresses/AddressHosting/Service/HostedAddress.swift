@@ -120,7 +120,7 @@ struct HostedAddress: Sendable {
     hooks.handle(event, &context)
   }
 
-  private mutating func apply(_ change: GuardChannel.Change, _ context: inout HostingContext) {
+  private mutating func apply(_ change: GuardClient.Change, _ context: inout HostingContext) {
     switch change {
     case .claimed(let term):
       guard !isNodeStopping, let service = hold?.service, let until = guarded?.channel.leaseEnd

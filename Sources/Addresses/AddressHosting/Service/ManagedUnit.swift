@@ -7,7 +7,7 @@ internal import RaftTypes
 /// Runs an address's systemd unit through its supervisor, and knows whether it may still be running.
 struct ManagedUnit: Sendable {
   let definition: ManagedSystemdUnit
-  private var channel: GuardChannel
+  private var channel: GuardClient
   private var finder: PeriodicTask
   /// Whether root has not allowed the unit on this host.
   private var isForbidden = false
@@ -29,7 +29,7 @@ struct ManagedUnit: Sendable {
       addresses: [.init(address: address, interface: "lo")],
       lifetimeSeconds: GuardHello.lifetime(clamping: UInt64(definition.stopSeconds)),
       port: settings.port)
-    channel = GuardChannel(to: .unit(definition.name), handshake: .serve(hello))
+    channel = GuardClient(to: .unit(definition.name), handshake: .serve(hello))
     finder = PeriodicTask(.findUnit(definition.name), every: Limits.fileCheckInterval)
   }
 
@@ -131,7 +131,7 @@ struct ManagedUnit: Sendable {
     }
   }
 
-  private mutating func apply(_ change: GuardChannel.Change) {
+  private mutating func apply(_ change: GuardClient.Change) {
     let name = definition.name
     switch change {
     case .ready: (hasConfirmedStop, isForbidden) = (true, false)

@@ -7,7 +7,7 @@ internal import RaftTypes
 ///
 /// The channel reopens by itself. A claim, renewal or release that is not confirmed in time closes
 /// it, so `phase` does not stay `holding` on the word of a hung process.
-struct GuardChannel: Sendable {
+struct GuardClient: Sendable {
   enum Phase: Equatable {
     case free
     case claiming(Term)
@@ -144,7 +144,7 @@ struct GuardChannel: Sendable {
   }
 
   mutating func claim(_ term: Term, until: Instant, _ context: inout HostingContext) {
-    precondition(isReady && phase == .free, "GuardChannel: a claim while \(phase)")
+    precondition(isReady && phase == .free, "GuardClient: a claim while \(phase)")
     (phase, confirmedUntil, unansweredSince) = (.claiming(term), until, context.now)
     leaseEnd = max(leaseEnd ?? until, until)
     send(.claim(term, until: until), &context)
