@@ -53,7 +53,8 @@ extension UnitGraph {
     for index in programs {
       let rest = words[index...].dropFirst()
       if names[index] == "systemd-run" { return "systemd-run" }
-      guard let verb = rest.firstIndex(where: ["run", "start", "restart", "up"].contains) else {
+      let verbs: [Substring] = ["run", "start", "restart", "up"]
+      guard let verb = rest.firstIndex(where: { verbs.contains($0) }) else {
         continue
       }
       let isExternal =

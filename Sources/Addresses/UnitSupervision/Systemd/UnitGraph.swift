@@ -71,8 +71,11 @@ package struct UnitGraph: Sendable {
 
   /// - Parameter jobs: the output of `systemctl list-jobs`. `show` omits a job's type.
   package func snapshot(jobs: String = "", cgroupRoot: String = "") -> UnitSnapshot {
-    let stopJobs = jobs.split(separator: "\n").map { $0.split(separator: " ") }
-      .filter { $0.count > 2 && $0[2] == "stop" }.map { String($0[0]) }
+    let stopJobs: [String] = jobs.split(separator: "\n").compactMap { line in
+      let fields: [Substring] = line.split(separator: " ")
+      guard fields.count > 2, fields[2] == "stop" else { return nil }
+      return String(fields[0])
+    }
     let started = members.flatMap(\.starts)
     let units = tracked.map { unit in
       var status = unit.status(cgroupRoot: cgroupRoot, stopJobs: stopJobs)
