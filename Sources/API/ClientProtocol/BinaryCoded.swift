@@ -54,4 +54,18 @@ extension ByteCodedEnum {
     }
     self = value
   }
+
+  /// Writes the code with `flag` in its highest bit, so that a later feature level can extend a
+  /// format without changing the bytes of earlier values.
+  func write(flag: Bool, to writer: inout ByteWriter) { writer.write(code | (flag ? 0x80 : 0)) }
+
+  static func readWithFlag(
+    from reader: inout ByteReader
+  ) throws(BinaryDecodingError) -> (Self, flag: Bool) {
+    let code = try reader.readUInt8()
+    guard let value = Self.allCases.first(where: { $0.code == code & 0x7F }) else {
+      throw .unknown(Self.codeName, value: UInt64(code))
+    }
+    return (value, code & 0x80 != 0)
+  }
 }

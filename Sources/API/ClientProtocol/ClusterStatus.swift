@@ -118,6 +118,9 @@ extension NodeStatus {
   package static let snapshotFailedWarning =
     "could not write its latest snapshot; check its log and its free disk space"
 
+  /// The text prefix of the warning of a node that holds the virtual IP despite a host problem.
+  package static let vipBlockedWarning = "holds the VIP, but cannot serve clients on it"
+
   /// The text prefix of the status warning that a node shows when its peers reject its connections.
   package static let rejectedWarning = "is rejected by"
 

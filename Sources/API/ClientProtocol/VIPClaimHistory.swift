@@ -28,6 +28,8 @@ public struct VIPClaimHistory: Hashable, Sendable {
     public let claimedAt: LogTime
     public internal(set) var heldAt: LogTime?
     public internal(set) var releasedAt: LogTime?
+    /// How long the address was without service before `heldAt`, if the leader recorded it.
+    package var downtime: TimeSpan?
 
     public init(
       term: Term, claim: VIPClaim, claimedAt: LogTime, heldAt: LogTime? = nil,
@@ -70,6 +72,13 @@ public struct VIPClaimHistory: Hashable, Sendable {
     case .held: if entries[index].heldAt == nil { entries[index].heldAt = time }
     case .released: if entries[index].releasedAt == nil { entries[index].releasedAt = time }
     }
+  }
+
+  /// Records that the leader of `term` acquired the address after a known time without service.
+  package mutating func note(_ failover: VIPFailoverRecord, in term: Term, at time: LogTime) {
+    guard let index = entries.lastIndex(where: { $0.term == term }), entries[index].heldAt == nil
+    else { return }
+    (entries[index].heldAt, entries[index].downtime) = (time, failover.downtime)
   }
 
   /// Returns how long a node other than `node` could still be serving the virtual IP, counted from

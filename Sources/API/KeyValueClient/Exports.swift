@@ -25,6 +25,7 @@
 @_exported public import struct ClientProtocol.RevisionEvents
 @_exported public import struct ClientProtocol.RoleView
 @_exported public import struct ClientProtocol.ServiceAddress
+@_exported public import struct ClientProtocol.ServiceAddressCondition
 @_exported public import struct ClientProtocol.ServiceHealth
 @_exported public import struct ClientProtocol.Transaction
 @_exported public import struct ClientProtocol.TransactionResult

@@ -87,7 +87,7 @@ package struct Replica: Sendable {
     if !applier.isEmpty { applyBacklog() }
     handleDeadlines()
     repeat { stepCore() } while hasInputs
-    if services.reconcile(&requests, &state) { while hasInputs { stepCore() } }
+    if services.reconcile(&requests, members, &state) { while hasInputs { stepCore() } }
     address.reconcile(&state)
     reconcileFitness()
     address.reportFailure(&state)
@@ -192,6 +192,9 @@ package struct Replica: Sendable {
     case .raft(let envelope):
       // Drop a message whose sender field does not match the peer on this connection.
       if envelope.from == peer { state.queue.inputs.append(.received(envelope)) }
+      if peer == state.core.leader, envelope.term == state.core.term {
+        state.leaderContact = LeaderContact(node: peer, term: envelope.term, at: state.now)
+      }
       if case .heartbeatReply = envelope.message {
         members.handleHeartbeatReply(from: peer, &state)
       }
@@ -518,15 +521,34 @@ extension Replica {
   /// failure or it has only just begun.
   package var vipFailureReason: String? { address.failureReason(at: state.now) }
 
-  package var ownStatus: NodeStatus {
-    var status = statuses.ownStatus(
+  /// The node's status without the leader's warnings, which take time for each service address.
+  package var localStatus: NodeStatus {
+    statuses.ownStatus(
       state, addressProblem: address.warning(fitness.addressProblem, at: state.now))
+  }
+
+  package var ownStatus: NodeStatus {
+    var status = localStatus
+    if let warning = address.standbyWarning(state) { status.remarks.append(warning) }
     status.remarks += services.warnings(state)
     return status
   }
 
-  /// Describes the service addresses that no healthy node is serving. Empty except on the leader.
-  package var serviceOutages: [String] { services.outages(state) }
+  /// Whether this node holds the virtual IP and knows of nothing that keeps clients from it.
+  package var isServingVIP: Bool { address.isHeld && fitness.addressProblem == nil }
+
+  /// Whether this node is the healthy holder of a service address, or of the group that has it.
+  package func isServing(_ address: IPAddress) -> Bool {
+    services.isServing(address)
+      || state.store.services.entries.contains {
+        $1.service.options.group.contains(address) && services.isServing($0)
+      }
+  }
+
+  /// The condition of each service address. Nil except on the leader.
+  package var serviceOverview: ServiceAddressOverview? { services.overview(state) }
+  /// How often this process has seen the service address go to another node.
+  package func moves(of address: IPAddress) -> UInt64 { services.moves[address] }
   package var heldServiceAddresses: [IPAddress] {
     services.held.flatMap { state.store.services.entries[$0]?.service.addresses ?? [] }
   }

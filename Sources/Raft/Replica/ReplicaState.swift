@@ -5,6 +5,7 @@ package import KeyValueStore
 internal import PeerProtocol
 package import RaftCore
 internal import RaftTypes
+internal import VirtualIP
 
 /// The state shared by the components of a `Replica`: the Raft core, the store, node health, and
 /// the current step's time and effects.
@@ -31,6 +32,7 @@ package struct ReplicaState: Sendable {
   /// The peers that reject this node as a non-member. This reveals a removal even if the node never
   /// received the log entry that removed it.
   var rejectingPeers: [NodeID] = []
+  var leaderContact: LeaderContact?
   /// The error returned for requests that need a leader. Set only while this node is suspended
   /// because a disaster recovery has replaced its cluster.
   var supersededError: ClientError?

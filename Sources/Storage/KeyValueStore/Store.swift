@@ -99,6 +99,9 @@ public struct Store: Sendable {
         oldest: contents.oldestRevision)
     case .address(let bytes):
       advance(to: entry.index, time: entry.logTime)
+      if level >= .addressConditions, let failover = try? VIPFailoverRecord(decoding: bytes) {
+        contents.addresses.note(failover, in: entry.term, at: entry.logTime)
+      }
       guard let action = try? VIPClaimEvent(decoding: bytes) else { return nil }
       contents.addresses.note(action, in: entry.term, at: entry.logTime)
     }

@@ -96,6 +96,14 @@ extension EndToEnd.ReleaseTests {
         #expect(try await writer.put("u-after", "x").revision.number == counted.number + 1)
         let denied = await #expect(throws: ClientError.self) { try await writer.put("other", "x") }
         #expect(denied?.code == .permissionDenied)
+        for id in cluster.ids { try await upgrade.restart(id, as: nil) }
+        let addUnit = [
+          "address", "add", "10.77.0.102", "--unit", "db", "--check", "tcp://127.0.0.1:5432",
+        ]
+        let early = try await cluster.kvctl(addUnit + cluster.clientFlags)
+        #expect(early.errors.contains("needs feature level 5"), "\(early.errors)")
+        try await upgrade.raiseLevel(from: FeatureLevel(4))
+        #expect(try await cluster.kvctl(addUnit + cluster.clientFlags).code == 0)
       }
     }
 

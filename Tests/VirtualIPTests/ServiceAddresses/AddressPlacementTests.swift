@@ -89,11 +89,33 @@ struct AddressPlacementTests {
     #expect(place([eager], on: [1, 2], held: [1: 2])[1] == .stay)
   }
 
-  @Test("a pool with one spare node tolerates one failure")
-  func failureTolerance() {
-    let entries = [entry(1, .pool), entry(2, .pool)]
-    let placement = AddressPlacementPlanner(
-      entries, nodes([1, 2, 3], for: entries), holders: SortedMap(), at: now)
-    #expect(placement.failureTolerance(entries[0].service) == 1)
+  @Test(
+    "unknown health evicts no holder, but a drain or a move does",
+    arguments: ServiceAddress.Policy.allCases)
+  func unknownHolder(policy: ServiceAddress.Policy) {
+    var entry = entry(1, policy) { ($0.nodes, $0.failback) = ([NodeID(2), NodeID(1)], .zero) }
+    var nodes = nodes([1, 2], for: [entry])
+    nodes[1].isLeader = true
+    func decision() -> AddressPlacementPlanner.Decision? {
+      var planner = AddressPlacementPlanner(
+        [entry], nodes, holders: SortedMap([(address(1), NodeID(1))]), at: now)
+      return planner.decisions()[address(1)]
+    }
+    for health in [nil, ServiceHealth(.unknown, "starting")] {
+      nodes[0].health[address(1)] = health
+      #expect(decision() == .stay)
+    }
+    nodes[0].isDrained = true
+    #expect(decision() == .assign(NodeID(2), .asked))
+    (nodes[0].isDrained, entry.wish) = (false, NodeID(2))
+    #expect(decision() == .assign(NodeID(2), .asked))
+    nodes[1].health[address(1)] = ServiceHealth(.unknown, "probing")
+    #expect(decision() == .stay)
+  }
+
+  @Test("a service that is apart from itself keeps one address on a node")
+  func apartFromItself() {
+    let entries = (1...2).map { entry($0) { $0.apart = "web" } }
+    #expect(place(entries, on: [1], held: [1: 1]) == [1: .stay, 2: .unassign])
   }
 }

@@ -8,6 +8,8 @@ import Testing
 
 @Suite("Service address scheduler")
 struct ServiceAddressSchedulerTests {
+  private let cluster = AddressClusterView(leader: NodeID(1), members: [NodeID(1), NodeID(2)])
+
   @Test(
     "a cluster's first address waits for its preferred node, and not for ever",
     arguments: [true, false])
@@ -25,13 +27,13 @@ struct ServiceAddressSchedulerTests {
 
     var now = Instant(nanoseconds: 60_000_000_000)
     _ = scheduler.handleReport(report, from: NodeID(1), entries, at: now)
-    let early = scheduler.decide(entries, drained: [], leader: NodeID(1), at: now)
+    let early = scheduler.decide(entries, cluster, at: now)
     #expect(early.isEmpty)
 
     let node = NodeID(isPresent ? 2 : 1)
     if !isPresent { now = now + times.reportTimeout }
     _ = scheduler.handleReport(report, from: node, entries, at: now)
-    let late = scheduler.decide(entries, drained: [], leader: NodeID(1), at: now)
+    let late = scheduler.decide(entries, cluster, at: now)
     let assignment = ServiceAddressOperation.Assignment(
       node: node, life: 1, linger: times.sublease, reason: .free)
     #expect(late == [ServiceAddressOperation.pass(address, over: nil, next: assignment)])
@@ -53,7 +55,7 @@ struct ServiceAddressSchedulerTests {
     let now = Instant(nanoseconds: 60_000_000_000)
     for (address, node) in zip(addresses, [NodeID(2), NodeID(1)]) {
       _ = scheduler.handleReport(report, from: node, entries, at: now)
-      let decided = scheduler.decide(entries, drained: [], leader: NodeID(1), at: now)
+      let decided = scheduler.decide(entries, cluster, at: now)
       let assignment = ServiceAddressOperation.Assignment(
         node: node, life: 1, linger: times.sublease, reason: .free)
       #expect(decided == [ServiceAddressOperation.pass(address, over: nil, next: assignment)])

@@ -229,7 +229,7 @@ def serve_addresses(visitor: Visitor, cluster: Cluster) -> None:
     visitor.see("#events", f"web ({_WEB}) moved from node {holder} to node {3 - holder}")
     # Nothing listens on this port.
     check = "tcp://127.0.0.1:5432"
-    for policy, problem in (("spread", "check on every node"), ("follow", "not held by any node")):
+    for policy, problem in (("spread", "down on its holder"), ("follow", "has no holder")):
         cluster.post("v1/addresses", address=_DATABASE, name="db", check=check, policy=policy)
         visitor.see("#banner[data-level=bad]", problem)
     visitor.inspect("service-down")
@@ -252,7 +252,7 @@ def show_failed_backends(visitor: Visitor, cluster: Cluster) -> None:
     # Nothing listens on these ports, and a node names only the first four.
     dead = [f"{HOST}:{port}" for port in range(9001, 9006)]
     define_balancer(cluster, *dead)
-    visitor.see("#banner[data-level=bad]", "has no active backend")
+    visitor.see("#banner[data-level=bad]", "is down on its holder")
     visitor.see(backend(9005), "Down")
     define_balancer(cluster, f"{HOST}:8081", "198.51.100.1:80", *dead)
     visitor.see("#banner[data-level=warn]", "has 6 of 7 backends down")

@@ -132,7 +132,7 @@ extension AddressAssignment {
     writer.write(life)
     writer.write(linger.nanoseconds)
     writer.write(since.milliseconds)
-    reason.write(to: &writer)
+    reason.write(downtime: downtime, to: &writer)
     writer.write(isRecalled)
   }
 
@@ -142,10 +142,26 @@ extension AddressAssignment {
     let incarnation = try reader.readUInt64()
     let linger = try TimeSpan(lingerFrom: &reader)
     let since = LogTime(milliseconds: try reader.readUInt64())
+    let (reason, downtime) = try AssignmentReason.readWithDowntime(from: &reader)
     self.init(
       number: number, node: node, life: incarnation, linger: linger, since: since,
-      reason: try AssignmentReason(from: &reader))
+      reason: reason)
+    self.downtime = downtime
     isRecalled = try reader.readBool()
+  }
+}
+
+extension AssignmentReason {
+  func write(downtime: TimeSpan?, to writer: inout ByteWriter) {
+    write(flag: downtime != nil, to: &writer)
+    if let downtime { writer.write(downtime.nanoseconds) }
+  }
+
+  static func readWithDowntime(
+    from reader: inout ByteReader
+  ) throws(BinaryDecodingError) -> (AssignmentReason, TimeSpan?) {
+    let (reason, hasDowntime) = try readWithFlag(from: &reader)
+    return (reason, hasDowntime ? TimeSpan(nanoseconds: try reader.readUInt64()) : nil)
   }
 }
 
@@ -169,7 +185,7 @@ extension ServiceAddressEntry: BinaryCoded {
     writer.write(UInt32(past.count))
     for assignment in past {
       writer.write(assignment.node.number)
-      assignment.reason.write(to: &writer)
+      assignment.reason.write(downtime: assignment.downtime, to: &writer)
       writer.write(assignment.from.milliseconds)
       writer.write(assignment.until.milliseconds)
     }
@@ -183,10 +199,12 @@ extension ServiceAddressEntry: BinaryCoded {
     var past: [PastAddressAssignment] = []
     for _ in 0..<(try reader.readCount(limit: Limits.pastAssignments)) {
       let node = NodeID(try reader.readUInt64())
-      let reason = try AssignmentReason(from: &reader)
+      let (reason, downtime) = try AssignmentReason.readWithDowntime(from: &reader)
       let from = LogTime(milliseconds: try reader.readUInt64())
       let until = LogTime(milliseconds: try reader.readUInt64())
-      past.append(PastAddressAssignment(node: node, reason: reason, from: from, until: until))
+      past.append(
+        PastAddressAssignment(
+          node: node, reason: reason, from: from, until: until, downtime: downtime))
     }
     self.init(service, past: past)
     self.hold = assignment

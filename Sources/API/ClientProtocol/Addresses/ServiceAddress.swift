@@ -55,6 +55,9 @@ public struct ServiceAddress: Hashable, Sendable {
   /// The primary address, followed by the grouped addresses that fail over with it.
   package var addresses: [IPAddress] { [address] + options.group }
 
+  /// Whether `nodes` lets the node hold the address.
+  package func allows(_ node: NodeID) -> Bool { nodes.isEmpty || nodes.contains(node) }
+
   public init(_ address: IPAddress, name: String, policy: Policy) {
     self.address = address
     self.name = name
@@ -109,6 +112,9 @@ public struct AddressAssignment: Hashable, Sendable {
   public var reason: AssignmentReason
   /// Whether the leader has revoked the assignment, so that the node must release the address.
   public var isRecalled = false
+  /// The time from the last evidence that an earlier holder served the address to this assignment.
+  /// Nil if the leader had no evidence, and below feature level 5.
+  package var downtime: TimeSpan?
 
   public init(
     number: UInt64, node: NodeID, life incarnation: UInt64, linger: TimeSpan, since: LogTime,
@@ -155,6 +161,7 @@ public struct PastAddressAssignment: Hashable, Sendable {
   public let reason: AssignmentReason
   public let from: LogTime
   public let until: LogTime
+  package var downtime: TimeSpan?
 }
 
 /// The replicated state of one service address.
@@ -179,7 +186,9 @@ public struct ServiceAddressEntry: Hashable, Sendable {
   public mutating func end(at time: LogTime) {
     guard let hold else { return }
     past.append(
-      PastAddressAssignment(node: hold.node, reason: hold.reason, from: hold.since, until: time))
+      PastAddressAssignment(
+        node: hold.node, reason: hold.reason, from: hold.since, until: time, downtime: hold.downtime
+      ))
     if past.count > Limits.pastAssignments { past.removeFirst(past.count - Limits.pastAssignments) }
     self.hold = nil
   }

@@ -29,6 +29,7 @@ public enum ServiceAddressOperation: Hashable, Sendable {
     public let life: UInt64
     public let linger: TimeSpan
     public let reason: AssignmentReason
+    package var downtime: TimeSpan?
 
     public init(node: NodeID, life incarnation: UInt64, linger: TimeSpan, reason: AssignmentReason)
     {
@@ -48,6 +49,14 @@ extension ServiceAddressOperation {
     static let drain: UInt8 = 4
     static let revoke: UInt8 = 5
     static let reassign: UInt8 = 6
+  }
+
+  var needsLevel5: Bool {
+    switch self {
+    case .define(let service): service.options.startGrace != nil
+    case .pass(_, _, let next): next?.downtime != nil
+    case .remove, .move, .drain, .recall: false
+    }
   }
 
   var encodedSize: Int {
@@ -82,7 +91,7 @@ extension ServiceAddressOperation {
         $0.write($1.node.number)
         $0.write($1.life)
         $0.write($1.linger.nanoseconds)
-        $1.reason.write(to: &$0)
+        $1.reason.write(downtime: $1.downtime, to: &$0)
       }
     }
   }
@@ -117,7 +126,8 @@ extension ServiceAddressOperation.Assignment {
     let node = NodeID(try reader.readUInt64())
     let incarnation = try reader.readUInt64()
     let linger = try TimeSpan(lingerFrom: &reader)
-    self.init(
-      node: node, life: incarnation, linger: linger, reason: try AssignmentReason(from: &reader))
+    let (reason, downtime) = try AssignmentReason.readWithDowntime(from: &reader)
+    self.init(node: node, life: incarnation, linger: linger, reason: reason)
+    self.downtime = downtime
   }
 }

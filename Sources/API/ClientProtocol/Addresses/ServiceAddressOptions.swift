@@ -2,7 +2,7 @@ internal import BinaryCodec
 package import Determinism
 package import NetworkTypes
 
-/// The settings of a service address that require feature level 4.
+/// The settings of a service address that require feature level 4 or later.
 package struct ServiceAddressOptions: Hashable, Sendable {
   /// Whether a failure of the hook program marks the node as unhealthy for this address. This
   /// applies to the hook's `claim` action (run on acquiring the address) and its periodic `verify`
@@ -19,7 +19,7 @@ package struct ServiceAddressOptions: Hashable, Sendable {
   package var group: [IPAddress] = []
   package var balancer: LoadBalancerConfig?
   /// How long after its start a unit may fail its network check, unless it has passed once. If nil,
-  /// `defaultStartGrace` applies.
+  /// `defaultStartGrace` applies. Requires feature level 5.
   package var startGrace: TimeSpan?
 
   package static let defaultStartGrace = TimeSpan.seconds(30)
@@ -98,10 +98,14 @@ package struct LoadBalancerConfig: Hashable, Sendable {
 }
 
 extension ServiceAddressOptions {
+  /// A flag bit in the first byte, which is set if `startGrace` follows.
+  private static let hasStartGrace: UInt8 = 0x80
+
   var encodedSize: Int { 256 + 32 * (balancer?.backends.count ?? 0) }
 
   func write(to writer: inout ByteWriter) {
-    writer.write(hookFailureCounts)
+    writer.write((hookFailureCounts ? 1 : 0) | (startGrace == nil ? 0 : Self.hasStartGrace))
+    if let startGrace { writer.write(startGrace.nanoseconds) }
     for span in [hookTimeout, verifyInterval] {
       writer.write(optional: span) { $0.write($1.nanoseconds) }
     }
@@ -124,7 +128,12 @@ extension ServiceAddressOptions {
   }
 
   init(from reader: inout ByteReader) throws(BinaryDecodingError) {
-    hookFailureCounts = try reader.readBool()
+    let flags = try reader.readUInt8()
+    guard flags & ~Self.hasStartGrace <= 1 else { throw .unknown("flag", value: UInt64(flags)) }
+    hookFailureCounts = flags & 1 != 0
+    if flags & Self.hasStartGrace != 0 {
+      startGrace = TimeSpan(nanoseconds: try reader.readUInt64())
+    }
     hookTimeout = try reader.readBool() ? TimeSpan(nanoseconds: try reader.readUInt64()) : nil
     verifyInterval = try reader.readBool() ? TimeSpan(nanoseconds: try reader.readUInt64()) : nil
     if let name = try reader.readOptionalText() {

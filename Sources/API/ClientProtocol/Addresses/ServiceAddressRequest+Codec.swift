@@ -8,11 +8,14 @@ extension ServiceAddressRequest {
     switch self {
     case .overview: writer.write(UInt8(1))
     case .report(let report):
-      writer.write(UInt8(2))
+      writer.write(UInt8(report.appliedIndex == nil ? 2 : 3))
       writer.write(report.life)
       writer.write(report.linger.nanoseconds)
       report.released.write(to: &writer)
       report.health.write(to: &writer)
+      guard let index = report.appliedIndex else { return }
+      writer.write(index.number)
+      writer.write(report.servesAddresses)
     }
   }
 
@@ -20,12 +23,16 @@ extension ServiceAddressRequest {
     let code = try reader.readUInt8()
     switch code {
     case 1: self = .overview
-    case 2:
+    case 2, 3:
       let incarnation = try reader.readUInt64()
       var report = AddressCandidateReport(
         life: incarnation, linger: try TimeSpan(lingerFrom: &reader))
       report.released = try [UInt64](from: &reader)
       report.health = try SortedMap(from: &reader)
+      if code == 3 {
+        report.appliedIndex = LogIndex(try reader.readUInt64())
+        report.servesAddresses = try reader.readBool()
+      }
       self = .report(report)
     default: throw .unknown("address request", value: UInt64(code))
     }
@@ -36,11 +43,13 @@ extension ServiceAddressResponse {
   func write(to writer: inout ByteWriter) {
     switch self {
     case .overview(let overview):
-      writer.write(UInt8(1))
+      let hasConditions = overview.lines.contains { $0.condition != nil }
+      writer.write(UInt8(hasConditions ? 3 : 1))
       writer.write(UInt32(overview.lines.count))
       for line in overview.lines {
         line.entry.write(to: &writer)
         writer.write(line.mayFail)
+        if hasConditions { writer.write(optional: line.condition) { $1.write(to: &$0) } }
       }
       writer.write(UInt32(overview.candidates.count))
       for candidate in overview.candidates {
@@ -58,12 +67,16 @@ extension ServiceAddressResponse {
   init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let code = try reader.readUInt8()
     switch code {
-    case 1:
+    case 1, 3:
       var lines: [ServiceAddressOverview.AddressStatus] = []
       for _ in 0..<(try reader.readCount(limit: Limits.services)) {
         let entry = try ServiceAddressEntry(from: &reader)
-        lines.append(
-          ServiceAddressOverview.AddressStatus(entry: entry, mayFail: try reader.readUInt64()))
+        var line = ServiceAddressOverview.AddressStatus(
+          entry: entry, mayFail: try reader.readUInt64())
+        if code == 3, try reader.readBool() {
+          line.condition = try ServiceAddressCondition(from: &reader)
+        }
+        lines.append(line)
       }
       var candidates: [ServiceAddressOverview.Candidate] = []
       for _ in 0..<(try reader.readCount(limit: Limits.nodes)) {
@@ -79,6 +92,20 @@ extension ServiceAddressResponse {
     case 2: self = .allowed(try [UInt64](from: &reader))
     default: throw .unknown("address response", value: UInt64(code))
     }
+  }
+}
+
+extension ServiceAddressCondition {
+  fileprivate func write(to writer: inout ByteWriter) {
+    state.write(to: &writer)
+    writer.write(text: problem)
+    standbys.map(\.number).write(to: &writer)
+  }
+
+  fileprivate init(from reader: inout ByteReader) throws(BinaryDecodingError) {
+    self.init(
+      try State(from: &reader), try reader.readText(limit: Limits.text),
+      standbys: try [UInt64](from: &reader).map { NodeID($0) })
   }
 }
 
@@ -101,7 +128,7 @@ extension SortedMap<IPAddress, ServiceHealth> {
     writer.write(UInt32(count))
     for (address, health) in self {
       address.write(to: &writer)
-      health.state.write(to: &writer)
+      health.state.write(flag: health.blocksTakeover, to: &writer)
       writer.write(text: health.remark)
     }
   }
@@ -110,8 +137,10 @@ extension SortedMap<IPAddress, ServiceHealth> {
     self.init()
     for _ in 0..<(try reader.readCount(limit: Limits.services)) {
       let address = try IPAddress(from: &reader)
-      let state = try ServiceHealth.State(from: &reader)
-      self[address] = ServiceHealth(state, try reader.readText(limit: Limits.text))
+      let (state, blocksTakeover) = try ServiceHealth.State.readWithFlag(from: &reader)
+      var health = ServiceHealth(state, try reader.readText(limit: Limits.text))
+      health.blocksTakeover = blocksTakeover
+      self[address] = health
     }
   }
 }

@@ -68,6 +68,10 @@ public struct AddressCandidateReport: Hashable, Sendable {
   public var released: [UInt64] = []
   /// The node's health for each address. The node cannot hold addresses that are not listed.
   public var health = SortedMap<IPAddress, ServiceHealth>()
+  /// `health` reflects the address definitions up to this log index. Nil below feature level 5.
+  package var appliedIndex: LogIndex?
+  /// False if the node only reports that it never holds addresses. Requires `appliedIndex`.
+  package var servesAddresses = true
 
   public init(life incarnation: UInt64, linger: TimeSpan) {
     self.life = incarnation
@@ -102,6 +106,8 @@ public struct ServiceAddressOverview: Hashable, Sendable {
     public let entry: ServiceAddressEntry
     /// How many more nodes can fail before none is left to hold the address.
     public let mayFail: UInt64
+    /// Not sent between nodes below feature level 5.
+    package var condition: ServiceAddressCondition?
 
     public init(entry: ServiceAddressEntry, mayFail: UInt64) {
       self.entry = entry

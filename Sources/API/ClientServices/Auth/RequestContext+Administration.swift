@@ -83,6 +83,11 @@ extension RequestContext {
         else { continue }
         throw .badRequest("\(address) is \(owner): choose an unused address")
       }
+      guard service.options.startGrace == nil || status.level >= .addressConditions else {
+        throw .badRequest(
+          "a unit with a network check needs feature \(FeatureLevel.addressConditions): upgrade "
+            + "every node and run kvctl cluster upgrade, or use program:NAME")
+      }
       var service = service
       if !specifiesHookFailure {
         service.options.hookFailureCounts = service.hook != nil && status.level > FeatureLevel(3)

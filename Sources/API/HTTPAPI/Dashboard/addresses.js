@@ -16,7 +16,7 @@ export function showAddresses(state) {
 }
 
 function row(service, { status, services, servicesError, isStale }) {
-  const { address, holder, nodes, definition = {} } = service;
+  const { address, holder, nodes, definition = {}, condition: { standbys } } = service;
   const { level, label, reports } = serviceHealth(service, services);
   const isOutdated = isStale || Boolean(servicesError);
   const targets = status.nodes.map((node) => node.id)
@@ -32,7 +32,9 @@ function row(service, { status, services, servicesError, isStale }) {
       "Holder", holder ? `node ${holder}` : "none",
       holder && make("small", {}, `since ${timestamp(service.since_ms)}`)),
     cell("Policy", service.policy),
-    cell("Tolerates", plural(service.may_fail, "failure")),
+    cell(
+      "Tolerates", plural(service.may_fail, "failure"),
+      standbys.length > 0 && make("small", {}, `standby: ${standbys.join(", ")}`)),
     make(
       "td", { "data-name": "Health check", class: "wide" },
       service.check ?? (isBalancer(service) ? "any active backend" : "none"), failures(reports)),

@@ -10,39 +10,39 @@ const certificateWarningSeconds = 21 * 86_400;
 export const certificateLevel = (secondsLeft) =>
   (secondsLeft <= 0 ? "bad" : secondsLeft < certificateWarningSeconds && "warn");
 
-/** A service address is only as healthy as its holder: under `follow`, standbys fail by design. */
+/** Renders the condition that the leader derived for a service address. */
 export function serviceHealth(service, services) {
-  const { address, holder, moving } = service;
+  const { address, holder, moving, condition } = service;
   // A witness reports that it cannot hold the address, which is no failure.
   const candidates = services.nodes.filter(({ node }) => !isWitness(node));
   const reports = candidates.flatMap(({ node, health }) =>
     health.filter((one) => one.address === address).map((one) => ({ node, ...one })));
   const own = reports.find(({ node }) => node === holder);
-  const down = (label, problem) => ({ level: "bad", label, problem, reports });
-  if (!holder) return down("Unassigned", "is not held by any node");
-  if (own?.state === "unable") return down("Unavailable", `cannot be held by node ${holder}`);
   const { report, failed } = isBalancer(service) ? assessBackends(service, reports) : {};
-  if (report?.active === 0) return down("No backends", "has no active backend");
-  if (own?.state === "failing") {
-    const isEverywhere = reports.every(({ state }) => state !== "healthy");
-    const where = isEverywhere ? "every node" : `node ${holder}`;
-    return down("Failing", `fails its health check on ${where}`);
+  const verdict = (level, label) => ({ level, label, problem: condition.problem, reports });
+  if (condition.state === "down") {
+    if (!condition.problem) return verdict("accent", "Removing");
+    if (!holder) return verdict("bad", "Unassigned");
+    if (own?.state !== "failing") return verdict("bad", "Unavailable");
+    return verdict("bad", report?.active === 0 ? "No backends" : "Failing");
   }
-  if (!own) {
-    const problem = `has no health report from node ${holder}`;
-    return { level: "warn", label: "Unknown", problem, reports };
-  }
+  if (condition.state !== "serving") return verdict("warn", "Unknown");
   if (failed) {
     const problem = `has ${failed} of ${plural(report.total, "backend")} down`;
     return { level: "warn", label: "Degraded", problem, reports };
   }
+  if (condition.problem) return verdict("warn", "No standby");
   return { level: moving ? "accent" : "good", label: moving ? "Moving" : "Healthy", reports };
 }
+
+const isVIPDown = ({ vip, nodes }) => Boolean(vip) && (!vip.holder
+  || nodes.some((node) => node.remarks.some((text) => text.startsWith("holds the VIP, but"))));
 
 function nodeProblems(node) {
   const warning = (text) => ({ level: "warn", text: `Node ${node.id} ${text}.` });
   if (!node.reachable) return [warning("is unreachable")];
-  const problems = node.remarks.map(warning);
+  // Warnings about service addresses repeat what serviceProblems shows.
+  const problems = node.remarks.filter((text) => !text.endsWith("kvctl address ls")).map(warning);
   const left = node.certificate_seconds_left;
   if (certificateLevel(left) && !node.remarks.some((text) => text.includes("certificate"))) {
     problems.push(warning(left > 0
@@ -80,7 +80,7 @@ export function assess(state) {
   const services = serviceProblems(state);
   const problems = [...services, ...nodes];
   if (status.vip && !status.vip.holder) {
-    problems.push({ level: "warn", text: `No node holds the virtual IP ${status.vip.address}.` });
+    problems.push({ level: "bad", text: `No node holds the virtual IP ${status.vip.address}.` });
   }
   const detail = status.can_lose > 0
     ? `${quorum} The cluster tolerates ${plural(status.can_lose, "node failure")}.`
@@ -90,6 +90,7 @@ export function assess(state) {
     const title = `${down} service ${down === 1 ? "address is" : "addresses are"} down`;
     return verdict("bad", title, detail, problems);
   }
+  if (isVIPDown(status)) return verdict("bad", "The virtual IP is down", detail, problems);
   if (problems.length || !status.can_lose) return verdict("warn", "Degraded", detail, problems);
   if (!state.services) return verdict("unknown", "Checking services", detail);
   const count = state.services.addresses.length;

@@ -8,8 +8,8 @@ internal import NetworkTypes
 /// balancers.
 struct ServiceAddressOptionsParser {
   static let names =
-    "hook_failure, hook_timeout, verify_interval, unit, stop_timeout, group, port, protocol, "
-    + "backends, backend_prefix or backend_check"
+    "hook_failure, hook_timeout, verify_interval, unit, stop_timeout, start_grace, group, port, "
+    + "protocol, backends, backend_prefix or backend_check"
 
   private(set) var hookFailureCounts: Bool?
   private var options = ServiceAddressOptions()
@@ -27,6 +27,7 @@ struct ServiceAddressOptionsParser {
       guard hookFailureCounts != nil else { throw .expected("move or ignore", at: start) }
     case "hook_timeout": options.hookTimeout = try ServiceAddressParser.readDuration(&scanner)
     case "verify_interval": options.verifyInterval = try ServiceAddressParser.readDuration(&scanner)
+    case "start_grace": options.startGrace = try ServiceAddressParser.readDuration(&scanner)
     case "stop_timeout": stopTimeout = try ServiceAddressParser.readDuration(&scanner)
     case "unit", "protocol", "backend_prefix", "backend_check":
       texts[name] = try scanner.readString()
@@ -75,11 +76,12 @@ struct ServiceAddressOptionsParser {
         """
       )
     }
-    (options.unit, options.balancer) = (try unit(of: service), try balancer(on: service.address))
+    (options.unit, options.balancer) = (try unit(), try balancer(on: service.address))
+    options.startGrace = try startGrace(of: service)
     return options
   }
 
-  private func unit(of service: ServiceAddress) throws(ClientError) -> ManagedSystemdUnit? {
+  private func unit() throws(ClientError) -> ManagedSystemdUnit? {
     guard let text = texts["unit"] else {
       guard stopTimeout == nil else { throw .badRequest("stop_timeout needs a unit") }
       return nil
@@ -91,13 +93,19 @@ struct ServiceAddressOptionsParser {
     guard (2000...60_000).contains(milliseconds), milliseconds % 1000 == 0 else {
       throw .badRequest("stop_timeout must be whole seconds from 2s to 60s")
     }
-    switch service.check?.probe {
-    case nil, .program?: return ManagedSystemdUnit(name, stopSeconds: UInt8(milliseconds / 1000))
-    case _:
-      throw .badRequest(
-        "network checks cannot be used with a unit, because standby nodes do not run it; "
-          + "omit the check, or use program:NAME"
-      )
+    return ManagedSystemdUnit(name, stopSeconds: UInt8(milliseconds / 1000))
+  }
+
+  /// A unit with a network check always gets a grace time, so that its definition requires the
+  /// feature level at which standbys skip that check.
+  private func startGrace(of service: ServiceAddress) throws(ClientError) -> TimeSpan? {
+    switch (texts["unit"], service.check?.probe) {
+    case (nil, _), (_, nil), (_, .program?):
+      guard options.startGrace == nil else {
+        throw .badRequest("start_grace needs a unit and a tcp, http or https check")
+      }
+      return nil
+    case _: return options.startGrace ?? ServiceAddressOptions.defaultStartGrace
     }
   }
 

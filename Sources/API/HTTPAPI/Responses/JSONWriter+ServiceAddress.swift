@@ -17,10 +17,12 @@ extension JSONWriter {
       ("unit", options.unit?.name), ("protocol", balancer.map { $0.isUDP ? "udp" : "tcp" }),
       ("backend_prefix", balancer?.prefix), ("backend_check", balancer.map { $0.check ?? "none" }),
     ]
+    let hasDefaultGrace = options.startGrace == ServiceAddressOptions.defaultStartGrace
     let spans: [(StaticString, TimeSpan?)] = [
       ("interval", check?.interval), ("timeout", check?.timeout), ("failback", service.failback),
       ("hook_timeout", options.hookTimeout), ("verify_interval", options.verifyInterval),
       ("stop_timeout", options.unit?.stopTimeout),
+      ("start_grace", hasDefaultGrace ? nil : options.startGrace),
     ]
     let numbers: [(StaticString, UInt64?)] = [
       ("rise", check.map { UInt64($0.rise) }), ("fall", check.map { UInt64($0.fall) }),

@@ -1,4 +1,5 @@
 internal import ClientProtocol
+internal import Determinism
 internal import JSONText
 internal import RaftTypes
 
@@ -46,6 +47,7 @@ extension JSONWriter {
       member("claimed_ms", entry.claimedAt.milliseconds)
       member("held_ms", orNull: entry.heldAt?.milliseconds)
       member("released_ms", orNull: entry.releasedAt?.milliseconds)
+      if let downtime = entry.downtime { member("downtime_ms", downtime.milliseconds) }
       endObject()
     }
     endArray()

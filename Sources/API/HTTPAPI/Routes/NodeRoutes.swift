@@ -50,7 +50,8 @@ enum NodeRoutes {
       .get, "/readyz/{check}",
       """
       one check of `/readyz?verbose`, or etcd's `data_corruption`, `serializable_read`, \
-      `linearizable_read` or `non_learner`. For `vip` or a service address: 200 only on its holder
+      `linearizable_read` or `non_learner`. For `vip` or a service address: 200 only on a \
+      healthy holder
       """, [.verbose], for: .anonymous
     ) { request, server, response throws(ClientError) in
       let name = String(decoding: request.key, as: UTF8.self)

@@ -131,6 +131,8 @@ extension JSONWriter {
     member("reason", orNull: entry.hold?.reason.rawValue)
     member("moving", entry.isLeaving || entry.wish != nil || entry.hold?.isRecalled == true)
     member("may_fail", status.mayFail)
+    if let condition = status.condition { write(condition) }
+    if let downtime = entry.hold?.downtime { member("downtime_ms", downtime.milliseconds) }
     name("nodes")
     beginArray()
     for node in service.nodes { value(node.number) }
@@ -150,8 +152,21 @@ extension JSONWriter {
       member("reason", past.reason.rawValue)
       member("from_ms", past.from.milliseconds)
       member("until_ms", past.until.milliseconds)
+      if let downtime = past.downtime { member("downtime_ms", downtime.milliseconds) }
       endObject()
     }
+    endArray()
+    endObject()
+  }
+
+  private mutating func write(_ condition: ServiceAddressCondition) {
+    name("condition")
+    beginObject()
+    member("state", condition.state.rawValue)
+    member("problem", condition.problem)
+    name("standbys")
+    beginArray()
+    for node in condition.standbys { value(node.number) }
     endArray()
     endObject()
   }

@@ -31,6 +31,8 @@ extension JSONReplyParser {
       case "since_ms": entry.since = try optionalNumber(&scanner).map { LogTime(milliseconds: $0) }
       case "reason": entry.reason = try optionalText(&scanner).flatMap(AssignmentReason.init)
       case "moving": entry.isMoving = try scanner.readBool()
+      case "condition": entry.condition = try addressCondition(&scanner)
+      case "downtime_ms": entry.downtime = .milliseconds(try scanner.readUInt64())
       case "may_fail": entry.toleratedFailures = try scanner.readUInt64()
       case "nodes":
         entry.nodes = try array(&scanner) { scanner throws(JSONError) in
@@ -54,6 +56,25 @@ extension JSONReplyParser {
     return entry
   }
 
+  private static func addressCondition(
+    _ scanner: inout JSONScanner
+  ) throws(JSONError) -> ServiceAddressCondition {
+    var condition = ServiceAddressCondition(.unknown)
+    try members(&scanner) { name, scanner throws(JSONError) in
+      switch name {
+      case "state": condition.state = .init(rawValue: try scanner.readString()) ?? .unknown
+      case "problem": condition.problem = try scanner.readString()
+      case "standbys":
+        condition.standbys = try array(&scanner) { scanner throws(JSONError) in
+          NodeID(try scanner.readUInt64())
+        }
+      default: return false
+      }
+      return true
+    }
+    return condition
+  }
+
   private static func pastHolder(
     _ scanner: inout JSONScanner
   ) throws(JSONError) -> ServiceAddressList.PastHolder {
@@ -62,6 +83,7 @@ extension JSONReplyParser {
       switch name {
       case "node": past.node = NodeID(try scanner.readUInt64())
       case "reason": past.reason = AssignmentReason(rawValue: try scanner.readString())
+      case "downtime_ms": past.downtime = .milliseconds(try scanner.readUInt64())
       case "from_ms": past.from = LogTime(milliseconds: try scanner.readUInt64())
       case "until_ms": past.until = LogTime(milliseconds: try scanner.readUInt64())
       default: return false

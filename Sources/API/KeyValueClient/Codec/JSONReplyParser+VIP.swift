@@ -53,6 +53,7 @@ extension JSONReplyParser {
     var claimed = LogTime.zero
     var held: LogTime?
     var released: LogTime?
+    var downtime: TimeSpan?
     try members(&scanner) { name, scanner throws(JSONError) in
       switch name {
       case "term": term = Term(try scanner.readUInt64())
@@ -60,14 +61,17 @@ extension JSONReplyParser {
       case "tier": tier = FencingTier(rawValue: try scanner.readString()) ?? .none
       case "claimed_ms": claimed = LogTime(milliseconds: try scanner.readUInt64())
       case "held_ms": held = try optionalNumber(&scanner).map { LogTime(milliseconds: $0) }
+      case "downtime_ms": downtime = .milliseconds(min(try scanner.readUInt64(), .max / 1_000_000))
       case "released_ms": released = try optionalNumber(&scanner).map { LogTime(milliseconds: $0) }
       default: return false
       }
       return true
     }
-    return VIPClaimHistory.Entry(
+    var entry = VIPClaimHistory.Entry(
       term: term, claim: VIPClaim(node: node, tier: tier, linger: .zero), claimedAt: claimed,
       heldAt: held, releasedAt: released)
+    entry.downtime = downtime
+    return entry
   }
 
   private static func conflict(

@@ -115,5 +115,5 @@ extension LeaseView {
 
 extension Duration {
   /// The duration in whole milliseconds, or 0 if it is negative.
-  var milliseconds: UInt64 { UInt64(clamping: nanoseconds / 1_000_000) }
+  package var milliseconds: UInt64 { UInt64(clamping: nanoseconds / 1_000_000) }
 }

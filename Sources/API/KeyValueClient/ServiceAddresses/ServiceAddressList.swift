@@ -24,6 +24,10 @@ public struct ServiceAddressList: Hashable, Sendable {
     public internal(set) var holder: NodeID?
     public internal(set) var since: LogTime?
     public internal(set) var reason: AssignmentReason?
+    /// Whether the address is being served, and its standbys. Nil for older servers.
+    public internal(set) var condition: ServiceAddressCondition?
+    /// The time without service before the current assignment, if known.
+    public internal(set) var downtime: Duration?
     /// Whether a move or a removal is in progress.
     public internal(set) var isMoving = false
     /// How many more nodes can fail before none is left to hold the address.
@@ -41,6 +45,8 @@ public struct ServiceAddressList: Hashable, Sendable {
     public internal(set) var reason: AssignmentReason?
     public internal(set) var from = LogTime.zero
     public internal(set) var until = LogTime.zero
+    /// The time without service before `from`, if known.
+    public internal(set) var downtime: Duration?
   }
 
   /// A node to which service addresses (floating IPs) can be assigned.
@@ -64,10 +70,17 @@ public struct ServiceAddressList: Hashable, Sendable {
   public let addresses: [Address]
   public let nodes: [Node]
 
-  /// Whether the address is assigned to a node and that node reports no problem with the address.
-  package func isServing(_ address: Address) -> Bool {
-    guard let holder = address.holder else { return false }
+  /// The address's condition. An older server reports none, so the holder's health stands in.
+  package func condition(of address: Address) -> ServiceAddressCondition {
+    if let condition = address.condition { return condition }
+    guard let holder = address.holder else {
+      return ServiceAddressCondition(.down, "has no holder")
+    }
     let health = nodes.first { $0.id == holder }?.health.first { $0.address == address.address }
-    return health?.state ?? .healthy == .healthy
+    guard let health, health.state != .healthy else { return ServiceAddressCondition(.serving) }
+    return ServiceAddressCondition(
+      .down, "is down on its holder, node \(holder.number) (\(health.remark))")
   }
+
+  package func isServing(_ address: Address) -> Bool { condition(of: address).state == .serving }
 }

@@ -30,6 +30,14 @@ struct AddressLeaseExpiryTracker: Hashable, Sendable {
     closed = []
   }
 
+  /// Forgets the assignments that have ended in the log, which is applied up to `index`.
+  mutating func retain(_ entries: [ServiceAddressEntry], through index: UInt64) {
+    let current = SortedMap(entries.compactMap { $0.hold?.number }.sorted().map { ($0, true) })
+    renewedAt.removeAll { number, _ in current[number] == nil }
+    closed.removeAll { current[$0] == nil }
+    released.removeAll { $0 <= index && current[$0] == nil }
+  }
+
   /// Renews the lease on an address assignment. Returns false if `close` or `release` has been
   /// called for that assignment.
   mutating func renew(_ assignment: AddressAssignment, at now: Instant) -> Bool {

@@ -16,7 +16,7 @@ struct PlacementCandidate: Hashable, Sendable {
 }
 
 /// Chooses a node for each service address. A healthy holder keeps its address unless a policy or
-/// request moves it.
+/// request moves it. Unknown health makes no node eligible, and evicts no holder.
 struct AddressPlacementPlanner {
   enum Decision: Hashable {
     case stay
@@ -29,6 +29,7 @@ struct AddressPlacementPlanner {
   private let now: Instant
   /// The current or planned holder of each address.
   private var plannedHolders = SortedMap<IPAddress, NodeID>()
+  private var occupancy = SortedMap<NodeID, AddressOccupancy>()
 
   /// - Parameter holders: the current holder of each address, excluding unreachable nodes.
   init(
@@ -39,7 +40,18 @@ struct AddressPlacementPlanner {
     self.entries = entries
     self.candidates = candidates
     self.now = now
-    plannedHolders = holders
+    occupancy = SortedMap(candidates.map { ($0.node, AddressOccupancy()) })
+    for entry in entries {
+      if let node = holders[entry.service.address] { plan(entry.service, on: node) }
+    }
+  }
+
+  private mutating func plan(_ service: ServiceAddress, on node: NodeID) {
+    if let old = plannedHolders[service.address] {
+      _ = occupancy.update(old) { $0.add(service, count: -1) }
+    }
+    _ = occupancy.update(node) { $0.add(service) }
+    plannedHolders[service.address] = node
   }
 
   mutating func decisions() -> SortedMap<IPAddress, Decision> {
@@ -66,17 +78,17 @@ struct AddressPlacementPlanner {
       else {
         return .unassign
       }
-      plannedHolders[address] = next
+      plan(entry.service, on: next)
       return .assign(next, reason(entry))
     }
     guard let (next, reason) = successor(of: holder, entry) else {
       let state = state(of: holder, for: address)
       // Unassign the address if its node is unable to serve it, so that the node is not listed as
-      // its holder. With the `follow` policy, also unassign it whenever the node is not healthy.
-      return state == .unable || entry.service.policy == .follow && state != .healthy
+      // its holder. With the `follow` policy, also unassign it when its check fails.
+      return state == .unable || entry.service.policy == .follow && state == .failing
         ? .unassign : .stay
     }
-    plannedHolders[address] = next
+    plan(entry.service, on: next)
     return .assign(next, reason)
   }
 
@@ -108,6 +120,11 @@ struct AddressPlacementPlanner {
     {
       return (requestedNode, .asked)
     }
+    if state(of: holder, for: service.address) == .unknown {
+      // No node is known to be better, so only the operator's constraints move the address.
+      let mayStay = candidates.contains { $0.node == holder && isAllowed($0, service) }
+      return mayStay ? nil : best(for: service).map { ($0, .asked) }
+    }
     let isEligible = isEligible(holder, for: service)
     if service.policy == .leader, let leader = candidates.first(where: \.isLeader)?.node,
       leader != holder, self.isEligible(leader, for: service)
@@ -125,30 +142,24 @@ struct AddressPlacementPlanner {
     return (next, .policy)
   }
 
-  private func state(of node: NodeID, for address: IPAddress) -> ServiceHealth.State? {
-    candidates.first { $0.node == node }?.health[address]?.state
+  private func state(of node: NodeID, for address: IPAddress) -> ServiceHealth.State {
+    candidates.first { $0.node == node }?.health[address]?.state ?? .unknown
   }
 
   /// Whether the node is healthy and satisfies the address's placement constraints.
-  private func isEligible(_ node: NodeID, for service: ServiceAddress) -> Bool {
+  func isEligible(_ node: NodeID, for service: ServiceAddress) -> Bool {
     guard let candidate = candidates.first(where: { $0.node == node }),
       candidate.health[service.address]?.state == .healthy
     else { return false }
     return isAllowed(candidate, service)
   }
 
-  private func isAllowed(_ candidate: PlacementCandidate, _ service: ServiceAddress) -> Bool {
+  /// Whether the node satisfies the address's placement constraints, whatever its health.
+  func isAllowed(_ candidate: PlacementCandidate, _ service: ServiceAddress) -> Bool {
     let node = candidate.node
-    guard !candidate.isDrained, service.nodes.isEmpty || service.nodes.contains(node) else {
-      return false
-    }
-    return !entries.contains { other in
-      let otherService = other.service
-      guard otherService.address != service.address, plannedHolders[otherService.address] == node
-      else { return false }
-      return service.policy == .pool && otherService.name == service.name
-        || service.apart == otherService.name || otherService.apart == service.name
-    }
+    guard !candidate.isDrained, service.allows(node) else { return false }
+    return occupancy[node]?.admits(service, isIncluded: plannedHolders[service.address] == node)
+      ?? true
   }
 
   private func best(for service: ServiceAddress) -> NodeID? {
@@ -166,14 +177,9 @@ struct AddressPlacementPlanner {
   /// this service the node holds, its position in the configured node list, how many addresses it
   /// holds in total, and its ID.
   private func rank(_ node: NodeID, _ service: ServiceAddress) -> [UInt64] {
-    var same: UInt64 = 0
-    var all: UInt64 = 0
-    for other in entries
-    where other.service.address != service.address && plannedHolders[other.service.address] == node
-    {
-      all += 1
-      if other.service.name == service.name { same += 1 }
-    }
+    let own = plannedHolders[service.address] == node ? 1 : 0
+    let same = UInt64((occupancy[node]?.count(named: service.name) ?? own) - own)
+    let all = UInt64((occupancy[node]?.total ?? own) - own)
     return [same, UInt64(service.nodes.firstIndex(of: node) ?? 0), all, node.number]
   }
 
@@ -181,16 +187,5 @@ struct AddressPlacementPlanner {
   /// criteria of `rank` count; the total address count and the node ID are ignored.
   private func isBetter(_ next: NodeID, than holder: NodeID, for service: ServiceAddress) -> Bool {
     rank(next, service).prefix(2).lexicographicallyPrecedes(rank(holder, service).prefix(2))
-  }
-
-  /// How many more candidates may fail before the address has no eligible node.
-  func failureTolerance(_ service: ServiceAddress) -> UInt64 {
-    let eligible = candidates.filter {
-      !$0.isDrained && (service.nodes.isEmpty || service.nodes.contains($0.node))
-        && $0.health[service.address]?.state == .healthy
-    }
-    let needed =
-      service.policy == .pool ? entries.filter { $0.service.name == service.name }.count : 1
-    return UInt64(max(0, eligible.count - needed))
   }
 }

@@ -30,12 +30,25 @@ package enum ServiceAddressEvent: Hashable, Sendable {
 /// Invariant: an address is held for at most one sublease duration, measured from the send time of
 /// the last report that the leader acknowledged.
 package struct ServiceAddressHolder: Hashable, Sendable {
+  private struct KnownAddress: Hashable, Sendable {
+    var hasUnit: Bool
+    /// An assignment from before the address had a unit. The leader made it without checking that
+    /// the unit is stopped elsewhere, so this node gives it up.
+    var outdated: UInt64?
+    /// An assignment under which the host has lost the address or rejected the claim.
+    var refused: UInt64?
+  }
+
   private let node: NodeID
   private let runID: UInt64
   private let times: ServiceAddressTiming
   private var states = SortedMap<IPAddress, LocalAddressState>()
   /// The addresses in the replicated address table.
-  private var known: [IPAddress] = []
+  private var known = SortedMap<IPAddress, KnownAddress>()
+  /// The applied log index at the previous report, by which the host has seen that table.
+  private var reportedIndex = LogIndex.zero
+  /// False if this node holds no addresses. It then only says so, for the takeover of units.
+  private let servesAddresses: Bool
   private var health = SortedMap<IPAddress, ServiceHealth>()
   /// The IDs of the address assignments that this node has given up. Each is kept until the
   /// replicated address table shows that the assignment has ended.
@@ -50,7 +63,10 @@ package struct ServiceAddressHolder: Hashable, Sendable {
   /// When `reconcile` must run even without an event.
   private var reconcileAt = Instant(nanoseconds: 0)
 
-  package init(node: NodeID, runID: UInt64, _ times: ServiceAddressTiming) {
+  package init(
+    node: NodeID, runID: UInt64, _ times: ServiceAddressTiming, servesAddresses: Bool = true
+  ) {
+    self.servesAddresses = servesAddresses
     self.node = node
     self.runID = runID
     self.times = times
@@ -66,6 +82,11 @@ package struct ServiceAddressHolder: Hashable, Sendable {
   package var isIdle: Bool { states.isEmpty }
   package var held: [IPAddress] { states.filter { $1.isHolding }.map(\.0) }
 
+  /// Whether this node holds the address and is healthy for it.
+  package func isServing(_ address: IPAddress) -> Bool {
+    states[address]?.isHolding == true && health[address]?.state == .healthy
+  }
+
   // MARK: Address table
 
   /// Applies the address table: addresses assigned to this node will be claimed, the rest released.
@@ -73,13 +94,22 @@ package struct ServiceAddressHolder: Hashable, Sendable {
     reconcileAt = now
     let numbers = entries.compactMap { $0.hold?.number }
     released.removeAll { !numbers.contains($0) }
+    let before = known
+    known = SortedMap()
     for entry in entries {
-      var state = states[entry.service.address] ?? LocalAddressState()
-      state.setAssignment(to: entry.isLeaving ? nil : ownAssignment(entry.hold))
-      states[entry.service.address] = state
+      let (address, hasUnit) = (entry.service.address, entry.service.options.unit != nil)
+      var state = states[address] ?? LocalAddressState()
+      var record = before[address] ?? KnownAddress(hasUnit: hasUnit)
+      let assignment = entry.isLeaving ? nil : ownAssignment(entry.hold)
+      state.setAssignment(to: assignment == record.outdated ? nil : assignment)
+      if hasUnit, !record.hasUnit {
+        record.outdated = assignment
+        state.setAssignment(to: nil)
+      }
+      record.hasUnit = hasUnit
+      (states[address], known[address]) = (state, record)
     }
-    known = entries.map(\.service.address)
-    for address in states.keys where !known.contains(address) {
+    for address in states.keys where known[address] == nil {
       _ = states.update(address) { $0.setAssignment(to: nil) }
       health[address] = nil
     }
@@ -94,14 +124,43 @@ package struct ServiceAddressHolder: Hashable, Sendable {
 
   // MARK: Reports to the leader
 
-  package mutating func takeDueReport(at now: Instant) -> AddressCandidateReport? {
+  /// - Parameters:
+  ///   - level: the cluster's feature level.
+  ///   - leaderLevel: the highest level that the leader's binary supports.
+  package mutating func takeDueReport(
+    level: FeatureLevel, leaderLevel: FeatureLevel, applied: LogIndex, at now: Instant
+  ) -> AddressCandidateReport? {
     guard reportSentAt == nil, now >= nextReportAt, !states.isEmpty else { return nil }
     reportSentAt = now
     nextReportAt = now + times.interval
     var report = AddressCandidateReport(life: runID, linger: times.sublease + expiryMargin)
     report.released = released
-    report.health = health
+    report.servesAddresses = servesAddresses
+    if level >= .addressConditions { report.appliedIndex = reportedIndex }
+    reportedIndex = applied
+    for (address, found) in health {
+      let current = reportedHealth(found, of: address, leaderLevel: max(level, leaderLevel))
+      report.health[address] = level >= .addressConditions ? current : current.belowLevel5
+    }
     return report
+  }
+
+  /// Combines the host's health with the progress of this node's claim.
+  private func reportedHealth(
+    _ found: ServiceHealth, of address: IPAddress, leaderLevel: FeatureLevel
+  ) -> ServiceHealth {
+    guard let state = states[address], let assignment = state.number else { return found }
+    var health = found
+    if found.state == .unknown, known[address]?.refused == assignment {
+      // The address is known to be down here, so a healthy node is better.
+      health.state = .failing
+    } else if leaderLevel < .addressConditions {
+      // An older leader evicts a holder that omits its health, so no unit could finish starting.
+      if found.state == .unknown { health.state = .healthy }
+    } else if found.state == .healthy, !state.isHolding {
+      (health.state, health.remark) = (.unknown, "acquiring the address")
+    }
+    return health
   }
 
   /// Schedules this node's next report to the leader for now. Called when the local state or the
@@ -121,24 +180,42 @@ package struct ServiceAddressHolder: Hashable, Sendable {
     guard !allowed.isEmpty else { return }
     reconcileAt = now
     let until = reportSentAt + times.sublease
-    states.updateAll { for number in allowed { $1.extendLease(number, until: until) } }
+    let renewed = SortedMap(allowed.sorted().map { ($0, true) })
+    states.updateAll { _, state in
+      if let number = state.number, renewed[number] != nil {
+        state.extendLease(number, until: until)
+      }
+    }
   }
 
   // MARK: Host events
 
   package mutating func handle(_ event: ServiceAddressEvent, to address: IPAddress, at now: Instant)
   {
-    reconcileAt = now
     switch event {
-    case .claimed(let assignment): _ = states.update(address) { $0.claimed(assignment) }
-    case .refused(let assignment): _ = states.update(address) { $0.refused(assignment, at: now) }
+    case .claimed(let assignment):
+      _ = states.update(address) { $0.claimed(assignment) }
+      known[address]?.refused = nil
+      reportSoon(at: now)
+    case .refused(let assignment):
+      _ = states.update(address) { $0.refused(assignment, at: now) }
+      known[address]?.refused = assignment
     case .released(let assignment): _ = states.update(address) { $0.released(assignment) }
     case .guardGone: _ = states.update(address) { $0.guardGone(expiryMargin: expiryMargin) }
-    case .health(let found):
-      guard health[address] != found, states[address] != nil else { return }
-      health[address] = found
+    case .health(let found): return setHealth(found, of: address, at: now)
+    }
+    reconcileAt = now
+  }
+
+  private mutating func setHealth(_ found: ServiceHealth?, of address: IPAddress, at now: Instant) {
+    guard known[address] != nil else { return }
+    let old = health[address]
+    // A new remark can wait for the next periodic report.
+    if old?.state != found?.state || old?.blocksTakeover != found?.blocksTakeover {
       reportSoon(at: now)
     }
+    health[address] = found
+    _ = health.update(address) { $0.remark = $0.remark.clipped(to: Limits.remarkBytes) }
   }
 
   /// Returns the actions that the host must perform now.
@@ -155,7 +232,7 @@ package struct ServiceAddressHolder: Hashable, Sendable {
       released += ended
       reportSoon(at: now)
     }
-    if states.count > known.count { states.removeAll { $1.isIdle && !known.contains($0) } }
+    if states.count > known.count { states.removeAll { $1.isIdle && known[$0] == nil } }
     reconcileAt = states.values.reduce(.distantFuture) { min($0, $1.nextDeadline(after: now)) }
     return actions
   }

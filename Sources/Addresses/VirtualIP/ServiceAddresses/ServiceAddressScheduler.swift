@@ -7,12 +7,6 @@ package import RaftTypes
 /// periodic health reports. An address is never reassigned while its previous holder may still
 /// serve it.
 package struct ServiceAddressScheduler: Hashable, Sendable {
-  private struct CandidateHealthRecord: Hashable, Sendable {
-    var report: AddressCandidateReport
-    var at: Instant
-    var healthySince = SortedMap<IPAddress, Instant>()
-  }
-
   /// The latest proposal for an address, and the deadline for its outcome.
   private struct PendingAssignment: Hashable, Sendable {
     let assignment: UInt64?
@@ -22,11 +16,14 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     var until: Instant
   }
 
-  private var reports = SortedMap<UInt64, CandidateHealthRecord>()
+  private var reports = SortedMap<NodeID, CandidateHealthRecord>()
   private var subleases = AddressLeaseExpiryTracker()
   private var proposals = SortedMap<IPAddress, PendingAssignment>()
   /// When each unassigned address began waiting for the candidates' first health results.
   private var unassignedSince = SortedMap<IPAddress, Instant>()
+  /// The last evidence in this term that a holder served each address.
+  private var servedAt = SortedMap<IPAddress, Instant>()
+  private var takeovers: UnitTakeoverTracker
   private var electedAt = Instant(nanoseconds: 0)
   private var term = Term.zero
   /// Whether an input that affects placement has changed since the last `decide`.
@@ -34,7 +31,22 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
   package private(set) var nextDeadline = Instant.distantFuture
   private let times: ServiceAddressTiming
 
-  package init(_ times: ServiceAddressTiming) { self.times = times }
+  package init(_ times: ServiceAddressTiming) {
+    self.times = times
+    takeovers = UnitTakeoverTracker(times)
+  }
+
+  /// Processes a changed address table. Call this on followers too, since a later leader must know
+  /// that an address has gained a unit.
+  package mutating func update(_ entries: [ServiceAddressEntry], index: LogIndex, at now: Instant) {
+    hasChanges = true
+    takeovers.update(entries, index: index, at: now)
+    subleases.retain(entries, through: index.number)
+    let isAssigned = SortedMap(entries.map { ($0.service.address, $0.hold != nil) })
+    proposals.removeAll { address, _ in isAssigned[address] == nil }
+    servedAt.removeAll { address, _ in isAssigned[address] == nil }
+    unassignedSince.removeAll { address, _ in isAssigned[address] != false }
+  }
 
   /// Resets the scheduler when this node becomes leader of a new term. Repeated calls for the same
   /// term have no effect.
@@ -43,6 +55,8 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     self.term = term
     electedAt = now
     subleases.begin(at: now)
+    takeovers.begin(at: now)
+    servedAt = SortedMap()
     reports = SortedMap()
     proposals = SortedMap()
     unassignedSince = SortedMap()
@@ -60,7 +74,7 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
 
   /// Excludes a possibly dead node from placement until its next report.
   package mutating func markUnreachable(_ node: NodeID) {
-    reports[node.number] = nil
+    reports[node]?.staleAt = Instant(nanoseconds: 0)
     hasChanges = true
   }
 
@@ -72,24 +86,24 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     at now: Instant
   ) -> [UInt64] {
     for number in report.released { subleases.release(number) }
-    var received = CandidateHealthRecord(report: report, at: now)
-    let before = reports[node.number]
-    for (address, health) in report.health where health.state == .healthy {
-      received.healthySince[address] = before?.healthySince[address] ?? now
-    }
-    reports[node.number] = received
-    if before?.report != report { hasChanges = true }
+    var received = reports[node] ?? CandidateHealthRecord(report, at: now)
+    if received.update(report, at: now, timeout: times.reportTimeout) { hasChanges = true }
+    reports[node] = received
+    takeovers.handleReport(report, from: node, at: now)
     var allowed: [UInt64] = []
     for entry in entries {
       guard let assignment = entry.hold, assignment.node == node, assignment.life == report.life,
         !assignment.isRecalled
       else { continue }
-      if subleases.renew(assignment, at: now) { allowed.append(assignment.number) }
+      guard subleases.renew(assignment, at: now) else { continue }
+      allowed.append(assignment.number)
+      let address = entry.service.address
+      if report.health[address]?.state == .healthy { servedAt[address] = now }
     }
     return allowed
   }
 
-  /// Whether `decide` could return a new result even if the address table is unchanged.
+  /// Whether `decide` could return a new result.
   package func isDue(at now: Instant) -> Bool { hasChanges || now >= nextDeadline }
 
   /// Postpones retries of timed-out proposals while earlier proposals are still waiting in the log.
@@ -103,28 +117,27 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
 
   /// Returns the operations to propose now.
   package mutating func decide(
-    _ entries: [ServiceAddressEntry], drained: [NodeID], leader: NodeID, at now: Instant
+    _ entries: [ServiceAddressEntry], _ cluster: AddressClusterView, at now: Instant
   ) -> [ServiceAddressOperation] {
     nextDeadline = .distantFuture
     hasChanges = false
     guard !entries.isEmpty else { return [] }
-    let candidates = candidates(drained, leader: leader, at: now)
+    let candidates = candidates(cluster, at: now)
     var placement = AddressPlacementPlanner(
       entries, candidates, holders: holders(entries, at: now), at: now)
     let decisions = placement.decisions()
-    // Re-evaluate when a node's report times out.
-    for received in reports.values {
-      scheduleWakeup(at: received.at + times.reportTimeout, after: now)
-    }
+    // Re-evaluate when a node's report would time out. This is also the clock for failback.
+    for received in reports.values { scheduleWakeup(at: received.staleAt, after: now) }
     for last in proposals.values { scheduleWakeup(at: last.until, after: now) }
     return entries.compactMap { entry in
       guard let decision = decisions[entry.service.address] else { return nil }
-      return makeOperation(decision, entry, at: now)
+      return makeOperation(decision, entry, cluster, at: now)
     }
   }
 
   private mutating func makeOperation(
-    _ decision: AddressPlacementPlanner.Decision, _ entry: ServiceAddressEntry, at now: Instant
+    _ decision: AddressPlacementPlanner.Decision, _ entry: ServiceAddressEntry,
+    _ cluster: AddressClusterView, at now: Instant
   ) -> ServiceAddressOperation? {
     let address = entry.service.address
     var next: ServiceAddressOperation.Assignment?
@@ -136,12 +149,12 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
       // longer applies.
       guard let assignment = entry.hold,
         assignment.isRecalled || subleases.isClosed(assignment.number),
-        let report = reports[assignment.node.number]?.report
+        let report = reports[assignment.node]?.report
       else { return nil }
       next = ServiceAddressOperation.Assignment(
         node: assignment.node, life: report.life, linger: report.linger, reason: .policy)
     case .assign(let node, let reason):
-      guard let report = reports[node.number]?.report else { return nil }
+      guard let report = reports[node]?.report else { return nil }
       next = ServiceAddressOperation.Assignment(
         node: node, life: report.life, linger: report.linger, reason: reason)
     case .unassign: if entry.hold == nil { return nil }
@@ -156,24 +169,57 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     {
       return nil
     }
+    return transfer(entry, to: next, cluster, at: now)
+  }
+
+  /// Returns the next step in giving the address to `next`, or to no node.
+  private mutating func transfer(
+    _ entry: ServiceAddressEntry, to next: ServiceAddressOperation.Assignment?,
+    _ cluster: AddressClusterView, at now: Instant
+  ) -> ServiceAddressOperation? {
+    let address = entry.service.address
+    let waits = next == nil ? [] : takeovers.waits(for: entry.service, reports, cluster, at: now)
+    if !waits.isEmpty { scheduleWakeup(at: now + times.interval, after: now) }
     guard let assignment = entry.hold else {
-      guard hasEnoughReports(entry, at: now) else { return nil }
-      return propose(.pass(address, over: nil, next: next), entry, at: now)
+      guard waits.isEmpty, hasEnoughReports(entry, at: now) else { return nil }
+      return proposePass(entry, to: next, cluster, at: now)
     }
     let end = subleases.end(
       of: assignment, stopTimeout: entry.service.options.unit?.stopTimeout ?? .zero)
     if now >= end {
       subleases.close(assignment.number)
-      return propose(.pass(address, over: assignment.number, next: next), entry, at: now)
+      return waits.isEmpty ? proposePass(entry, to: next, cluster, at: now) : nil
     }
     scheduleWakeup(at: end, after: now)
     // Do not revoke the assignment of an unreachable holder: the holder would not see the
     // revocation, and can keep the address if it reconnects before its lease expires.
     guard isHolderAlive(assignment, at: now) else { return nil }
+    // Do not stop a working service while its successor could not start.
+    guard waits.isEmpty || next?.reason == .unhealthy else { return nil }
+    if !assignment.isRecalled, !hasEnded(assignment),
+      reports[assignment.node]?.state(for: address, at: now) == .healthy
+    {
+      servedAt[address] = now
+    }
     // Stop renewing, so that the holder loses the address even if it sees the revocation late.
     subleases.close(assignment.number)
     guard !assignment.isRecalled else { return nil }
     return propose(.recall(address, assignment.number), entry, at: now)
+  }
+
+  private mutating func proposePass(
+    _ entry: ServiceAddressEntry, to next: ServiceAddressOperation.Assignment?,
+    _ cluster: AddressClusterView, at now: Instant
+  ) -> ServiceAddressOperation {
+    let address = entry.service.address
+    if servedAt[address] == nil, let contact = cluster.previousLeader, let hold = entry.hold,
+      hold.node == contact.node, !hold.isRecalled, reports[hold.node]?.report.life != hold.life
+    {
+      servedAt[address] = contact.at
+    }
+    var next = next
+    if cluster.level >= .addressConditions { next?.downtime = servedAt[address].map(now.since) }
+    return propose(.pass(address, over: entry.hold?.number, next: next), entry, at: now)
   }
 
   /// Whether all candidates for an unassigned address have reported their health or timed out.
@@ -182,13 +228,10 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     // Also wait for nodes in the address's `nodes` list that have not reported recently. Such a
     // node may well be alive, because nodes send no reports until the first service address is
     // defined.
-    let isReportMissing = service.nodes.contains { node in
-      guard let last = reports[node.number] else { return true }
-      return now >= last.at + times.reportTimeout
-    }
-    let isHealthPending = reports.contains { number, received in
-      now < received.at + times.reportTimeout && received.report.health[service.address] == nil
-        && (service.nodes.isEmpty || service.nodes.contains(NodeID(number)))
+    let isReportMissing = service.nodes.contains { reports[$0]?.isFresh(at: now) != true }
+    let isHealthPending = reports.contains { node, received in
+      received.isFresh(at: now) && received.report.servesAddresses && service.allows(node)
+        && received.state(for: service.address, at: now) == .unknown
     }
     let since = unassignedSince[service.address] ?? now
     guard isHealthPending || (isReportMissing && entry.past.isEmpty),
@@ -219,14 +262,12 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     if time > now { nextDeadline = min(nextDeadline, time) }
   }
 
-  private func candidates(
-    _ drained: [NodeID], leader: NodeID, at now: Instant
-  ) -> [PlacementCandidate] {
-    reports.compactMap { number, received in
-      guard now < received.at + times.reportTimeout else { return nil }
-      var candidate = PlacementCandidate(NodeID(number))
-      candidate.isLeader = candidate.node == leader
-      candidate.isDrained = drained.contains(candidate.node)
+  private func candidates(_ cluster: AddressClusterView, at now: Instant) -> [PlacementCandidate] {
+    reports.compactMap { node, received in
+      guard received.isFresh(at: now) else { return nil }
+      var candidate = PlacementCandidate(node)
+      candidate.isLeader = node == cluster.leader
+      candidate.isDrained = cluster.drained.contains(node)
       candidate.health = received.report.health
       candidate.healthySince = received.healthySince
       return candidate
@@ -246,6 +287,12 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
       {
         holders[entry.service.address] = next
       } else if let assignment = entry.hold, isHolderAlive(assignment, at: now) {
+        // Staying after a revocation takes a new assignment, which unknown health cannot justify.
+        if assignment.isRecalled || hasEnded(assignment),
+          reports[assignment.node]?.state(for: entry.service.address, at: now) == .unknown
+        {
+          continue
+        }
         holders[entry.service.address] = assignment.node
       }
     }
@@ -253,64 +300,44 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
   }
 
   private func isHolderAlive(_ assignment: AddressAssignment, at now: Instant) -> Bool {
-    guard let received = reports[assignment.node.number], received.report.life == assignment.life
+    guard let received = reports[assignment.node], received.report.life == assignment.life
     else { return false }
-    return now < received.at + times.reportTimeout && !subleases.isReleased(assignment.number)
+    return received.isFresh(at: now) && !subleases.isReleased(assignment.number)
   }
 
-  /// One message for each address that is down, with the cause.
-  package func outages(_ entries: [ServiceAddressEntry]) -> [String] {
-    entries.filter { !$0.isLeaving }.compactMap { entry in
-      let name = "\(entry.service.name) at \(entry.service.address)"
-      guard let holder = entry.hold?.node else { return "\(name) has no holder" }
-      guard let health = reports[holder.number]?.report.health[entry.service.address],
-        health.state != .healthy
-      else { return nil }
-      return "\(name) is down on its holder, node \(holder.number) (\(health.remark.prefix(100)))"
-    }
+  private func hasEnded(_ assignment: AddressAssignment) -> Bool {
+    subleases.isClosed(assignment.number) || subleases.isReleased(assignment.number)
+      || reports[assignment.node].map { $0.report.life != assignment.life } == true
   }
 
-  /// Returns a warning for each address that cannot fail over because all of its standby nodes are
-  /// unavailable.
-  package func withoutStandby(_ entries: [ServiceAddressEntry]) -> [String] {
-    entries.compactMap { entry in
-      let service = entry.service
-      guard let holder = entry.hold?.node, !entry.isLeaving else { return nil }
-      let others = reports.compactMap { number, received in
-        let node = NodeID(number)
-        let isStandby = node != holder && (service.nodes.isEmpty || service.nodes.contains(node))
-        return isStandby ? received.report.health[service.address]?.state : nil
-      }
-      // A standby that fails a configured health check still counts as available, because some
-      // checks pass on only one node by design, such as "is this the primary database?".
-      let allUnavailable = others.allSatisfy {
-        $0 == .unable || $0 == .failing && service.check == nil
-      }
-      return allUnavailable && !others.isEmpty
-        ? "\(service.name) at \(service.address) has no standby" : nil
-    }
-  }
-
-  /// Returns the status of all service addresses and of the nodes that can hold them, for
-  /// operators.
-  /// - Parameter quorum: how many more voters can fail without the cluster losing its quorum.
+  /// Returns the condition of all service addresses and the health of the nodes, for operators.
   package func overview(
-    _ entries: [ServiceAddressEntry], drained: [NodeID], leader: NodeID, quorum: UInt64,
-    at now: Instant
+    _ entries: [ServiceAddressEntry], _ cluster: AddressClusterView, at now: Instant
   ) -> ServiceAddressOverview {
-    let present = candidates(drained, leader: leader, at: now)
-    let placement = AddressPlacementPlanner(
-      entries, present, holders: holders(entries, at: now), at: now)
-    let nodes = reports.keys.map { NodeID($0) } + drained.filter { reports[$0.number] == nil }
-    return ServiceAddressOverview(
-      lines: entries.map {
-        .init(entry: $0, mayFail: min(quorum, placement.failureTolerance($0.service)))
-      },
-      candidates: nodes.sorted().map { node in
-        .init(
-          node: node, isDrained: drained.contains(node),
-          heardMillisecondsAgo: reports[node.number].map { now.since($0.at).milliseconds },
-          health: reports[node.number]?.report.health ?? SortedMap())
-      })
+    let nodes = cluster.members.compactMap { node -> ServiceAddressOverview.Candidate? in
+      let (received, isDrained) = (reports[node], cluster.drained.contains(node))
+      // A member that is up but never reports serves no addresses.
+      let mayServe =
+        received?.report.servesAddresses
+        ?? entries.contains { $0.hold?.node == node || !cluster.responsive.contains(node) }
+      guard mayServe || isDrained else { return nil }
+      return ServiceAddressOverview.Candidate(
+        node: node, isDrained: isDrained,
+        heardMillisecondsAgo: received.map { now.since($0.at).milliseconds },
+        health: received?.report.health ?? SortedMap()
+      ).completed(for: entries, isFresh: received?.isFresh(at: now) == true)
+    }
+    let evaluator = AddressConditionEvaluator(entries, nodes)
+    let lines = entries.map { entry in
+      let condition = evaluator.condition(
+        of: entry, hasEnded: entry.hold.map(hasEnded) ?? false,
+        keepsQuorum: !cluster.essential.contains { $0 == entry.hold?.node },
+        waits: takeovers.waits(for: entry.service, reports, cluster, at: now))
+      var line = ServiceAddressOverview.AddressStatus(
+        entry: entry, mayFail: min(cluster.spareVoters, UInt64(condition.standbys.count)))
+      line.condition = condition
+      return line
+    }
+    return ServiceAddressOverview(lines: lines, candidates: nodes)
   }
 }

@@ -11,7 +11,7 @@ package struct ServiceAddressDocument: Equatable {
 
   /// For each field, the dependent fields that are cleared with it.
   private static let dependents = [
-    "check": ["interval", "timeout", "rise", "fall"],
+    "check": ["interval", "timeout", "rise", "fall", "start_grace"],
     "hook": ["hook_failure", "hook_timeout", "verify_interval"],
   ]
 
@@ -132,16 +132,21 @@ package struct ServiceAddressDocument: Equatable {
     let address = try Self.address(self["address"] ?? "")
     let problems = list.nodes.filter { named.isEmpty || named.contains("\($0.id.number)") }
       .compactMap { node in
-        node.health.first { $0.address == address && $0.state != .healthy }
+        node.health.first { $0.address == address && [.failing, .unable].contains($0.state) }
           .map { "node \(node.id.number): \($0.remark)" }
       }
     let none =
       list.nodes.isEmpty
       ? ["addresses.networks is not set on any node; set it with kvctl setup --networks"] : []
     let absent = named.filter { node in
-      known.contains(node) && !list.nodes.contains { "\($0.id.number)" == node }
+      known.contains(node)
+        && !list.nodes.contains { "\($0.id.number)" == node && $0.sinceLastReport != nil }
     }.map { "node \($0) is down, is a witness, or has no addresses.networks" }
-    return nonMembers + problems + (none.isEmpty ? absent : none)
+    // A unit's takeover may wait indefinitely, unlike the conflict probe of every new address.
+    let waits = list.addresses
+      .filter { $0.address == address && self["unit"] != nil && !list.isServing($0) }
+      .map { "for now, \(address) \(list.condition(of: $0).problem)" }
+    return nonMembers + problems + (none.isEmpty ? absent + waits : none)
   }
 
   private static func quoted(_ text: String) -> String {

@@ -10,8 +10,8 @@ struct VIPHistoryCommand: AsyncParsableCommand {
       The history comes from the Raft log, so it is the same on every node and uses the leaders' \
       timestamps. It includes everything committed before the request.
 
-      The GAP column is the time from when one node last reported holding the VIP to when the \
-      next node first did.
+      GAP is the time from the previous holder's release, or from the election, until the node \
+      held the VIP. DOWN is the time without service, including failure detection, or - if unknown.
 
       Examples:
         kvctl vip history

@@ -12,7 +12,8 @@ struct AddressAddCommand: AsyncParsableCommand {
       check passes.
 
       Each node runs the health check against its own host: http(s)://127.0.0.1:8080/health, \
-      tcp://127.0.0.1:5432, or program:NAME for a program in its addresses.programs directory.
+      tcp://127.0.0.1:5432, or program:NAME for a program in its addresses.programs directory. \
+      With --unit, a network check runs only on the holder.
 
       A hook is a program in the addresses.programs directory. It runs as NAME claim|release \
       ADDRESS SERVICE after the address is added or removed.

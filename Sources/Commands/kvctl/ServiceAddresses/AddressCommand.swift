@@ -25,8 +25,8 @@ struct AddressCommand: AsyncParsableCommand {
         The FOR column shows how long the current node has held the address. The MAY FAIL column \
         shows how many more nodes can fail, one at a time, before no node can hold the address.
 
-        Nodes that are not HEALTHY are listed below the table, with the reason. -o json prints \
-        the response of GET /v1/addresses.
+        Outages, missing standbys and nodes that are not HEALTHY are listed below the table, with \
+        the reason. -o json prints the response of GET /v1/addresses.
 
         Examples:
           kvctl address ls
@@ -117,7 +117,8 @@ struct AddressHistoryCommand: AsyncParsableCommand {
     commandName: "history", abstract: "Show an address's past holders and failover reasons.",
     discussion: """
       Timestamps come from the Raft log. GAP is the time in milliseconds for which the address was \
-      unassigned, excluding failure detection.
+      unassigned, excluding failure detection. DOWN is the time without service: from the last \
+      evidence that the previous holder served, to this assignment. It is - if unknown.
 
       Examples:
         kvctl address history 10.0.0.50

@@ -61,6 +61,10 @@ struct AddressOptions: ParsableArguments {
   @Option(
     help: ArgumentHelp("Time until a stopping unit is killed. Default: 3s.", valueName: "time"))
   var stopTimeout: String?
+  @Option(
+    help: ArgumentHelp(
+      "Time for a started unit to pass its network check. Default: 30s.", valueName: "time"))
+  var startGrace: String?
   @Option(help: ArgumentHelp("Addresses that always move with this one.", valueName: "address,…"))
   var group: String?
 
@@ -69,7 +73,7 @@ struct AddressOptions: ParsableArguments {
       "name": name, "policy": policy, "interface": interface, "check": check, "interval": interval,
       "timeout": checkTimeout, "hook": hook, "failback": failback, "apart": apart,
       "hook_failure": hookFailure, "hook_timeout": hookTimeout, "verify_interval": verifyInterval,
-      "unit": unit, "stop_timeout": stopTimeout,
+      "unit": unit, "stop_timeout": stopTimeout, "start_grace": startGrace,
     ]
     for (name, text) in texts { definition.set(name, text) }
     definition.set("rise", rise)

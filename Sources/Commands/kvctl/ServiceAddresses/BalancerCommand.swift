@@ -2,6 +2,7 @@ internal import ArgumentParser
 internal import ClientProtocol
 internal import ClusterAdmin
 internal import KeyValueClient
+internal import LineOutput
 internal import NetworkTypes
 internal import RaftTypes
 
@@ -179,6 +180,7 @@ struct BalancerCommand: AsyncParsableCommand {
           ("holder", address.holder.map { "\($0)" } ?? "none; see kvctl address ls"),
           ("backends", definition["backends"]), ("prefix", definition["backend_prefix"]),
           ("state", health?.remark),
+          ("condition", ControlCharacterEscaper.escape(list.summary(of: address))),
         ]
         let isWide = width.isWide
         try Printer.print([address.name] + lines.flatMap { Self.field($0, $1, isWide: isWide) })

@@ -95,7 +95,7 @@ struct EndpointsCommand: AsyncParsableCommand {
   }
 
   private func addresses(_ client: KeyValueClient) async throws -> [String] {
-    let list = try await client.serviceAddresses()
+    let list = try await client.settledServiceAddresses()
     return list.addresses.filter { $0.name == name && list.isServing($0) }.map(\.address)
   }
 }

@@ -13,6 +13,8 @@ extension ServiceAddressList {
     ])
     var notes: [String] = []
     for address in addresses {
+      let problem = condition(of: address).problem
+      if !problem.isEmpty { notes.append("\(address.address) \(problem)") }
       var healthy: [String] = []
       for node in nodes {
         let state = Self.state(of: node, for: address)
@@ -35,16 +37,27 @@ extension ServiceAddressList {
   var wideTable: Table {
     var table = Table([
       ("ADDRESS", .left), ("NAME", .left), ("POLICY", .left), ("HOLDER", .right), ("SINCE", .left),
-      ("MAY FAIL", .right), ("NODES", .left),
+      ("MAY FAIL", .right), ("NODES", .left), ("CONDITION", .left),
     ])
     for address in addresses {
       let health = nodes.map { "\($0.id.number) \(Self.state(of: $0, for: address))" }
       table.add(
         Self.firstCells(of: address) + [
           address.since?.utc ?? "", "\(address.toleratedFailures)", health.joined(separator: ", "),
+          summary(of: address),
         ])
     }
     return table
+  }
+
+  /// The address's state, followed by its problem or its standbys.
+  func summary(of address: Address) -> String {
+    let condition = condition(of: address)
+    let standbys = condition.standbys.map { "\($0.number)" }.joined(separator: ",")
+    return [
+      condition.state.rawValue, condition.problem, standbys.isEmpty ? "" : "standby \(standbys)",
+    ]
+    .filter { !$0.isEmpty }.joined(separator: "; ")
   }
 
   private static func firstCells(of address: Address) -> [String] {
@@ -66,23 +79,27 @@ extension ServiceAddressList {
     var table = Table([
       ("ADDRESS", .left), ("NODE", .right), ("FROM", .left), ("UNTIL", .left), ("FOR", .right),
       ("GAP", .right),
-      ("WHY", .left),
+      ("WHY", .left), ("DOWN", .right),
     ])
     for address in addresses {
       var last: LogTime?
-      func add(_ node: NodeID, from: LogTime, until: LogTime?, _ reason: AssignmentReason?) {
+      func add(
+        _ node: NodeID, from: LogTime, until: LogTime?, _ reason: AssignmentReason?,
+        _ downtime: Duration?
+      ) {
         let gap = last.map { "\(from.milliseconds - min($0, from).milliseconds)" }
         table.add([
           address.address, "\(node.number)", from.utc, until?.utc ?? "now",
           until.map { age(from: from, to: $0) } ?? "current", gap ?? "", reason?.rawValue ?? "",
+          downtime.map { "\($0.milliseconds)" } ?? "-",
         ])
         last = until
       }
       for past in address.history {
-        add(past.node, from: past.from, until: past.until, past.reason)
+        add(past.node, from: past.from, until: past.until, past.reason, past.downtime)
       }
       if let holder = address.holder, let since = address.since {
-        add(holder, from: since, until: nil, address.reason)
+        add(holder, from: since, until: nil, address.reason, address.downtime)
       }
     }
     return table.omitting([isWide ? "FOR" : "UNTIL"])

@@ -1,4 +1,6 @@
 internal import ClientProtocol
+internal import KeyValueClient
+internal import LineOutput
 internal import RaftTypes
 
 /// The human-readable output of `kvctl status`: one screen, with overall health first.
@@ -6,15 +8,54 @@ struct StatusScreen {
   let status: ClusterStatus
   /// Whether to show the columns that do not fit 80 characters.
   var isWide = false
+  /// If present, replaces the leader's abridged warnings about service addresses.
+  var addresses: ServiceAddressList?
 
   static let twoVotersWarning =
     "two voters tolerate no failure: add a third or a witness (kvctl setup --join TOKEN "
     + "--witness), or, before shutting one down, run kvctl member demote NODE"
 
   var lines: [String] {
-    [healthLine, leaderLine, addressLine] + backupLines + learnerLines + levelLines + [""]
+    let summary = [healthLine, leaderLine, addressLine] + backupLines + learnerLines + levelLines
+    let outageLines = outages.map { Terminal.styled("outage   \($0)", .red) }
+    return outageLines + summary + [""]
       + nodeTable.omitting(isWide ? [] : ["TERM", "APPLIED", "STATE"]).lines
       + warnings
+  }
+
+  /// The addresses that are not known to be served. Without a leader, the health line says it all.
+  var outages: [String] {
+    guard status.leader != nil else { return [] }
+    return (vipOutage.map { [ControlCharacterEscaper.escape($0)] } ?? [])
+      + addressProblems(in: [.down, .unknown])
+  }
+
+  private var vipOutage: String? {
+    guard let vip = status.vip else { return nil }
+    guard let holder = status.nodes.first(where: { $0.id == vip.holder }) else {
+      return "the VIP \(vip.address) has no holder: see kvctl vip status"
+    }
+    return holder.remarks.first { $0.hasPrefix(NodeStatus.vipBlockedWarning) }
+      .map { "\(holder.id) \($0)" }
+  }
+
+  private func addressProblems(in states: [ServiceAddressCondition.State]) -> [String] {
+    guard let list = addresses else { return [] }
+    let all = states.flatMap { state in
+      list.addresses.compactMap { address -> String? in
+        let condition = list.condition(of: address)
+        guard condition.state == state, !condition.problem.isEmpty else { return nil }
+        return "\(address.name) at \(address.address) \(condition.problem)"
+      }
+    }
+    let rest = all.count - Limits.statusAddresses
+    return all.prefix(Limits.statusAddresses).map { ControlCharacterEscaper.escape($0) }
+      + (rest > 0 ? ["and \(rest) more" + ServiceAddressCondition.warningSuffix] : [])
+  }
+
+  private func isShownElsewhere(_ warning: String) -> Bool {
+    let hasConditions = addresses?.addresses.allSatisfy { $0.condition != nil } == true
+    return hasConditions && warning.hasSuffix(ServiceAddressCondition.warningSuffix)
   }
 
   private var voters: [NodeStatus] {
@@ -151,7 +192,9 @@ struct StatusScreen {
   private var warnings: [String] {
     let alive = status.nodes.filter(\.reachable)
     var found = alive.flatMap { node in
-      node.remarks.map { Terminal.styled("\(node.id) \($0)", .red) }
+      node.remarks.filter { !isShownElsewhere($0) }.map {
+        Terminal.styled("\(node.id) \($0)", .red)
+      }
     }
     for (index, node) in alive.enumerated() {
       for other in alive[(index + 1)...]
@@ -162,6 +205,7 @@ struct StatusScreen {
         found.append(Terminal.styled(text, .red))
       }
     }
+    found += addressProblems(in: [.serving]).map { Terminal.styled($0, .yellow) }
     if voters.count == 2 { found.append(Terminal.styled(Self.twoVotersWarning, .yellow)) }
     return found.isEmpty ? [] : [""] + found
   }

@@ -1,4 +1,5 @@
 internal import ClientProtocol
+internal import Determinism
 internal import RaftTypes
 
 /// The successive holders of the virtual IP, and how each assignment ended.
@@ -25,6 +26,8 @@ struct VIPHistoryTable {
     /// The time in milliseconds between the end of the previous holder's assignment, as recorded in
     /// the log, and this node's acquisition of the virtual IP.
     let gap: UInt64?
+    /// The time in milliseconds without service, including failure detection. Nil if unknown.
+    let downtime: UInt64?
   }
 
   let rows: [Row]
@@ -42,13 +45,15 @@ struct VIPHistoryTable {
       case (_, nil, nil): endReason = .stillHeld
       }
       // The successor's clock may lag, so clamp the gap at zero.
-      let gap = rows.last { $0.endReason != .neverHeld }?.until.flatMap { end in
+      let previous = rows.last { $0.endReason != .neverHeld }
+      let gap = previous?.until.flatMap { end in
         claim.heldAt.map { $0 > end ? $0.milliseconds - end.milliseconds : 0 }
       }
       rows.append(
         Row(
           term: claim.term, node: claim.claim.node, since: claim.heldAt ?? claim.claimedAt,
-          until: claim.releasedAt ?? next?.claimedAt, endReason: endReason, gap: gap))
+          until: claim.releasedAt ?? next?.claimedAt, endReason: endReason, gap: gap,
+          downtime: previous?.endReason == .released ? gap : claim.downtime?.milliseconds))
     }
     self.rows = rows
   }
@@ -57,7 +62,7 @@ struct VIPHistoryTable {
   var lines: [String] {
     var table = Table([
       ("TERM", .right), ("NODE", .left), ("SINCE", .left), ("FOR", .right), ("GAP", .right),
-      ("ENDED", .left),
+      ("ENDED", .left), ("DOWN", .right),
     ])
     for row in rows {
       let length = row.until.map { $0 > row.since ? $0.milliseconds - row.since.milliseconds : 0 }
@@ -65,6 +70,7 @@ struct VIPHistoryTable {
         "\(row.term.number)", "\(row.node)", row.since.utc,
         length.map { NumberFormat.seconds(Double($0) / 1000) } ?? "-",
         row.gap.map { "\($0) ms" } ?? "-", row.endReason.label,
+        row.downtime.map { "\($0) ms" } ?? "-",
       ])
     }
     return table.lines

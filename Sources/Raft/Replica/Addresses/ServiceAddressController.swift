@@ -9,11 +9,12 @@ internal import VirtualIP
 /// Manages the service addresses (floating IPs) assigned to this node. On the leader, it also
 /// decides which node gets each address. The assignments are kept in the replicated store.
 struct ServiceAddressController: Sendable {
-  /// Nil if this node does not hold service addresses.
-  private var holder: ServiceAddressHolder?
+  private var holder: ServiceAddressHolder
+  private(set) var moves = AddressMoveCounter()
   private var scheduler: ServiceAddressScheduler
   /// The hash of the address table when it was last processed.
   private var knownTableHash: UInt64?
+  private var knownLevel = FeatureLevel.first
   private var knownLeader: NodeID?
   /// An upper bound on the log indexes of the address assignments that this node has proposed so
   /// far. Rejected proposals never reach the log.
@@ -25,69 +26,91 @@ struct ServiceAddressController: Sendable {
 
   /// - Parameter runID: Must differ for each process start.
   init(_ settings: ReplicaSettings, runID: UInt64) {
-    let times = ServiceAddressTiming(
-      maxElectionTimeout: settings.consensus.electionMost, heartbeat: settings.consensus.heartbeat)
-    scheduler = ServiceAddressScheduler(times)
-    if settings.servesAddresses {
-      holder = ServiceAddressHolder(node: settings.id, runID: runID, times)
-    }
+    scheduler = ServiceAddressScheduler(settings.addressTiming)
+    holder = ServiceAddressHolder(
+      node: settings.id, runID: runID, settings.addressTiming,
+      servesAddresses: settings.servesAddresses)
   }
 
   func nextDeadline(_ node: inout ReplicaState) -> Instant {
-    let own = holder?.nextDeadline(hasLeader: node.core.leader != nil)
-    return min(scheduler.nextDeadline, own ?? .distantFuture)
+    min(scheduler.nextDeadline, holder.nextDeadline(hasLeader: node.core.leader != nil))
   }
 
   /// - Returns: Whether requests or proposals may have been queued.
-  mutating func reconcile(_ requests: inout ClientRequestCoordinator, _ node: inout ReplicaState)
-    -> Bool
-  {
+  mutating func reconcile(
+    _ requests: inout ClientRequestCoordinator, _ peers: PeerTracker, _ node: inout ReplicaState
+  ) -> Bool {
     guard node.store.level > .first else { return false }
-    let hasChanged = knownTableHash != node.store.servicesHash
-    if hasChanged { syncTable(&node) }
+    syncTable(&node)
     guard isInUse else { return false }
-    node.effects.services += holder?.reconcile(at: node.now) ?? []
-    reportHealth(&requests, &node)
-    assign(hasChanged, &node)
+    node.effects.services += holder.reconcile(at: node.now)
+    reportHealth(&requests, peers, &node)
+    assign(&node)
     return true
   }
 
   private mutating func syncTable(_ node: inout ReplicaState) {
+    guard knownTableHash != node.store.servicesHash || knownLevel != node.store.level else {
+      return
+    }
     let table = node.store.services
     knownTableHash = table.stateHash
     isDrained = table.drained.contains(node.settings.id)
-    holder?.update(table.entries.values, at: node.now)
-    isInUse = !table.entries.isEmpty || holder?.isIdle == false
+    knownLevel = node.store.level
+    let entries = table.entries.values
+    // A unit's first takeover waits for every member, including those that serve no addresses.
+    let reported =
+      node.settings.servesAddresses
+      ? entries
+      : entries.filter { $0.service.options.unit != nil && knownLevel >= .addressConditions }
+    holder.update(reported, at: node.now)
+    scheduler.update(entries, index: node.store.appliedIndex, at: node.now)
+    moves.update(entries, isReplay: node.isReplayingLog)
+    isInUse = !table.entries.isEmpty || !holder.isIdle
+    if !isInUse { scheduler.stepDown() }
     node.effects.serviceTable = table.entries.values.filter { !$0.isLeaving }
   }
 
-  var held: [IPAddress] { holder?.held ?? [] }
+  var held: [IPAddress] { holder.held }
 
-  /// Describes the service addresses that no healthy node is serving. Empty except on the leader.
-  func outages(_ node: ReplicaState) -> [String] {
-    node.isEstablishedLeader ? scheduler.outages(node.store.services.entries.values) : []
+  func isServing(_ address: IPAddress) -> Bool { holder.isServing(address) }
+
+  /// Nil except on the leader.
+  func overview(_ node: ReplicaState) -> ServiceAddressOverview? {
+    guard node.isEstablishedLeader else { return nil }
+    return scheduler.overview(
+      node.store.services.entries.values, node.addressClusterView, at: node.now)
   }
 
-  /// Service address warnings for the leader's status: at most three, plus a count of the rest.
+  /// Service address warnings for the leader's status, outages first: at most three, plus a count
+  /// of the rest.
   func warnings(_ node: ReplicaState) -> [String] {
-    guard node.isEstablishedLeader else { return [] }
-    let all = outages(node) + scheduler.withoutStandby(node.store.services.entries.values)
+    guard isInUse, let lines = overview(node)?.lines else { return [] }
+    let all = [ServiceAddressCondition.State.down, .unknown, .serving].flatMap { state in
+      lines.filter { $0.condition?.state == state && $0.condition?.problem != "" }
+    }
+    let first = all.prefix(3).map {
+      "that \($0.entry.service.name) at \($0.entry.service.address) \($0.condition?.problem ?? "")"
+    }
     let rest = all.count > 3 ? ["\(all.count - 3) more problems with service addresses"] : []
-    return (all.prefix(3).map { "that \($0)" } + rest).map { "reports \($0): see kvctl address ls" }
+    let suffix = ServiceAddressCondition.warningSuffix
+    return (first + rest).map {
+      "reports \($0)".clipped(to: Limits.warningBytes - suffix.utf8.count) + suffix
+    }
   }
 
   // MARK: Holding service addresses on this node
 
   mutating func handle(_ event: ServiceAddressEvent, to address: IPAddress, at now: Instant) {
-    holder?.handle(event, to: address, at: now)
+    holder.handle(event, to: address, at: now)
   }
 
-  mutating func setExpiryMargin(_ slack: TimeSpan) { holder?.expiryMargin = slack }
+  mutating func setExpiryMargin(_ slack: TimeSpan) { holder.expiryMargin = slack }
 
   /// Sends this node's health report to the leader. The response renews this node's leases on its
   /// service addresses.
   private mutating func reportHealth(
-    _ requests: inout ClientRequestCoordinator, _ node: inout ReplicaState
+    _ requests: inout ClientRequestCoordinator, _ peers: PeerTracker, _ node: inout ReplicaState
   ) {
     guard let leader = node.core.leader else { return }
     if leader != knownLeader {
@@ -95,10 +118,13 @@ struct ServiceAddressController: Sendable {
       // new one right away. This node could not renew its address leases during the election, so
       // they could expire before the old report times out.
       knownLeader = leader
-      if requests.cancelOwnCalls(newLeader: leader) { holder?.handleResponse(nil, at: node.now) }
-      holder?.reportSoon(at: node.now)
+      if requests.cancelOwnCalls(newLeader: leader) { holder.handleResponse(nil, at: node.now) }
+      holder.reportSoon(at: node.now)
     }
-    guard let report = holder?.takeDueReport(at: node.now) else { return }
+    let report = holder.takeDueReport(
+      level: node.store.level, leaderLevel: node.core.isLeader ? .newest : peers.level(of: leader),
+      applied: node.store.appliedIndex, at: node.now)
+    guard let report else { return }
     let call = ClientCall(
       .services(.report(report)),
       timeoutMilliseconds: UInt32(clamping: node.settings.consensus.electionMost.milliseconds),
@@ -108,9 +134,9 @@ struct ServiceAddressController: Sendable {
 
   mutating func receive(_ response: ClientReply.Body, at now: Instant) {
     if case .services(.allowed(let numbers)) = response {
-      holder?.handleResponse(numbers, at: now)
+      holder.handleResponse(numbers, at: now)
     } else {
-      holder?.handleResponse(nil, at: now)
+      holder.handleResponse(nil, at: now)
     }
   }
 
@@ -122,16 +148,16 @@ struct ServiceAddressController: Sendable {
 
   mutating func markUnreachable(_ peer: NodeID) { scheduler.markUnreachable(peer) }
 
-  private mutating func assign(_ tableHasChanged: Bool, _ node: inout ReplicaState) {
+  private mutating func assign(_ node: inout ReplicaState) {
     guard node.core.isLeader, !node.isStopping else { return scheduler.stepDown() }
     scheduler.becomeLeader(node.core.term, at: node.now)
-    guard node.isEstablishedLeader, tableHasChanged || scheduler.isDue(at: node.now) else { return }
+    guard node.isEstablishedLeader, scheduler.isDue(at: node.now) else { return }
     if node.store.appliedIndex < min(proposedThrough, node.core.log.last.index) {
       scheduler.postponeRetries(at: node.now)
     }
     let table = node.store.services
     let operations = scheduler.decide(
-      table.entries.values, drained: table.drained, leader: node.settings.id, at: node.now)
+      table.entries.values, node.addressClusterView, at: node.now)
     guard !operations.isEmpty else { return }
     for operation in operations { node.propose(.service(operation)) }
     proposedThrough = LogIndex(node.core.log.last.index.number + UInt64(node.queue.proposals.count))
@@ -147,9 +173,10 @@ struct ServiceAddressController: Sendable {
     let table = node.store.services
     switch (query, origin) {
     case (.overview, _):
-      let overview = scheduler.overview(
-        table.entries.values, drained: table.drained, leader: node.settings.id,
-        quorum: UInt64(node.core.spareVoters), at: node.now)
+      let overview = scheduler.overview(table.entries.values, node.addressClusterView, at: node.now)
+      if case .peer = origin, node.store.level < .addressConditions {
+        return .services(.overview(overview.belowLevel5))
+      }
       return .services(.overview(overview))
     case (.report, .local): return .services(.allowed([]))
     case (.report(let report), _):

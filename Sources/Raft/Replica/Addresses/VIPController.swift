@@ -146,11 +146,21 @@ struct VIPController: Sendable {
     // Record in the Raft log that this node holds the virtual IP, which implies that no earlier
     // leader still holds it. Also prepare the log entry that will announce the address's release if
     // this node transfers leadership.
-    let held = VIPClaimEvent.held.encoded()[...]
+    let held = (failoverRecord(&node)?.encoded() ?? VIPClaimEvent.held.encoded())[...]
     node.queue.proposals.append(
       Proposal(ticket: ReplicaState.internalRequestID, payload: .address(held)))
     node.core.farewell = VIPClaimEvent.released.encoded()[...]
     tickles = TickleACKSchedule(previousHolderFlows.inherit(in: node.core.term), at: node.now)
+  }
+
+  /// Nil unless the last leader that this node followed was also the last holder, and did not log
+  /// its release.
+  private func failoverRecord(_ node: inout ReplicaState) -> VIPFailoverRecord? {
+    guard node.store.level >= .addressConditions, let contact = node.leaderContact,
+      let last = node.store.addresses.entries.last(where: { $0.heldAt != nil }),
+      last.term == contact.term, last.releasedAt == nil
+    else { return nil }
+    return VIPFailoverRecord(downtime: node.now.since(contact.at))
   }
 
   /// Queues a virtual IP action for the host. An attempt to acquire the address (`.claim`) also
@@ -177,8 +187,23 @@ struct VIPController: Sendable {
   /// The virtual IP warning for the node's status, if any.
   func warning(_ addressProblem: String?, at now: Instant) -> String? {
     guard leasePolicy != nil else { return nil }
+    if isHeld, let addressProblem { return "\(NodeStatus.vipBlockedWarning): \(addressProblem)" }
     return failureReason(at: now).map { "is leader but cannot acquire the VIP: \($0)" }
       ?? addressProblem.map { "cannot hold the VIP: \($0)" }
+  }
+
+  /// A warning if this node holds the virtual IP and none of the other voters is fit to.
+  func standbyWarning(_ node: ReplicaState) -> String? {
+    guard isHeld, case .leader(let leadership) = node.core.role else { return nil }
+    let others = leadership.progress.filter { peer, _ in
+      peer != node.settings.id && node.core.membership?.isVoter(peer) == true
+    }
+    let hasStandby = others.contains { _, progress in
+      guard let contact = progress.contact else { return false }
+      return progress.isFit && node.now < contact + node.settings.consensus.electionMost
+    }
+    guard !others.isEmpty, !hasStandby else { return nil }
+    return "reports that the VIP has no standby: no other voter could hold it"
   }
 
   // MARK: Connections

@@ -69,12 +69,3 @@ extension NodeStatusReport {
     (self.status, upToDateVoters) = (status, voters)
   }
 }
-
-extension String {
-  /// Truncates to at most `bytes` UTF-8 bytes, at a character boundary.
-  fileprivate func clipped(to bytes: Int) -> String {
-    var text = self
-    while text.utf8.count > bytes { text.removeLast() }
-    return text
-  }
-}

@@ -61,6 +61,9 @@ struct PeerTracker: Sendable {
     node.effects.peers = PeerSet(members: members, configuration: index, level: current.level)
   }
 
+  /// The highest level that the peer is known to support.
+  func level(of peer: NodeID) -> FeatureLevel { levels[peer] ?? .first }
+
   /// The members that are not known to support `level`.
   func nodes(below level: FeatureLevel, _ node: inout ReplicaState) -> [NodeID] {
     node.otherMembers.filter { levels[$0] ?? .first < level }

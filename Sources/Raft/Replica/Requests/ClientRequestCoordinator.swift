@@ -5,6 +5,7 @@ internal import KeyValueStore
 internal import PeerProtocol
 internal import RaftCore
 internal import RaftTypes
+internal import VirtualIP
 
 /// Manages every call from arrival to response. A write's response always states whether it was
 /// applied, was not applied, or has an unknown outcome.
@@ -347,7 +348,7 @@ struct ClientRequestCoordinator: Sendable {
   mutating func relay(_ response: PeerRPCMessage, from peer: NodeID, _ node: inout ReplicaState) {
     let requestID = requestID(ofRemote: response.id)
     guard calls.stage(of: requestID) == .forwarded(peer) else { return }
-    let reply: ClientReply
+    var reply: ClientReply
     do throws(BinaryDecodingError) { reply = try ClientReply(decoding: response.bytes) } catch {
       return fail(requestID, .unreadableResponse(error), &node)
     }
@@ -360,6 +361,9 @@ struct ClientRequestCoordinator: Sendable {
       return calls.move(requestID, to: .snapshotting(position.index))
     case .written where reply.stamp.index > newestRelayed?.index ?? .zero:
       newestRelayed = reply.stamp
+    case .services(.overview(let overview)):
+      let completed = overview.withConditions(node.settings.addressTiming)
+      reply = ClientReply(stamp: reply.stamp, body: .services(.overview(completed)))
     case _: break
     }
     guard let call = calls.remove(requestID) else { return }

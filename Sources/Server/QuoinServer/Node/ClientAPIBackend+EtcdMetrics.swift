@@ -36,7 +36,7 @@ extension ClientAPIBackend {
   }
 
   private func writeServer(_ replica: Replica, to page: inout MetricsPage) {
-    let status = replica.ownStatus
+    let status = replica.localStatus
     page.begin("etcd_server_id", "Always 1, labelled with the node's ID in hex.", type: "gauge")
     page.sample("etcd_server_id", labels: "server_id=\"\(String(status.id.number, radix: 16))\"", 1)
     page.begin(

@@ -55,11 +55,12 @@ extension ClientAPIBackend {
       "Later epochs and separate recoveries seen recently that only raise an alert.",
       Double(others.count { $0.state == .seen }))
     write(loop.replica, to: &page)
+    page.writeServiceAddresses(of: loop.replica)
     writeEtcdMetrics(to: &page)
   }
 
   private func write(_ replica: Replica, to page: inout MetricsPage) {
-    let status = replica.ownStatus
+    let status = replica.localStatus
     page.gauge("quoin_raft_term", "Current term.", Double(status.term.number))
     page.gauge("quoin_raft_is_leader", "1 on the leader.", replica.state.core.isLeader ? 1 : 0)
     page.gauge(
@@ -70,9 +71,6 @@ extension ClientAPIBackend {
         "quoin_cluster_can_lose",
         "Voters that can fail without losing quorum. Leader only.",
         Double(replica.state.core.spareVoters))
-      page.gauge(
-        "quoin_service_addresses_down", "Service addresses without a healthy holder. Leader only.",
-        Double(replica.serviceOutages.count))
     }
     page.gauge("quoin_raft_last_index", "Last log index.", Double(status.lastIndex.number))
     page.gauge(
@@ -108,7 +106,7 @@ extension ClientAPIBackend {
   private func writeHealth(of replica: Replica, to page: inout MetricsPage) {
     page.gauge(
       "quoin_disk_log_bytes", "Size of log segments in use.",
-      Double(replica.ownStatus.diskBytes))
+      Double(replica.localStatus.diskBytes))
     page.gauge(
       "quoin_memory_short", "1 while the node is at its memory limit.",
       replica.isMemoryLow ? 1 : 0)

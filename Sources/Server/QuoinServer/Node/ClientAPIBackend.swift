@@ -126,10 +126,10 @@ final class ClientAPIBackend: HTTPNodeDelegate {
   }
 
   func holds(_ name: String) -> Bool? {
-    guard name != "vip" else { return replica?.replica.holdsAddress }
+    guard name != "vip" else { return replica?.replica.isServingVIP }
     // Return false both for a service address that this node does not hold and for one that is not
     // configured, so that anonymous callers cannot discover which addresses are configured.
-    return IPAddress(name).map { replica?.replica.heldServiceAddresses.contains($0) == true }
+    return IPAddress(name).map { replica?.replica.isServing($0) == true }
   }
 
   var vipReport: VIPReport {

@@ -92,6 +92,7 @@ public struct ServiceAddressTable: Sendable {
       entry.hold = AddressAssignment(
         number: index.number, node: next.node, life: next.life, linger: next.linger, since: time,
         reason: next.reason)
+      entry.hold?.downtime = next.downtime
       entry.wish = nil
     }
     entries[address] = entry

@@ -108,6 +108,8 @@ enum SnapshotFormat {
   ///
   ///     history.forgotten u64 | claim count u32 | for each claim, in term order:
   ///     term u64 | claim (version 1) | claimed u64 | held u8 [u64] | released u8 [u64]
+  ///
+  /// From feature level 5, `held` is 2 if the downtime (u64) follows its time.
   static func write(_ history: VIPClaimHistory, to writer: inout ByteWriter) {
     writer.write(history.forgotten.nanoseconds)
     writer.write(UInt32(history.entries.count))
@@ -115,10 +117,13 @@ enum SnapshotFormat {
       writer.write(entry.term.number)
       entry.claim.write(to: &writer)
       writer.write(entry.claimedAt.milliseconds)
-      for time in [entry.heldAt, entry.releasedAt] {
-        writer.write(time != nil)
-        if let time { writer.write(time.milliseconds) }
+      writer.write(UInt8(entry.heldAt == nil ? 0 : entry.downtime == nil ? 1 : 2))
+      if let time = entry.heldAt {
+        writer.write(time.milliseconds)
+        if let downtime = entry.downtime { writer.write(downtime.nanoseconds) }
       }
+      writer.write(entry.releasedAt != nil)
+      if let time = entry.releasedAt { writer.write(time.milliseconds) }
     }
   }
 
@@ -134,11 +139,15 @@ enum SnapshotFormat {
       }
       let claim = try VIPClaim(from: &reader)
       let claimedAt = LogTime(milliseconds: try reader.readUInt64())
-      let heldAt = try readTime(from: &reader)
-      entries.append(
-        VIPClaimHistory.Entry(
-          term: term, claim: claim, claimedAt: claimedAt, heldAt: heldAt,
-          releasedAt: try readTime(from: &reader)))
+      let held = try reader.readUInt8()
+      guard held <= 2 else { throw .unknown("flag", value: UInt64(held)) }
+      let heldAt = held > 0 ? LogTime(milliseconds: try reader.readUInt64()) : nil
+      let downtime = held > 1 ? TimeSpan(nanoseconds: try reader.readUInt64()) : nil
+      var entry = VIPClaimHistory.Entry(
+        term: term, claim: claim, claimedAt: claimedAt, heldAt: heldAt,
+        releasedAt: try readTime(from: &reader))
+      entry.downtime = downtime
+      entries.append(entry)
     }
     return VIPClaimHistory(entries: entries, forgotten: forgotten)
   }

@@ -27,6 +27,7 @@ extension VIPClaimHistory: ReplicatedMetadataTable {
       hash.combine(entry.claimedAt.milliseconds)
       hash.combine(entry.heldAt.map { $0.milliseconds + 1 } ?? 0)
       hash.combine(entry.releasedAt.map { $0.milliseconds + 1 } ?? 0)
+      if let downtime = entry.downtime { hash.combine(downtime.nanoseconds) }
     }
     return hash.value
   }

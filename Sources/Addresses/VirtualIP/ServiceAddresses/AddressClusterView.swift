@@ -1,0 +1,22 @@
+package import RaftTypes
+
+/// What the scheduler needs to know about the cluster besides the nodes' reports.
+package struct AddressClusterView: Hashable, Sendable {
+  package let leader: NodeID
+  package var level = FeatureLevel.newest
+  package var members: [NodeID]
+  /// The members that acknowledge the leader's heartbeats, and the leader.
+  package var responsive: [NodeID]
+  /// The voters whose failure would cost the quorum.
+  package var essential: [NodeID] = []
+  /// How many more voters can fail without the cluster losing its quorum.
+  package var spareVoters: UInt64 = 0
+  package var drained: [NodeID] = []
+  package var previousLeader: LeaderContact?
+
+  package init(leader: NodeID, members: [NodeID]) {
+    self.leader = leader
+    self.members = members
+    responsive = members
+  }
+}

@@ -1,0 +1,59 @@
+package import ClientProtocol
+internal import Determinism
+internal import NetworkTypes
+internal import RaftTypes
+
+extension ServiceAddressOverview {
+  /// The overview as a leader sends it to another node below feature level 5.
+  package var belowLevel5: ServiceAddressOverview {
+    ServiceAddressOverview(
+      lines: lines.map { AddressStatus(entry: $0.entry, mayFail: $0.mayFail) },
+      candidates: candidates.map { candidate in
+        var health = SortedMap<IPAddress, ServiceHealth>()
+        for (address, found) in candidate.health { health[address] = found.belowLevel5 }
+        return candidate.replacingHealth(health)
+      })
+  }
+
+  /// Derives the conditions that a leader cannot send below feature level 5.
+  package func withConditions(_ times: ServiceAddressTiming) -> ServiceAddressOverview {
+    guard lines.contains(where: { $0.condition == nil }) else { return self }
+    let entries = lines.map(\.entry)
+    let nodes = candidates.map {
+      let isFresh = $0.heardMillisecondsAgo ?? .max < times.reportTimeout.milliseconds
+      return $0.completed(for: entries, isFresh: isFresh)
+    }
+    let evaluator = AddressConditionEvaluator(entries, nodes)
+    let lines = lines.map { line in
+      var line = line
+      var condition = evaluator.condition(
+        of: line.entry, hasEnded: false, keepsQuorum: true, waits: [])
+      // Only the leader knows whether the quorum or a unit is the obstacle.
+      if line.mayFail == 0, !condition.standbys.isEmpty {
+        condition.standbys = []
+        if condition.state == .serving { condition.problem = "has no standby" }
+      }
+      line.condition = condition
+      return line
+    }
+    return ServiceAddressOverview(lines: lines, candidates: nodes)
+  }
+}
+
+extension ServiceAddressOverview.Candidate {
+  /// Gives the node a health for every address, which is unknown where evidence is old or missing.
+  func completed(for entries: [ServiceAddressEntry], isFresh: Bool) -> Self {
+    var unknown = ServiceHealth.unreported
+    if heardMillisecondsAgo != nil {
+      unknown.remark = isFresh ? "no result yet" : "the node has stopped reporting to the leader"
+    }
+    let current = isFresh ? health : SortedMap()
+    return replacingHealth(
+      SortedMap(entries.map { ($0.service.address, current[$0.service.address] ?? unknown) }))
+  }
+
+  fileprivate func replacingHealth(_ health: SortedMap<IPAddress, ServiceHealth>) -> Self {
+    Self(
+      node: node, isDrained: isDrained, heardMillisecondsAgo: heardMillisecondsAgo, health: health)
+  }
+}

@@ -1,0 +1,48 @@
+import ClientProtocol
+internal import ClientServices
+import Determinism
+import HTTPAPI
+import KeyValueStore
+import NetworkTypes
+import RaftCore
+import RaftTypes
+import Replica
+
+// Keep the names and help texts in sync with docs/reference/METRICS.md.
+extension MetricsPage {
+  mutating func writeServiceAddresses(of replica: Replica) {
+    // Every node counts moves, because a move often coincides with a change of leader.
+    let moves = "quoin_service_address_moves_total"
+    begin(moves, "Moves of the address to another node.", type: "counter")
+    for (address, entry) in replica.state.store.services.entries {
+      sample(moves, labels: Self.labels(entry.service), Double(replica.moves(of: address)))
+    }
+    guard replica.state.core.isLeader else { return }
+    let lines = replica.serviceOverview?.lines.filter { !$0.entry.isLeaving } ?? []
+    gauge(
+      "quoin_service_addresses_down", "Service addresses without a healthy holder. Leader only.",
+      Double(lines.count { $0.condition?.state != .serving }))
+    gauge("quoin_service_address_up", "1 while the holder is healthy. Leader only.", lines) {
+      $0.condition?.state == .serving ? 1 : 0
+    }
+    gauge("quoin_service_address_holder", "The holder's node ID; 0 if none. Leader only.", lines) {
+      Double($0.entry.hold?.node.number ?? 0)
+    }
+    gauge("quoin_service_address_standbys", "Nodes that could take over. Leader only.", lines) {
+      Double($0.condition?.standbys.count ?? 0)
+    }
+  }
+
+  private mutating func gauge(
+    _ name: String, _ help: String, _ lines: [ServiceAddressOverview.AddressStatus],
+    _ value: (ServiceAddressOverview.AddressStatus) -> Double
+  ) {
+    begin(name, help, type: "gauge")
+    for line in lines { sample(name, labels: Self.labels(line.entry.service), value(line)) }
+  }
+
+  /// The API accepts only names that need no escaping.
+  private static func labels(_ service: ServiceAddress) -> String {
+    #"address="\#(service.address)",name="\#(service.name)",policy="\#(service.policy.rawValue)""#
+  }
+}
