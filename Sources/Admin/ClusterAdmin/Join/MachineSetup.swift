@@ -62,7 +62,6 @@ package struct MachineSetup {
     hosting = ServiceAddressHostSetup(
       units: options.units, enablesForwarding: options.enablesForwarding,
       program: options.guardProgram, transaction: transaction)
-    try await hosting.check()
     try AdvertisedAddress.check(client.host)
     var chosen = try NodeConfigFileEditor.virtualAddress(
       options.vip ?? "none", forHost: client.host)
@@ -75,6 +74,7 @@ package struct MachineSetup {
       chosen += try configuration.serviceNetworks(options.networks, forHost: client.host)
     }
     self.chosen = chosen
+    try await hosting.check(configuration, with: chosen)
     try ClusterCreation.finishInterrupted(directory)
     await Self.awaitFormatting(in: directory)
     existing = try LocalNode.all(in: directory).first
@@ -209,11 +209,15 @@ package struct MachineSetup {
           + "\(configuration.path)")
     }
     try await SystemdController.allow(directories, in: transaction)
-    try await hosting.apply(revised)
-    try await startService(restarting: existing == nil || isChanged)
+    let restartsGuard = try await hosting.apply(configuration.path)
+    if existing != nil, !isChanged, restartsGuard {
+      monitor.warn("\(GuardEnvironmentFile.path) has changed; restarting the node")
+    }
+    try await startService(
+      restarting: existing == nil || isChanged || restartsGuard, withGuard: restartsGuard)
   }
 
-  private func startService(restarting: Bool) async throws(CommandFailure) {
+  private func startService(restarting: Bool, withGuard: Bool) async throws(CommandFailure) {
     try transaction.checkIsNotInterrupted()
     // Record both systemd units for rollback, because starting kvnode's unit also starts
     // vipguard's.
@@ -221,6 +225,11 @@ package struct MachineSetup {
       try await transaction.recordStopped(unit)
     }
     if restarting { transaction.onUndo { try await SystemdController.stop() } }
+    if withGuard {
+      // kvnode needs vipguard to hand its addresses over.
+      try await SystemdController.stop()
+      try await SystemdController.control("try-restart", SystemdController.guardUnit)
+    }
     try await SystemdController.start(restarting: restarting, monitor: monitor)
     try await transaction.enable(SystemdController.unit)
     try transaction.checkIsNotInterrupted()

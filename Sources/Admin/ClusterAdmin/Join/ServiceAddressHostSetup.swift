@@ -1,9 +1,7 @@
 internal import AdminSupport
-internal import ClusterBootstrap
 internal import Glibc
 internal import NodeConfig
 internal import PosixStorage
-internal import WriteAheadLog
 
 /// Prepares a systemd host for service addresses (floating IPs). Writes the root-owned files that
 /// specify the allowed networks, IP forwarding, and the systemd units that the cluster may start.
@@ -15,80 +13,64 @@ struct ServiceAddressHostSetup {
   let program: String
   let transaction: NodeSetupUndoLog
 
-  private static let guardOptions = "/etc/quoin/vipguard.env"
   static let notice = "# Written by kvctl setup.\n"
 
   private var unitSetup: ManagedUnitSetup {
     ManagedUnitSetup(program: program, transaction: transaction)
   }
 
-  /// Throws unless every systemd unit in `units` is installed.
-  func check() async throws(CommandFailure) {
-    guard SystemdController.isPresent || units.isEmpty && !enablesForwarding else {
+  /// Throws if the host cannot be set up for `configuration` with `values` added to it.
+  func check(_ configuration: NodeConfigFileEditor, with values: NodeConfigFileEditor.SettingValues)
+    async throws(CommandFailure)
+  {
+    guard SystemdController.isPresent else {
+      if units.isEmpty, !enablesForwarding { return }
       throw CommandFailure("--unit and --balancer require systemd", status: .usage)
     }
+    for path in [configuration.path, GuardEnvironmentFile.path] { try Self.checkIsTrusted(path) }
     try await unitSetup.check(units)
+    let options = try Self.guardOptions(
+      from: configuration.original == nil ? nil : configuration.path, with: values)
+    if enablesForwarding { try await ForwardingSetup(for: options.networks).check() }
   }
 
-  /// Writes the allowed networks to the vipguard helper's options file, enables IP forwarding if
-  /// requested, and permits the cluster to run the systemd units in `units`.
-  func apply(_ configuration: ConfigurationFile) async throws(CommandFailure) {
-    let networks = configuration[.addressesNetworks]?.filter { !$0.isWhitespace }
-    let options = Self.notice + (networks.map { "VIPGUARD_OPTIONS=--networks \($0)\n" } ?? "")
-    if (try? TextFileReader.contents(of: Self.guardOptions)) ?? Self.notice != options {
-      transaction.onUndo {
-        try await SystemdController.control("try-restart", SystemdController.guardUnit)
-      }
-      try transaction.write(options, to: Self.guardOptions)
+  /// Prepares the host for the configuration file at `path`.
+  /// - Returns: Whether vipguard's options have changed, so that it must be restarted.
+  func apply(_ path: String) async throws(CommandFailure) -> Bool {
+    let options = try Self.guardOptions(from: path)
+    // Before vipguard's options, so that a rollback revokes --forwarding first. Otherwise vipguard
+    // would enable forwarding again.
+    if enablesForwarding { try ForwardingSetup(for: options.networks).apply(in: transaction) }
+    for unit in units { try await unitSetup.allow(unit) }
+    let text = options.text(forwarding: try ForwardingSetup.enabledFamilies())
+    guard (try? TextFileReader.contents(of: GuardEnvironmentFile.path)) != text else {
+      return false
+    }
+    transaction.onUndo {
       try await SystemdController.control("try-restart", SystemdController.guardUnit)
     }
-    if enablesForwarding { try enableForwarding(v6: networks?.contains(":") == true) }
-    for unit in units { try await unitSetup.allow(unit) }
+    try transaction.write(text, to: GuardEnvironmentFile.path)
+    return true
   }
 
-  /// Enables IP forwarding and the `nf_conntrack_tcp_be_liberal` sysctl. While a floating IP is on
-  /// another host, the sequence numbers of its TCP connections advance. Without that sysctl, this
-  /// host would drop the packets of those connections when the address moves back.
-  private func enableForwarding(v6: Bool) throws(CommandFailure) {
-    let keys =
-      ["net/ipv4/ip_forward", "net/netfilter/nf_conntrack_tcp_be_liberal"]
-      + (v6 ? ["net/ipv6/conf/all/forwarding"] : [])
-    try transaction.write(Self.notice + "nf_conntrack\n", to: "/etc/modules-load.d/quoin.conf")
-    try transaction.write(
-      Self.notice + keys.map { "\($0) = 1\n" }.joined(), to: "/etc/sysctl.d/50-quoin.conf")
-    // The kernel overwrites these sysctls whenever the global forwarding sysctl changes, so a
-    // rollback restores them after the global one.
-    var dependents = ["net/ipv4/conf/all/accept_redirects"]
-    for directory in ["net/ipv4/conf"] + (v6 ? ["net/ipv6/conf"] : []) {
-      let files = PosixFileSystem(root: "/proc/sys/" + directory, access: .readOnly)
-      let interfaces = ((try? files.list("")) ?? []).filter { $0 != "all" }
-      dependents += interfaces.map { "\(directory)/\($0)/forwarding" }
+  private static func guardOptions(
+    from path: String?, with values: NodeConfigFileEditor.SettingValues = []
+  ) throws(CommandFailure) -> GuardEnvironmentFile {
+    let settings = Dictionary(values.map { ($0.key.rawValue, $0.value) }) { _, last in last }
+    let merged: ConfigurationValues
+    do { merged = try ConfigurationValues(file: path, settings: settings) } catch {
+      throw CommandFailure("\(error)")
     }
-    for key in dependents + keys {
-      guard let old = Self.sysctl(key) else { continue }
-      transaction.onUndo {
-        if let new = Self.sysctl(key), new != old { try Self.setSysctl(key, to: old) }
-      }
-    }
-    for key in keys {
-      do throws(CommandFailure) { try Self.setSysctl(key, to: "1") } catch {
-        // Ignore a failure to set the netfilter sysctl: the nf_conntrack module may not be loaded
-        // until the first load balancer is created.
-        guard key.contains("netfilter") else { throw error }
-      }
-    }
+    return try GuardEnvironmentFile(merged)
   }
 
-  /// Nil if the kernel has no such setting.
-  private static func sysctl(_ key: String) -> String? {
-    try? TextFileReader.contents(of: "/proc/sys/" + key)
-  }
-
-  private static func setSysctl(_ key: String, to value: String) throws(CommandFailure) {
-    let file = open("/proc/sys/" + key, O_WRONLY | O_CLOEXEC)
-    defer { close(file) }
-    guard file >= 0, write(file, value, value.utf8.count) == value.utf8.count else {
-      throw CommandFailure("cannot set /proc/sys/\(key): \(String(cString: strerror(errno)))")
-    }
+  private static func checkIsTrusted(_ path: String) throws(CommandFailure) {
+    guard let user = getpwnam(SystemdController.user)?.pointee.pw_uid,
+      let writable = PathPermissions.componentWritable(by: user, in: path)
+    else { return }
+    throw CommandFailure(
+      "\(path) limits the addresses that the user \(SystemdController.user) may claim, so only "
+        + "root may be able to change it: review it, and run chown root \(writable) && chmod go-w "
+        + "\(writable); nothing was changed", status: .usage)
   }
 }

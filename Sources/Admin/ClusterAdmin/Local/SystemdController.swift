@@ -93,7 +93,8 @@ enum SystemdController {
     throw CommandFailure("systemctl \(arguments.joined(separator: " ")) failed: \(output)")
   }
 
-  private static func run(
+  /// Runs a program, and returns its output as one line.
+  static func run(
     _ arguments: [String], monitor: any ProgressMonitor = NoOpProgressMonitor()
   ) async throws(CommandFailure) -> (succeeded: Bool, output: String) {
     let log = "/run/kvctl-\(getpid()).log"

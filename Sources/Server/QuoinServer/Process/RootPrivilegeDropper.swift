@@ -1,5 +1,7 @@
 import Foundation
 import Glibc
+import NodeConfig
+import PosixStorage
 
 /// Switches the process from root to `node.user`. Root privileges are kept only long enough to
 /// start the vipguard helper.
@@ -18,8 +20,9 @@ package enum RootPrivilegeDropper {
         "node.user",
         reason: "only root can switch to user \(name); this process runs as user \(geteuid())")
     }
+    warnIfConfigurationIsWritable(by: user, warn)
     do throws(StartError) {
-      try startGuard(configuration, for: user)
+      try startGuard(configuration, for: user, warn: warn)
     } catch {
       // Only warn: without the vipguard helper the node cannot hold addresses, but it still votes
       // and stores data.
@@ -62,15 +65,26 @@ package enum RootPrivilegeDropper {
   }
 
   private static func startGuard(
-    _ configuration: NodeConfiguration, for user: uid_t
+    _ configuration: NodeConfiguration, for user: uid_t, warn: (String) -> Void
   ) throws(StartError) {
     let services = configuration.services
-    if case .interface(_, _, let socket) = configuration.virtualAddress {
-      try VIPGuardLauncher.ensureRunning(at: socket, for: user, networks: services.networks)
+    if case .interface(let binding, _, let socket) = configuration.virtualAddress {
+      try VIPGuardLauncher.ensureRunning(
+        at: socket, for: user, networks: services.networks, vips: binding.addresses, warn: warn)
     } else if !services.networks.isEmpty {
       try VIPGuardLauncher.ensureRunning(
-        at: services.guardSocket, for: user, networks: services.networks)
+        at: services.guardSocket, for: user, networks: services.networks, vips: [], warn: warn)
     }
+  }
+
+  /// A rejection would protect nothing: whoever can change the file can also remove `node.user`.
+  private static func warnIfConfigurationIsWritable(by user: uid_t, _ warn: (String) -> Void) {
+    guard user != 0, let file = try? NodeCommandLine(CommandLine.arguments).file,
+      let writable = PathPermissions.componentWritable(by: user, in: file)
+    else { return }
+    warn(
+      "root takes node.user and vipguard's limits from \(file), but \(writable) is writable "
+        + "without root; keep the file where only root can change it")
   }
 
   /// Re-executes kvnode after dropping privileges. The initial thread has already exited, so

@@ -1,6 +1,7 @@
 import AddressRuntime
 import ChildProcesses
 import Glibc
+import GuardProtocol
 import NetworkTypes
 
 /// Starts the vipguard helper from the directory that contains kvnode. The helper runs in its own
@@ -10,7 +11,8 @@ enum VIPGuardLauncher {
   ///
   /// - Parameter networks: the networks in which vipguard may add service addresses.
   static func ensureRunning(
-    at socket: String, for user: uid_t, networks: [IPNetwork]
+    at socket: String, for user: uid_t, networks: [IPNetwork], vips: [IPAddress],
+    warn: (String) -> Void
   ) throws(StartError) {
     if VIPGuardConnection.isListening(at: socket) { return }
     guard let program = ExecutableLocator.sibling("vipguard"),
@@ -23,18 +25,31 @@ enum VIPGuardLauncher {
           vipguard, or install it in the same directory as kvnode
           """)
     }
+    let list = networks.map(\.description).joined(separator: ",")
+    let arguments =
+      ["--socket", socket, "--uid", "\(user)"] + (list.isEmpty ? [] : ["--networks", list])
+    let limit = VIPNetworksOption.arguments(vips: vips, serviceNetworks: networks)
+    if try start(program, arguments + limit, at: socket) { return }
+    guard try start(program, arguments, at: socket) else {
+      throw .unusable("vip.guard", reason: "\(program) rejects its options; see its log output")
+    }
+    warn("\(program) does not support --vip-networks, so it accepts any VIP; upgrade it")
+  }
+
+  /// Returns false if vipguard exits with a usage error.
+  private static func start(_ program: String, _ arguments: [String], at socket: String)
+    throws(StartError) -> Bool
+  {
     let process: ChildProcess
     do throws(SpawnError) {
-      let list = networks.map(\.description).joined(separator: ",")
-      let arguments = [program, "--socket", socket, "--uid", "\(user)"]
-      process = try ChildProcess(
-        ProcessInvocation(arguments + (list.isEmpty ? [] : ["--networks", list])), as: .daemon)
+      process = try ChildProcess(ProcessInvocation([program] + arguments), as: .daemon)
     } catch {
       throw .unusable("vip.guard", reason: error.description)
     }
     for _ in 0..<200 {
-      if VIPGuardConnection.isListening(at: socket) { return }
-      guard process.exitStatus() == nil else {
+      if VIPGuardConnection.isListening(at: socket) { return true }
+      if let status = process.exitStatus() {
+        if status == .exited(2) { return false }
         throw .unusable("vip.guard", reason: "\(program) has exited; see its log output")
       }
       usleep(10_000)
