@@ -15,6 +15,7 @@ from cloud_drill import CloudDrill
 from fault_drill import FaultDrill
 from host_drill import HostDrill
 from nspawn import Failed, Machine, prepare_network, wait_until
+from permission_drill import PermissionDrill
 from placement_drill import PlacementDrill
 from protocol_drill import ProtocolDrill
 from runbook import PASSWORD, Runbook, expect, rejected
@@ -22,6 +23,8 @@ from service_cluster import ServiceCluster
 from service_drill import ServiceDrill
 from site_drill import SiteDrill
 from throughput_drill import ThroughputDrill
+from unit_drill import UnitDrill
+from upgrade_drill import UpgradeDrill
 
 _ADDRESSES = {
     "n1": "0.1", "n2": "0.2", "n3": "0.3", "n4": "0.4", "laptop": "0.50",
@@ -33,7 +36,10 @@ _INSTALL = "apt install ./quoin_*.deb"
 # Each gets new machines, and the seed.
 _SERVICE_DRILLS: dict[str, Callable[[ServiceCluster, int], None]] = {
     "host": lambda cluster, _: HostDrill(cluster).run(),
+    "permissions": lambda cluster, _: PermissionDrill(cluster).run(),
+    "upgrade": lambda cluster, _: UpgradeDrill(cluster).run(),
     "basics": lambda cluster, _: ServiceDrill(cluster).run(),
+    "units": lambda cluster, _: UnitDrill(cluster).run(),
     "placement": lambda cluster, _: PlacementDrill(cluster).run(),
     "protocols": lambda cluster, _: ProtocolDrill(cluster).run(),
     "bird": lambda cluster, _: BirdDrill(cluster).run(),

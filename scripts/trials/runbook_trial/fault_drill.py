@@ -9,14 +9,9 @@ from collections.abc import Callable
 
 from nspawn import Failed, Machine, isolation, partition, wait_until
 from overlap_observer import Observations
-from service_cluster import SETUP, WEB, ServiceCluster, script
+from service_cluster import HOST_NAME_FRONTEND, SETUP, WEB, ServiceCluster, script
 
 _FAULTS = 50
-_HAPROXY = """
-frontend web
-    bind :80
-    http-request return status 200 content-type text/plain lf-string %H
-"""
 # HAProxy stops within milliseconds, which would hide a successor that does not wait for it.
 _SLOW_STOP = "[Service]\nExecStop=/bin/sh -c 'sleep $$(cat /etc/haproxy/stop-delay)'\n"
 # In seconds. With the last, the unit has to be killed.
@@ -45,7 +40,7 @@ class FaultDrill:
 
     def run(self) -> None:
         cluster = self._cluster
-        cluster.create(_HAPROXY)
+        cluster.create(HOST_NAME_FRONTEND)
         self._count_commands()
         self._set_stop_delay(0)
         for host in cluster.hosts:
@@ -80,12 +75,7 @@ class FaultDrill:
         """Waits until all nodes are back and a client is served, and returns the holder."""
         cluster = self._cluster
         cluster.wait_for_all_nodes()
-
-        def is_served() -> bool:
-            response = cluster.client.run(f"curl -s -m 1 http://{WEB}/").text
-            return [host.name for host in cluster.hosts_with(WEB)] == [response]
-
-        wait_until("a response from HAProxy on the holder", is_served)
+        wait_until("a response from HAProxy on the holder", cluster.serves_web)
         return cluster.holder(WEB)
 
     def _check_observer(self) -> None:

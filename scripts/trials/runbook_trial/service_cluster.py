@@ -15,6 +15,12 @@ from runbook import Runbook, expect
 SETUP = "Two machines and a witness"
 # The address that the section gives to HAProxy.
 WEB = "10.0.0.80"
+# Makes HAProxy respond with the name of its host.
+HOST_NAME_FRONTEND = """
+frontend web
+    bind :80
+    http-request return status 200 content-type text/plain lf-string %H
+"""
 
 
 def script(name: str) -> tuple[str, pathlib.Path]:
@@ -38,6 +44,9 @@ class ServiceCluster:
         self.book, self._debs = book, debs
         self.nodes, self.hosts = machines[:3], machines[:2]
         self.witness, self.server, self.client = machines[2:]
+
+    def can_install(self, program: str) -> bool:
+        return (self._debs / program).is_dir()
 
     def install(self, machine: Machine, program: str) -> None:
         shutil.copytree(self._debs / program, machine.root / "root" / program)
@@ -71,6 +80,11 @@ class ServiceCluster:
 
         wait_until(f"one holder of {address}", is_held)
         return found[0]
+
+    def serves_web(self) -> bool:
+        """Whether the client reaches HOST_NAME_FRONTEND on the only holder."""
+        response = self.client.run(f"curl -s -m 1 http://{WEB}/").text
+        return [host.name for host in self.hosts_with(WEB)] == [response]
 
     def other_host(self, host: Machine) -> Machine:
         return next(other for other in self.hosts if other is not host)

@@ -1,0 +1,182 @@
+"""An upgrade from the last release, and a rollback, under a VIP, a managed unit and a balancer."""
+
+import contextlib
+import json
+import re
+import subprocess
+from collections.abc import Iterator
+
+from nspawn import Failed, Machine, wait_until
+from overlap_observer import Observations
+from runbook import PASSWORD, expect
+from service_cluster import HOST_NAME_FRONTEND, WEB, ServiceCluster, script
+
+_RELEASE = "1b4cc6d"
+_VIP, _BALANCER = "10.0.0.100", "10.0.0.101"
+_PROGRAMS = ("kvnode", "vipguard")
+
+
+def _property(machine: Machine, program: str, name: str) -> int:
+    return int(machine.must(f"systemctl show -p {name} --value quoin-{program}"))
+
+
+def _is_released(machine: Machine, program: str) -> bool:
+    """Whether the running process, rather than the installed file, is that of the release."""
+    return _RELEASE in machine.must(f"/proc/{_property(machine, program, 'MainPID')}/exe --version")
+
+
+def _tables(machine: Machine) -> set[str]:
+    with machine.in_network("nft", "list", "tables") as nft:
+        return set(re.findall(r"quoin\w+", nft.communicate()[0]))
+
+
+class UpgradeDrill:
+    def __init__(self, cluster: ServiceCluster) -> None:
+        self._cluster = cluster
+        self._observers: dict[str, subprocess.Popen[str]] = {}
+        self._writes = 0
+
+    def run(self) -> None:
+        cluster = self._cluster
+        if not cluster.can_install(_RELEASE):
+            print(f"skipped: needs {_RELEASE} in git, and its binaries in QUOIN_RELEASED")
+            return
+        with contextlib.ExitStack() as stack:
+            stack.enter_context(cluster.traffic(cluster.server, "serve", 8081))
+            self._create()
+            lists = [host.unit_processes("haproxy") for host in cluster.hosts]
+            for address in (_VIP, WEB, _BALANCER):
+                observer = (*script("overlap_observer.py"), address, cluster.client.address, *lists)
+                self._observers[address] = stack.enter_context(cluster.client.in_network(*observer))
+            self._upgrade_and_roll_back()
+        self._purge()
+
+    def _create(self) -> None:
+        cluster = self._cluster
+        for node in cluster.nodes:
+            node.must("dpkg --purge quoin")
+            cluster.install(node, _RELEASE)
+        cluster.create(HOST_NAME_FRONTEND)
+        for host in cluster.hosts:
+            host.must(f"kvctl setup --balancer --vip {_VIP}")
+            cluster.wait_for_all_nodes()
+        run = cluster.witness.must
+        run(f"kvctl balancer add shop {_BALANCER}:80 --backends {cluster.server.address}:8081")
+        run("kvctl user passwd root", PASSWORD + "\n")
+        run("cp /var/lib/quoin/n3/tls/authority.pem /mnt/offsite")
+        self._wait_for_service()
+
+    def _upgrade_and_roll_back(self) -> None:
+        n1, n2, witness = self._cluster.nodes
+        for host, new, old in ((n1, "vipguard", "kvnode"), (n2, "kvnode", "vipguard")):
+            with self._step(f"A new {new} with the released {old}", host, old):
+                host.must(f"dpkg-deb --fsys-tarfile quoin_*.deb | tar -xC / ./usr/bin/{new}")
+                host.must(f"systemctl restart quoin-{new}")
+            self._roll_back(host)
+        for node in (n1, witness, n2):
+            self._upgrade(node)
+        with self._step("Setup writes the new options", n1):
+            n1.must("kvctl setup --unit haproxy")
+            command = n1.must(f"xargs -0 </proc/{_property(n1, 'vipguard', 'MainPID')}/cmdline")
+            expect(command, "--vip-networks", "--forwarding ipv4")
+        self._roll_back(n1)
+        self._upgrade(n1)
+        with self._step("Raise the feature level", n1):
+            self._cluster.wait_for("kvctl status", "all nodes support feature level 5")
+            expect(n1.must("kvctl cluster upgrade"), "level 5")
+        with self._step("A power cut at the new level", n2):
+            n2.cut_power()
+            self._wait_for_service()
+            n2.boot()
+        wait_until("a clean status", lambda: witness.run("kvctl status --check").status == 0)
+        expect(witness.must("kvctl ls step/"), *(f"step/{n}\n" for n in range(self._writes)))
+
+    def _upgrade(self, node: Machine) -> None:
+        with self._step("Upgrade", node):
+            node.must("dpkg --install quoin_*.deb")
+            order = (
+                ("kvnode", "InactiveEnter"), ("vipguard", "ActiveExit"),
+                ("vipguard", "ActiveEnter"), ("kvnode", "InactiveExit"),
+            )  # fmt: skip
+            times = [_property(node, unit, f"{event}TimestampMonotonic") for unit, event in order]
+            if times != sorted(times):
+                raise Failed(f"kvnode ran while vipguard restarted: {order} at {times}")
+
+    def _roll_back(self, node: Machine) -> None:
+        with self._step("Roll back", node, *_PROGRAMS):
+            node.must(f"dpkg --install {_RELEASE}/*.deb")
+
+    @contextlib.contextmanager
+    def _step(self, title: str, node: Machine, *released: str) -> Iterator[None]:
+        """The node holds everything when the step begins, and must be able to afterward."""
+        print(f"==> {title}: {node.name}", flush=True)
+        self._move_everything(node)
+        yield
+        self._wait_for_service()
+        if tuple(name for name in _PROGRAMS if _is_released(node, name)) != released:
+            raise Failed(f"exactly {released} should be of {_RELEASE}")
+        self._move_everything(node)
+        for host in self._cluster.hosts:
+            self._check_tables(host)
+        self._check_observers()
+
+    def _move_everything(self, node: Machine) -> None:
+        cluster = self._cluster
+        cluster.wait_for_all_nodes()
+        if node is cluster.witness:
+            return
+        moves = {address: f"address move {address}" for address in (WEB, _BALANCER)}
+        moves[_VIP] = "leader move"
+
+        # A node that has just started is rejected until it has reported its health.
+        def has_everything() -> bool:
+            missing = [address for address in moves if cluster.hosts_with(address) != [node]]
+            for address in missing:
+                cluster.witness.run(f"kvctl {moves[address]} --to {cluster.node_id(node)}")
+            return not missing
+
+        wait_until(f"every address on {node.name}", has_everything, 60)
+        self._wait_for_service()
+
+    def _wait_for_service(self) -> None:
+        cluster, run = self._cluster, self._cluster.client.run
+        put = (
+            f"curl -fs -m 5 -X PUT -d x --cacert /mnt/offsite/authority.pem -u root:{PASSWORD} "
+            f"https://{_VIP}:7379/v1/kv/step/{self._writes}"
+        )
+        wait_until("a write through the VIP", lambda: run(put).status == 0)
+        self._writes += 1
+        wait_until("a response from HAProxy on the holder", cluster.serves_web)
+        echo = f"timeout 2 bash -c 'exec 3<>/dev/tcp/{_BALANCER}/80 && echo >&3 && head -1 <&3'"
+        wait_until("a response through the balancer", lambda: run(echo).text == "8081\n")
+
+    def _check_tables(self, host: Machine) -> None:
+        """The release names its tables after addresses; later guards after their own run."""
+        tables = _tables(host)
+        current = {name for name in tables if name.startswith("quoin_guard_")}
+        if _is_released(host, "vipguard"):
+            is_clean = bool(tables) and not current
+        else:
+            is_clean = len(tables) == len(current) == 1
+        if not is_clean:
+            raise Failed(f"{host.name} has stale or missing nftables tables: {tables}")
+
+    def _check_observers(self) -> None:
+        for address, observer in self._observers.items():
+            assert observer.stdin and observer.stdout
+            print(file=observer.stdin, flush=True)
+            seen = Observations(**json.loads(observer.stdout.readline()))
+            print(f"    {address} responded to {seen.held} of {seen.rounds} probes", flush=True)
+            if seen.double_arp or seen.double_ping or seen.double_unit:
+                raise Failed(f"two holders of {address}, or two units: {seen}")
+            if not (seen.held and seen.running):
+                raise Failed(f"the observer of {address} saw nothing: {seen}")
+
+    def _purge(self) -> None:
+        print("==> A purge leaves no tables or drop-ins, and frees the unit", flush=True)
+        for host in self._cluster.hosts:
+            host.must("dpkg --purge quoin")
+            files = host.must("find /etc /run/systemd/system -name '*quoin*'")
+            if files or _tables(host):
+                raise Failed(f"the purge left {files} {_tables(host)} on {host.name}")
+            host.must("systemctl start haproxy && systemctl is-active haproxy")
