@@ -32,4 +32,17 @@ enum Limits {
   /// The maximum number of attempts for an optimistic transaction before it is recorded as failed
   /// due to contention.
   static let optimisticAttempts = 5
+  /// How long status may contradict what clients see, and a container may miss a moved address.
+  static let statusLag = Duration.seconds(5)
+  /// How long an address may be unreachable while a standby is reported: the status lag, a
+  /// sublease, a unit's stop timeout, and as much again as the lag for the unit to start.
+  static let takeoverTime = Duration.seconds(15)
+  /// How long service may take to return after a fault has ended.
+  static let healingTime = Duration.seconds(30)
+  /// How long a node may take to be a standby again. A node whose unit failed backs off first.
+  static let standbyRecoveryTime = Duration.seconds(150)
+  /// The share of one core that an idle kvnode and its guard must stay below.
+  static let idleProcessorPercent = 5.0
+  /// The ARP rate that a host at rest must stay below. Switches disable ports at 15 a second.
+  static let idleARPFramesPerSecond = 10.0
 }

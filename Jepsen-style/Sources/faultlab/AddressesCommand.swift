@@ -7,12 +7,14 @@ internal import LiveCluster
 struct AddressesCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "addresses",
-    abstract: "Tests service addresses on five hosts, under an independent observer.",
+    abstract: "Tests service addresses on several hosts, under an independent observer.",
     discussion: """
       Each trial replaces the lab with a new one, and removes it if it passes. Needs root.
       Exit status: 0 passed; 1 two holders, or another broken promise; 2 the harness failed.
       """,
-    subcommands: [Kinds.self, Faults.self, Many.self, Conflict.self, Service.self])
+    subcommands: [
+      Kinds.self, Faults.self, Many.self, Conflict.self, HostFaultsCommand.self, Service.self,
+    ])
 
   struct TestClusterSetupOptions: ParsableArguments {
     @OptionGroup var location: LabCommand.ClusterDirectoryOptions
@@ -84,14 +86,29 @@ struct AddressesCommand: AsyncParsableCommand {
 
   struct Many: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Kills a node that holds a fifth of 100 addresses.")
+      abstract: "Kills a node that holds a fifth of 100 addresses, or measures 256 at rest.")
 
     @Option(help: "How often.", transform: positive) var rounds = 5
+    @Option(
+      help: ArgumentHelp(
+        "Only measure CPU, ARP frames and moves with 256 addresses.", valueName: "seconds"),
+      transform: positive)
+    var rest: Int?
+    @Flag(help: "With --rest: put all addresses on one node.") var oneHolder = false
+    @Flag(help: "With --rest: keep all processors busy, and do not limit CPU.") var load = false
     @OptionGroup var setup: TestClusterSetupOptions
+
+    func validate() throws {
+      if rest == nil, oneHolder || load {
+        throw ValidationError("--one-holder and --load need --rest")
+      }
+    }
 
     func run() async throws {
       try await setup.run(watching: ManyAddressesScenario.watchedAddressCount) {
-        try await ManyAddressesScenario($0).run(rounds: rounds)
+        guard let rest else { return try await ManyAddressesScenario($0).run(rounds: rounds) }
+        try await IdleAddressesScenario($0).run(
+          for: .seconds(rest), onOneNode: oneHolder, underLoad: load)
       }
     }
   }
@@ -120,7 +137,7 @@ struct AddressesCommand: AsyncParsableCommand {
     func run() async throws { try await TestBackendHTTPServer(host: host, directory: folder).run() }
   }
 
-  private static func positive(_ text: String) throws -> Int {
+  static func positive(_ text: String) throws -> Int {
     guard let number = Int(text), number > 0 else { throw ValidationError("takes 1 or more") }
     return number
   }

@@ -31,6 +31,8 @@ struct FailoverCommand: AsyncParsableCommand {
   @Flag(help: "Fail, too, when gaps are longer than promised.") var strict = false
   @Flag(help: "With guards that break their promise: must find two holders, and fail.")
   var negativeControl = false
+  @Option(help: "The feature level of a new lab, for an earlier release in QUOIN_BIN.")
+  var level: UInt8?
   @OptionGroup var location: LabCommand.ClusterDirectoryOptions
 
   private func kinds() throws -> [FailoverFaultKind] {
@@ -73,7 +75,8 @@ struct FailoverCommand: AsyncParsableCommand {
   private func runRounds() async throws -> FailoverReport {
     let made = TestNetworkTopology(hosts: 3, profile: profile, isNegativeControl: negativeControl)
     guard let plan = made else { throw HarnessError("no such lab") }
-    let lab = NamespaceTestCluster(plan, in: try location.directory(), try ExecutablePaths.find())
+    let lab = NamespaceTestCluster(
+      plan, in: try location.directory(), try ExecutablePaths.find(), level: level)
     try lab.up()
     try await TestClusterReadinessCheck(lab).waitUntilReady()
     try lab.enterClientNamespace()

@@ -1,5 +1,4 @@
 internal import ClientProtocol
-internal import Glibc
 internal import KeyValueClient
 
 /// Tests IP address conflict detection under full CPU load. The test configures a service address
@@ -16,10 +15,7 @@ package struct AddressConflictScenario {
   package func run(for duration: Duration) async throws {
     try lab.setAddress("add", address, in: TestNetworkTopology.observer)
     let owner = try await lab.holders(of: [address])[address]
-    let load = try (0..<2 * sysconf(Int32(_SC_NPROCESSORS_ONLN))).map { _ in
-      try ChildProcess(
-        ["sh", "-c", "while :; do :; done"], log: "/dev/null", group: lab.reaper.group)
-    }
+    let load = try lab.reaper.loadProcessors()
     let (startTime, end) = (BootClock.now, ContinuousClock.now + duration)
     try await lab.client.defineServiceAddress(members: [
       "address": "\"\(address)\"", "name": "\"taken\"",

@@ -6,8 +6,7 @@ internal import Synchronization
 /// Determines which host holds each address, without querying Quoin or sharing code with it.
 ///
 /// The observer sends numbered pings as Ethernet broadcasts, so every host with the address replies
-/// regardless of ARP caches. Two replies to one ping mean that two hosts hold the address. The
-/// observer must be created in the network namespace of the test network's client host.
+/// regardless of ARP caches. Two replies to one ping mean that two hosts hold the address.
 final class AddressHolderObserver: Sendable {
   private struct State {
     var watchedAddresses: [String] = []
@@ -20,23 +19,15 @@ final class AddressHolderObserver: Sendable {
   /// and ICMP headers.
   private static let stampOffset = 42
   private static let frameSize = stampOffset + 16
-  private static let etherType: UInt16 = 0x0800
+  private static let frames = ProbeFrames(
+    mac: TestNetworkTopology.clientMAC, address: TestNetworkTopology.clientAddress)
 
   private let descriptor: Int32
   private let state = Mutex(State())
   private let thread = MultiThreadedEventLoopGroup(numberOfThreads: 1)
 
   init(period: TimeAmount) throws(HarnessError) {
-    descriptor = socket(AF_PACKET, Int32(SOCK_RAW.rawValue | SOCK_CLOEXEC.rawValue), 0)
-    // struct sockaddr_ll, which Glibc does not export: family, protocol, interface, and padding.
-    var linkAddress = (
-      UInt16(AF_PACKET), Self.etherType.bigEndian, if_nametoindex("eth0"), UInt32(0), UInt64(0)
-    )
-    let status = withUnsafeBytes(of: &linkAddress) { [descriptor] in
-      bind(
-        descriptor, $0.baseAddress?.assumingMemoryBound(to: sockaddr.self), socklen_t($0.count))
-    }
-    guard status == 0 else { throw TextFile.failure("open a packet socket on", "eth0") }
+    descriptor = try PacketSocket.open(in: TestNetworkTopology.client, etherType: ProbeFrames.ipv4)
     thread.next().scheduleRepeatedTask(initialDelay: .zero, delay: period) { [self] _ in sweep() }
   }
 
@@ -73,7 +64,8 @@ final class AddressHolderObserver: Sendable {
     state.withLock { state in
       state.sweep += 1
       for address in state.watchedAddresses {
-        let frame = Self.ping(address, sweep: state.sweep)
+        let frame = Self.frames.ping(
+          address, payload: withUnsafeBytes(of: (state.sweep, BootClock.now), Array.init))
         _ = send(descriptor, frame, frame.count, 0)
         receive(&state)
       }
@@ -94,29 +86,5 @@ final class AddressHolderObserver: Sendable {
       state.histories[address, default: AddressHolderHistory()].recordReply(
         by: Int(frame[11] & 0xF), sweep: stamp.0, sent: stamp.1)
     }
-  }
-
-  private static func ping(_ address: String, sweep: UInt64) -> [UInt8] {
-    func octets(_ text: String) -> [UInt8] { text.split(separator: ".").compactMap { UInt8($0) } }
-    let ethernet =
-      [UInt8](repeating: 0xFF, count: 6)
-      + TestNetworkTopology.clientMAC.split(separator: ":").compactMap { UInt8($0, radix: 16) }
-      + withUnsafeBytes(of: etherType.bigEndian, Array.init)
-    let header: [UInt8] = [0x45, 0, 0, UInt8(frameSize - 14), 0, 0, 0, 0, 64, 1, 0, 0]
-    let echo: [UInt8] = [8, 0, 0, 0, 0, 0, 0, 0]
-    return ethernet
-      + withChecksum(header + octets(TestNetworkTopology.clientAddress) + octets(address), at: 10)
-      + withChecksum(echo + withUnsafeBytes(of: (sweep, BootClock.now), Array.init), at: 2)
-  }
-
-  /// Inserts the Internet checksum (RFC 1071) at `offset`.
-  private static func withChecksum(_ bytes: [UInt8], at offset: Int) -> [UInt8] {
-    var sum = stride(from: 0, to: bytes.count, by: 2).reduce(0) {
-      $0 + Int(bytes[$1]) << 8 + Int(bytes[$1 + 1])
-    }
-    while sum > 0xFFFF { sum = sum >> 16 + sum & 0xFFFF }
-    var bytes = bytes
-    (bytes[offset], bytes[offset + 1]) = (~UInt8(sum >> 8), ~UInt8(sum & 0xFF))
-    return bytes
   }
 }

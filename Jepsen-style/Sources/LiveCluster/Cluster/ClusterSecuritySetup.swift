@@ -10,7 +10,7 @@ struct ClusterSecuritySetup: Sendable {
   static let root = ClientCredentials.password(user: "root", password: rootPassword)
   /// The non-root user for test workloads. Its permissions cover only the workloads' key prefixes.
   static let user = (name: "app", password: "app-password")
-  private static let rootPassword = "root-password"
+  static let rootPassword = "root-password"
   private static let prefixes = [
     "a/", "c/", "e/", "n/", "r/", "s/", "t/", "w/", "etcd/", "lock of ",
   ]

@@ -34,6 +34,15 @@ package struct DaemonProcess: Sendable {
     return state == "Z" ? nil : state
   }
 
+  /// The user and system time of all threads, or nil if the process has exited.
+  var processorTime: Duration? {
+    var (clock, time) = (clockid_t(), timespec())
+    guard let pid, clock_getcpuclockid(pid, &clock) == 0, clock_gettime(clock, &time) == 0 else {
+      return nil
+    }
+    return .seconds(time.tv_sec) + .nanoseconds(time.tv_nsec)
+  }
+
   package var isRunning: Bool { kernelState != nil }
 
   /// Runs `arguments` in a new session and waits until the daemon is running. The command must exec

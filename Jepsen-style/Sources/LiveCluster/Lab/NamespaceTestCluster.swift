@@ -12,10 +12,19 @@ package struct NamespaceTestCluster: Sendable {
   package let plan: TestNetworkTopology
   private let directory: String
   private let programs: ExecutablePaths
+  /// Whether the nodes serve clients with TLS on the private network, where status stays available
+  /// during faults of the public interface.
+  var hasPrivateAPI = false
+  private let level: FeatureLevel
 
   /// Describes a test cluster without starting it. `directory` is the absolute path for data, logs
-  /// and PID files. It is deleted when the cluster is torn down.
-  package init(_ plan: TestNetworkTopology, in directory: String, _ programs: ExecutablePaths) {
+  /// and PID files. It is deleted when the cluster is torn down. Earlier releases need a lower
+  /// feature `level` than the newest.
+  package init(
+    _ plan: TestNetworkTopology, in directory: String, _ programs: ExecutablePaths,
+    level: UInt8? = nil
+  ) {
+    self.level = level.map { FeatureLevel($0) } ?? .newest
     self.plan = plan
     self.directory = directory
     self.programs = programs
@@ -67,33 +76,40 @@ package struct NamespaceTestCluster: Sendable {
 
   /// Creates the lab if necessary and starts any process that is not running.
   package func up() throws(HarnessError) {
-    if Self.existing(in: directory, programs)?.plan != plan {
-      if let other = try TestNetworkNamespaces.directoryOfOtherLab(than: directory) {
-        throw HarnessError("another lab runs, in \(other): take it down first")
-      }
-      try Self.down(in: directory)
-      try Directory.make(directory)
-      try Directory.make(hookDirectory)
-      try ClusterBootstrap.write(plan.hosts.map(memberSpec), level: .newest)
-      // Enable TLS between peers, as in production, because TLS affects how peers detect a dead
-      // node.
-      _ = try ClusterSecuritySetup.issueCertificates(
-        to: plan.hosts.map(memberSpec).map { ($0.id, $0.data) },
-        hosts: plan.hosts.map(TestNetworkTopology.privateAddress),
-        TLSModes(clients: .off, members: .on))
-      try TestNetworkNamespaces.build(plan)
-      // Write the `plan` file last. If setup is interrupted, the next command finds no such file
-      // and removes the incomplete lab.
-      try TextFile.write(plan.text, to: directory + "/plan")
-    }
+    if Self.existing(in: directory, programs)?.plan != plan { try create() }
     for host in plan.hosts { try start(host) }
+  }
+
+  /// Replaces any earlier lab with new disks and a new network, and starts nothing.
+  func create() throws(HarnessError) {
+    if let other = try TestNetworkNamespaces.directoryOfOtherLab(than: directory) {
+      throw HarnessError("another lab runs, in \(other): take it down first")
+    }
+    try Self.down(in: directory)
+    try Directory.make(directory)
+    try Directory.make(hookDirectory)
+    try ClusterBootstrap.write(plan.hosts.map(memberSpec), level: level)
+    // Enable TLS between peers, as in production, because TLS affects how peers detect a dead
+    // node.
+    _ = try ClusterSecuritySetup.issueCertificates(
+      to: plan.hosts.map(memberSpec).map { ($0.id, $0.data) },
+      hosts: plan.hosts.map(TestNetworkTopology.privateAddress),
+      TLSModes(clients: hasPrivateAPI ? .on : .off, members: .on))
+    try TestNetworkNamespaces.build(plan)
+    // Write the `plan` file last. If setup is interrupted, the next command finds no such file
+    // and removes the incomplete lab.
+    try TextFile.write(plan.text, to: directory + "/plan")
+  }
+
+  private func clientEndpoint(_ host: Int) -> Endpoint {
+    hasPrivateAPI ? TestNetworkTopology.privateNode(host) : TestNetworkTopology.node(host)
   }
 
   private func memberSpec(_ host: Int) -> ClusterBootstrap.MemberSpec {
     ClusterBootstrap.MemberSpec(
       id: NodeID(UInt64(host)), data: hostDirectory(host) + "/data",
       peer: "\(TestNetworkTopology.privateAddress(host)):\(TestNetworkTopology.peerPort)",
-      client: TestNetworkTopology.node(host).description)
+      client: clientEndpoint(host).description)
   }
 
   /// Moves this process into the client's network namespace, which may re-execute the program.
@@ -120,7 +136,7 @@ package struct NamespaceTestCluster: Sendable {
       let broken = plan.isNegativeControl ? ["--negative-control"] : []
       try vipguard(host).start(
         inside + [programs.path("vipguard"), "--socket", socket(host)]
-          + ["--networks", TestNetworkTopology.network] + broken)
+          + ["--networks", TestNetworkTopology.serviceNetworks] + broken)
     }
     let file = hostDirectory(host) + "/kvnode.yaml"
     try TextFile.write(configuration(host), to: file)
@@ -161,7 +177,7 @@ package struct NamespaceTestCluster: Sendable {
       id: \(host)
       data: "\(hostDirectory(host))/data"
     listen:
-      client: "\(TestNetworkTopology.node(host))"
+      client: "\(clientEndpoint(host))"
       peer: "\(TestNetworkTopology.privateAddress(host)):\(TestNetworkTopology.peerPort)"
     profile: \(plan.profile)
 
@@ -174,7 +190,7 @@ package struct NamespaceTestCluster: Sendable {
           interface: eth0
           guard: "\(socket(host))"
         addresses:
-          networks: "\(TestNetworkTopology.network)"
+          networks: "\(TestNetworkTopology.serviceNetworks)"
           programs: "\(hookDirectory)"
 
         """ : "")

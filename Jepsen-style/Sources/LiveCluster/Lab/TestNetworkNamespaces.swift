@@ -4,10 +4,10 @@ internal import Glibc
 /// Creates and removes the network namespaces, bridges and veth pairs of the local test cluster
 /// (`NamespaceTestCluster`).
 enum TestNetworkNamespaces {
-  /// Creates the whole network. None of its namespaces may exist yet.
+  /// Creates the whole network. A host's namespace may already exist, without eth0 and eth1.
   static func build(_ plan: TestNetworkTopology) throws(HarnessError) {
     for name in plan.namespaces {
-      _ = try ExternalCommand.run(["ip", "netns", "add", name])
+      if !present.contains(name) { _ = try ExternalCommand.run(["ip", "netns", "add", name]) }
       _ = try ExternalCommand.run(["ip", "-n", name, "link", "set", "lo", "up"])
     }
     for bridge in [TestNetworkTopology.publicBridge, TestNetworkTopology.privateBridge] {
@@ -42,8 +42,10 @@ enum TestNetworkNamespaces {
         bridge: TestNetworkTopology.publicBridge, port: "pub-cl"
       ),
       VethLink(
-        host: TestNetworkTopology.observer, interface: "eth0", macAddress: "02:00:0a:4d:00:fa",
-        address: "10.77.0.250/24", bridge: TestNetworkTopology.publicBridge, port: "pub-ob"),
+        host: TestNetworkTopology.observer, interface: "eth0",
+        macAddress: TestNetworkTopology.observerMAC,
+        address: TestNetworkTopology.observerAddress + "/24",
+        bridge: TestNetworkTopology.publicBridge, port: "pub-ob"),
     ]
     return others
       + plan.hosts.flatMap { number in
@@ -137,6 +139,30 @@ enum TestNetworkNamespaces {
     argv.append(nil)
     execvp("nsenter", argv)
     throw TextFile.failure("exec", "nsenter")
+  }
+
+  /// Runs a shell script in the named namespace, up to its first failing command.
+  @discardableResult
+  static func run(_ script: String, in name: String) throws(HarnessError) -> String {
+    try ExternalCommand.run(["nsenter", "--net=/run/netns/\(name)", "sh", "-ec", script])
+  }
+
+  /// Runs `body` with this thread in the named namespace. Sockets that it creates stay there.
+  static func withThread<Result>(in name: String, _ body: () -> Result) throws(HarnessError)
+    -> Result
+  {
+    let own = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC)
+    let other = open("/run/netns/\(name)", O_RDONLY | O_CLOEXEC)
+    defer { for descriptor in [own, other] { close(descriptor) } }
+    guard own >= 0, setns?(other, 0) == 0 else { throw TextFile.failure("enter", name) }
+    let result = body()
+    guard setns?(own, 0) == 0 else { throw TextFile.failure("leave", name) }
+    return result
+  }
+
+  /// setns(2) is a GNU extension that the Glibc module does not export.
+  private static let setns = dlsym(nil, "setns").map {
+    unsafeBitCast($0, to: (@Sendable @convention(c) (Int32, Int32) -> Int32).self)
   }
 
   /// Returns the command prefix that execs a program in the named namespace.

@@ -37,6 +37,8 @@ package struct TestNetworkTopology: Equatable, Sendable {
   /// The network namespace in which `kvctl vip observe` monitors the VIP. No nodes or clients run
   /// there.
   package static let observer = "quoin-ob"
+  static let observerAddress = "10.77.0.250"
+  static let observerMAC = "02:00:0a:4d:00:fa"
   /// The network namespace that contains the bridges and the bridge end of every veth pair.
   package static let bridgeNamespace = "quoin-sw"
   package static let publicBridge = "public"
@@ -56,6 +58,9 @@ package struct TestNetworkTopology: Equatable, Sendable {
   /// The subnet of the client-facing bridge. Service addresses (floating IPs) are also in this
   /// subnet.
   package static let network = "10.77.0.0/24"
+  /// The networks allowed for service addresses. Scenarios that need 256 addresses or IPv6 add the
+  /// hosts to the second or third.
+  static let serviceNetworks = network + ",10.77.2.0/23,fd77::/64"
   /// The cluster's VIP, which serves requests on `clientPort`.
   package static let virtualAddress = "10.77.0.100"
   package static let clientPort: UInt16 = 7379
@@ -69,6 +74,12 @@ package struct TestNetworkTopology: Equatable, Sendable {
 
   package static func node(_ host: Int) -> Endpoint {
     Endpoint(host: publicAddress(host), port: clientPort)
+  }
+
+  static func privateNode(_ host: Int) -> Endpoint {
+    var endpoint = Endpoint(host: privateAddress(host), port: clientPort)
+    endpoint.isSecure = true
+    return endpoint
   }
 
   /// How long a node may keep a service address (floating IP) without renewing its lease on it. The

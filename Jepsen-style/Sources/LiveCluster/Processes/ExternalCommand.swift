@@ -3,7 +3,9 @@ internal import Glibc
 /// Runs helper programs such as `ip` and `nft` to completion.
 enum ExternalCommand {
   /// Returns the combined stdout and stderr. Throws unless the exit status is 0.
-  static func run(_ arguments: [String], input: String? = nil) throws(HarnessError) -> String {
+  static func run(_ arguments: [String], input: String? = nil, timeoutSeconds: Int = 10)
+    throws(HarnessError) -> String
+  {
     var template = Array("/tmp/qlive-command-XXXXXX".utf8CString)
     let descriptor = mkstemp(&template)
     guard descriptor >= 0 else { throw TextFile.failure("mkstemp", "for \(arguments[0])") }
@@ -23,8 +25,8 @@ enum ExternalCommand {
     }
     defer { if let inputEnd { close(inputEnd) } }
     let process = try ChildProcess(arguments, log: output, input: inputEnd)
-    // These commands take milliseconds. The 10 s limit keeps a stuck one from hanging the run.
-    for _ in 0..<5000 where process.exitStatus() == nil { usleep(2000) }
+    // Most commands take milliseconds. The timeout keeps a stuck one from hanging the run.
+    ConditionPoller.wait(timeoutSeconds * 1000) { process.exitStatus() != nil }
     let text = TextFile.read(output)
     guard process.exitStatus() == .exit(0) else {
       let exitStatus = process.exitStatus().map { "\($0)" } ?? "no end"

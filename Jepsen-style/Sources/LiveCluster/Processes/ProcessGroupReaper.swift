@@ -9,7 +9,8 @@ package final class ProcessGroupReaper: Sendable {
   private let shell: ChildProcess
   private let pipeEnd: Int32
 
-  package init(log: String) throws(HarnessError) {
+  /// - Parameter cleanup: A shell command that ends processes outside the group.
+  package init(log: String, cleanup: String = ":") throws(HarnessError) {
     var ends: [Int32] = [0, 0]
     // Mark the pipe close-on-exec. If a child inherited the write end, the cleanup shell would not
     // see EOF when the harness exits.
@@ -21,11 +22,18 @@ package final class ProcessGroupReaper: Sendable {
     guard didCreate else { throw TextFile.failure("pipe", "for the janitor") }
     defer { close(ends[0]) }
     shell = try ChildProcess(
-      ["/bin/sh", "-c", "read line; kill -9 0"], log: log, input: ends[0])
+      ["/bin/sh", "-c", "read line; \(cleanup); kill -9 0"], log: log, input: ends[0])
     pipeEnd = ends[1]
   }
 
   deinit { close(pipeEnd) }
+
+  /// Starts two busy loops for each processor, which run until the result is released.
+  func loadProcessors() throws -> [ChildProcess] {
+    try (0..<2 * sysconf(Int32(_SC_NPROCESSORS_ONLN))).map { _ in
+      try ChildProcess(["sh", "-c", "while :; do :; done"], log: "/dev/null", group: group)
+    }
+  }
 
   /// The process group that nodes join.
   package var group: pid_t { shell.pid }

@@ -1,0 +1,130 @@
+internal import KeyValueClient
+internal import RaftTypes
+
+/// Measures a cluster with the maximum number of service addresses while nothing fails: each host's
+/// processor time and ARP frames, and how often addresses move.
+package struct IdleAddressesScenario {
+  private let lab: ServiceAddressTestHarness
+  private let addresses = (0..<256).map { "10.77.\(2 + $0 / 128).\(100 + $0 % 128)" }
+  private var hosts: [Int] { lab.lab.plan.hosts }
+
+  package init(_ lab: ServiceAddressTestHarness) { self.lab = lab }
+
+  package func run(for duration: Duration, onOneNode: Bool, underLoad: Bool) async throws {
+    try await prepare(onOneNode: onOneNode)
+    // A host that is pinged is not idle.
+    if !underLoad { lab.observer.watch([]) }
+    let load = underLoad ? try lab.reaper.loadProcessors() : []
+    let (before, term) = (try await lab.client.serviceAddresses(), try await lab.leadership().term)
+    let startTime = BootClock.now
+    let highest = try await measure(for: duration, before)
+    for process in load { process.terminate() }
+    let moves = Self.moves(from: before, to: try await lab.client.serviceAddresses())
+    let elections = try await lab.leadership().term - term
+    lab.emit("\(moves) moves of service addresses and \(elections) elections in \(duration)")
+    if underLoad {
+      let pauses = addresses.map { lab.observer.history(of: $0).downtime(since: startTime) }
+      let longest = (pauses.max() ?? 0) / 1_000_000
+      lab.emit(
+        "\(pauses.count { $0 > 0 }) addresses paused, for at most \(longest) ms"
+      )
+    }
+    lab.observer.watch(addresses)
+    try await lab.settle()
+    try lab.require("no address moves, nor the VIP", moves == 0 && elections == 0)
+    try lab.require(
+      "every host sends under \(Limits.idleARPFramesPerSecond) ARP frames in any second",
+      highest.arpRate < Limits.idleARPFramesPerSecond)
+    try lab.require(
+      "every host uses under \(Limits.idleProcessorPercent) % of a core",
+      underLoad || highest.percent < Limits.idleProcessorPercent)
+  }
+
+  private func prepare(onOneNode: Bool) async throws {
+    lab.observer.watch([])
+    for host in hosts {
+      try TestNetworkNamespaces.run(
+        "ip address add 10.77.2.1\(host)/23 dev eth0", in: TestNetworkTopology.host(host))
+      try TestNetworkNamespaces.run(
+        """
+        nft 'table netdev frames { counter h\(host) { }; chain h\(host) {
+          type filter hook ingress device \(TestNetworkTopology.publicPort(host)) priority 0
+          ether type arp counter name h\(host); }; }'
+        """, in: TestNetworkTopology.bridgeNamespace)
+    }
+    // The leader has the most work of its own, so it is the worst case for a single holder.
+    let leader = try await lab.leadership().leader
+    for (index, address) in addresses.enumerated() {
+      let holder = onOneNode ? leader : hosts[index % hosts.count]
+      try await lab.client.defineServiceAddress(members: [
+        "address": "\"\(address)\"", "name": "\"web\(index)\"", "failback_ms": "1000",
+        "nodes": "\([holder] + hosts.filter { $0 != holder })",
+      ])
+    }
+    try await lab.wait("every address is on its preferred node", within: .seconds(300)) {
+      try await Task.sleep(for: .seconds(1))
+      let list = try? await lab.client.serviceAddresses()
+      return list?.addresses.allSatisfy { $0.holder == $0.nodes.first } == true
+    }
+    lab.observer.watch(addresses)
+    try await lab.settle()
+    // The announcements of the last claims are not part of the rate at rest.
+    try await Task.sleep(for: .seconds(15))
+  }
+
+  /// Prints a line for each host, and returns the highest values.
+  private func measure(for duration: Duration, _ list: ServiceAddressList) async throws -> (
+    percent: Double, arpRate: Double
+  ) {
+    let (start, times, first) = (
+      ContinuousClock.now, try hosts.map(processorTimes), try arpFrames()
+    )
+    var (last, sampled, peaks) = (first, start, hosts.map { _ in 0.0 })
+    while sampled < start + duration {
+      try await Task.sleep(for: .seconds(1))
+      let (frames, now) = (try arpFrames(), ContinuousClock.now)
+      let seconds = (now - sampled) / .seconds(1)
+      peaks = hosts.indices.map { max(peaks[$0], (frames[$0] - last[$0]) / seconds) }
+      (last, sampled) = (frames, now)
+    }
+    func text(_ value: Double) -> String { "\((value * 10).rounded() / 10)" }
+    var highest = 0.0
+    for (index, host) in hosts.enumerated() {
+      let used = zip(try processorTimes(host), times[index]).map { ($0 - $1) / (sampled - start) }
+      let percent = used.reduce(0, +) * 100
+      let rate = (last[index] - first[index]) / ((sampled - start) / .seconds(1))
+      let held = list.addresses.count { $0.holder == NodeID(UInt64(host)) }
+      lab.emit(
+        "node \(host): \(held) addresses, \(text(percent)) % of a core "
+          + "(vipguard \(text(used[1] * 100)) %), "
+          + "\(text(rate)) ARP frames a second (peak \(text(peaks[index])))")
+      highest = max(highest, percent)
+    }
+    return (highest, peaks.max() ?? 0)
+  }
+
+  private func processorTimes(_ host: Int) throws -> [Duration] {
+    let times = [lab.lab.node(host), lab.lab.vipguard(host)].compactMap(\.processorTime)
+    try lab.require("kvnode and vipguard run on host \(host)", times.count == 2)
+    return times
+  }
+
+  private func arpFrames() throws -> [Double] {
+    let counts = NftablesRules.packets(
+      try TestNetworkNamespaces.run(
+        "nft list counters table netdev frames", in: TestNetworkTopology.bridgeNamespace))
+    return try hosts.map {
+      guard let count = counts["h\($0)"] else {
+        throw HarnessError("no ARP counter for host \($0)")
+      }
+      return Double(count)
+    }
+  }
+
+  /// A lower bound if an address has moved more often than its history records.
+  private static func moves(from before: ServiceAddressList, to after: ServiceAddressList) -> Int {
+    zip(before.addresses, after.addresses).map { old, new in
+      max(new.history.count { !old.history.contains($0) }, old.since == new.since ? 0 : 1)
+    }.reduce(0, +)
+  }
+}

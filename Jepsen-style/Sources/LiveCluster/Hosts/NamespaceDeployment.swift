@@ -1,0 +1,52 @@
+internal import Certificates
+internal import ClientProtocol
+internal import Glibc
+internal import KeyValueClient
+
+/// Quoin as unsupervised processes in network namespaces.
+struct NamespaceDeployment: HostDeployment {
+  private var lab: NamespaceTestCluster
+  private let reaper: ProcessGroupReaper
+
+  init(_ lab: NamespaceTestCluster) throws(HarnessError) {
+    self.lab = lab
+    self.lab.hasPrivateAPI = true
+    // The namespaces are private to this run, so no later command could find the daemons.
+    let pids = SharedHost.all.map { "$(ip netns pids \($0.namespace))" }.joined(separator: " ")
+    reaper = try ProcessGroupReaper(log: "/dev/null", cleanup: "kill -9 " + pids)
+  }
+
+  func createNetwork() throws { try lab.create() }
+
+  func install() async throws -> String {
+    try lab.up()
+    let caFile = CertificateDirectory(in: lab.hostDirectory(1) + "/data").caFile
+    var configuration = ClientConfiguration(
+      endpoints: lab.plan.hosts.map(TestNetworkTopology.privateNode), deadline: .seconds(60),
+      replyTimeout: .seconds(20))
+    configuration.encryption = ClientEncryption(authority: TextFile.read(caFile))
+    let client = KeyValueClient(configuration)
+    defer { client.close() }
+    let user = ClusterSecuritySetup.user
+    try await client.addUser(user.name, password: user.password, roles: ["root"])
+    try await client.enableAuthentication(rootPassword: ClusterSecuritySetup.rootPassword)
+    return caFile
+  }
+
+  func signal(_ number: Int32, to daemon: String, on host: Int) {
+    DaemonProcess(daemon, in: lab.hostDirectory(host)).signal(number)
+  }
+
+  func kill(_ daemons: [String], on host: Int) {
+    // Stopped first, so that neither reacts to the other's death.
+    for daemon in daemons { signal(SIGSTOP, to: daemon, on: host) }
+    for daemon in daemons { DaemonProcess(daemon, in: lab.hostDirectory(host)).kill() }
+  }
+
+  func start(_ host: Int) throws { try lab.start(host) }
+
+  func recentLog(of host: Int) -> String {
+    (try? ExternalCommand.run(["tail", "-n", "40", lab.node(host).log, lab.vipguard(host).log]))
+      ?? ""
+  }
+}
