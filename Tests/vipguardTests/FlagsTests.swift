@@ -1,3 +1,4 @@
+import GuardCore
 import NetworkTypes
 import Testing
 
@@ -12,17 +13,28 @@ struct FlagsTests {
 
   @Test("names a socket and, if it is not root, a user")
   func serve() throws {
-    #expect(try mode("--socket", "/run/g") == .serve(socket: "/run/g", user: 0, networks: []))
+    #expect(try mode("--socket", "/run/g") == .serve(socket: "/run/g", GuardSettings()))
     #expect(
       try mode("--uid", "65534", "--socket", "/run/g")
-        == .serve(socket: "/run/g", user: 65534, networks: []))
+        == .serve(socket: "/run/g", GuardSettings(user: 65534)))
     #expect(
       try mode("--socket", "/run/g", "--uid", "root")
-        == .serve(socket: "/run/g", user: 0, networks: []))
+        == .serve(socket: "/run/g", GuardSettings()))
     #expect(try mode("--clean") == .clean([]))
     let address = try #require(IPAddress("fd00::1"))
     #expect(try mode("--clean", "fd00::1") == .clean([address]))
     #expect(try mode("--socket", "/run/g", "--help") == .help)
+  }
+
+  @Test("limits the VIP, and names the sysctls to keep")
+  func limits() throws {
+    let network = try #require(IPNetwork("10.0.0.0/8"))
+    #expect(
+      try mode("--socket", "/g", "--vip-networks", "10.0.0.0/8", "--forwarding", "ipv4,ipv6")
+        == .serve(socket: "/g", GuardSettings(vipNetworks: [network], forwarding: [.v4, .v6])))
+    #expect(
+      try mode("--socket", "/g", "--vip-networks", "none", "--negative-control")
+        == .serve(socket: "/g", GuardSettings(vipNetworks: [], enforcesLeases: false)))
   }
 
   @Test(
@@ -32,7 +44,8 @@ struct FlagsTests {
       ["--socket", "/g", "--uid", "no-such-user"],
       ["--socket", "/g", "--uid", "-1"], ["--socket", "/g", "--uid", "4294967295"],
       ["--clean", "--socket", "/g"], ["--clean", "10.0.0.256"], ["10.0.0.1"], ["stray"],
-      ["--sockets", "/g"],
+      ["--sockets", "/g"], ["--socket", "/g", "--forwarding", "ipv5"],
+      ["--socket", "/g", "--vip-networks", "none,10.0.0.0/8"],
     ])
   func invalidArguments(_ arguments: [String]) {
     #expect(throws: SystemError.self) { try CommandLineOptions(["vipguard"] + arguments) }

@@ -34,7 +34,10 @@ extension GuardReconciler {
         && kernel.now() < start + Limits.timeSlice
     }
     try commit()
-    acquire(claimants)
+    // Separately, so that a kernel that rejects load balancers still grants the other claims.
+    acquire(claimants.filter { $0.forwarding == nil })
+    try commit()
+    acquire(claimants.filter { $0.forwarding != nil })
     try commit()
     installForwarding(of: outdated)
     try commit()

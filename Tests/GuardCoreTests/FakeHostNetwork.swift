@@ -1,0 +1,193 @@
+import Determinism
+import GuardCore
+import GuardProtocol
+import NetworkTypes
+import Testing
+
+/// An in-memory host with a manual clock. It records actions, and fails the test if the guard
+/// leaves an address or a tracked flow without the full fence.
+final class FakeHostNetwork: HostNetwork {
+  enum Action: Hashable {
+    case added, removed, opened, closed, announced, probed, reset, sentReleaseNotice
+    case tickled(Int)
+  }
+
+  /// The calls that are counted rather than recorded.
+  enum Call: CaseIterable {
+    case observe, sysctl, route, verify, firewall, setSysctl, install, installBalancer, deleteFlows,
+      removeLeftovers, listen
+  }
+
+  var clock = Instant(nanoseconds: 1_000_000_000)
+  var links: [Link]
+  var own: [HostObservation.Address] = []
+  var managed: [IPAddress: (link: Int32, until: Instant)] = [:]
+  var sysctls = ["net/ipv4/conf/eth0/forwarding": 1, "net/ipv6/conf/eth0/disable_ipv6": 0]
+  var hasRoutes = true
+  var blockedPort: UInt16?
+  private(set) var rules: [IPAddress: AddressRules] = [:]
+  private(set) var fences: [IPAddress: Instant] = [:]
+  private(set) var flows: Set<IPAddress> = []
+  private(set) var isIntact = false
+  private(set) var announcements: [(address: IPAddress, link: Link, at: Instant)] = []
+  private(set) var writtenSysctls: [String] = []
+  private(set) var listened: [Link] = []
+  var actions: [Action] = []
+  var calls: [Call: Int] = [:]
+
+  // Fault injection settings.
+  var tier: GuardFencingTier
+  var failing: Set<Action> = []
+  var failingCalls: Set<Call> = []
+  /// How far each call that opens fences advances the clock.
+  var openLatency = TimeSpan.zero
+  var onAction: (FakeHostNetwork, Action) -> Void = { _, _ in }
+
+  init(tier: GuardFencingTier) throws {
+    self.tier = tier
+    links = try [1, 2].map { (number: UInt8) in
+      Link(
+        index: Int32(number), name: "eth\(number - 1)",
+        hardware: try GuardFixtures.hardware(number), hasCarrier: true)
+    }
+    for text in ["10.77.0.1/16", "fd00::1/64"] { try configure(text, on: 1) }
+  }
+
+  func configure(_ text: String, on link: Int32) throws {
+    own.append(.init(try GuardFixtures.network(text), link: link, isManaged: false))
+  }
+
+  func advanceClock(_ span: TimeSpan) { clock = clock + span }
+
+  /// The addresses for which this host answers or forwards.
+  var served: Set<IPAddress> {
+    flows.union(managed.filter { clock < $1.until }.keys).filter {
+      !isIntact || clock < fences[$0] ?? clock
+    }
+  }
+
+  var isServing: Bool { !served.isEmpty }
+
+  func takeActions() -> [Action] {
+    defer { actions = [] }
+    return actions
+  }
+
+  /// Removes the fences but not the load balancers, which is the worst that a flush can do.
+  func flushFences() { (isIntact, fences) = (false, [:]) }
+
+  func now() -> Instant { clock }
+
+  func observe() throws(HostNetworkError) -> HostObservation {
+    try count(.observe)
+    let added = managed.filter { clock < $1.until }.compactMap { address, entry in
+      IPNetwork(address, length: address.bytes.count * 8).map {
+        HostObservation.Address($0, link: entry.link, isManaged: true)
+      }
+    }
+    return HostObservation(
+      links: links, addresses: own + added.sorted { $0.network.address < $1.network.address })
+  }
+
+  func sysctl(_ key: String) throws(HostNetworkError) -> Int? {
+    try count(.sysctl)
+    return sysctls[key]
+  }
+
+  func route(to address: IPAddress) throws(HostNetworkError) -> Int32? {
+    try count(.route)
+    return own.last { hasRoutes && $0.network.contains(address) }?.link
+  }
+
+  func areRulesIntact() throws(HostNetworkError) -> Bool {
+    try count(.verify)
+    return isIntact
+  }
+
+  func firewallProblem(for traffic: ServiceTraffic) throws(HostNetworkError) -> String? {
+    try count(.firewall)
+    return traffic.port == blockedPort ? "a firewall drops port \(traffic.port)" : nil
+  }
+
+  func setSysctl(_ key: String, to value: Int) throws(HostNetworkError) {
+    try count(.setSysctl)
+    sysctls[key] = value
+    writtenSysctls.append("\(key)=\(value)")
+  }
+
+  func install(_ wanted: [AddressRules], replacing: Bool) throws(HostNetworkError) {
+    if case .lifetimeOnly(let reason) = tier { throw HostNetworkError(reason, isUnsupported: true) }
+    try count(.install)
+    for rule in wanted where ![nil, rules[rule.address]?.forwarding].contains(rule.forwarding) {
+      try count(.installBalancer)
+    }
+    guard isIntact || replacing else { throw HostNetworkError("no table") }
+    rules = Dictionary(uniqueKeysWithValues: wanted.map { ($0.address, $0) })
+    fences = fences.filter { !replacing && rules[$0.key] != nil }
+    isIntact = true
+    flows.formUnion(wanted.filter { $0.forwarding != nil }.map(\.address))
+    #expect(flows.union(managed.keys).allSatisfy { rules[$0]?.isFullFence == true })
+  }
+
+  func openFences(_ leases: [(address: IPAddress, until: Instant)]) throws(HostNetworkError)
+    -> [IPAddress]
+  {
+    try record(.opened)
+    guard isIntact else { throw HostNetworkError("no table") }
+    advanceClock(openLatency)
+    for (address, until) in leases { fences[address] = clock < until ? until : nil }
+    return leases.filter { clock >= $0.until }.map(\.address)
+  }
+
+  func closeFences(_ addresses: [IPAddress]) throws(HostNetworkError) {
+    try record(.closed)
+    for address in addresses { fences[address] = nil }
+  }
+
+  func add(_ address: IPAddress, to link: Link, lifetimeSeconds: UInt32) throws(HostNetworkError) {
+    try record(.added)
+    if isIntact, rules[address]?.isFullFence != true { Issue.record("\(address) has no fence") }
+    managed[address] = (link.index, clock + .seconds(UInt64(lifetimeSeconds)))
+  }
+
+  func remove(_ address: IPAddress, from link: Int32) throws(HostNetworkError) {
+    try record(.removed)
+    if managed[address]?.link == link { managed[address] = nil }
+  }
+
+  func deleteTrackedFlows(of addresses: [IPAddress]) throws(HostNetworkError) -> Bool {
+    try count(.deleteFlows)
+    flows.subtract(addresses.filter { rules[$0]?.forwarding == nil })
+    return true
+  }
+
+  func removeLeftovers() throws(HostNetworkError) -> [String] {
+    try count(.removeLeftovers)
+    return []
+  }
+
+  func listen(for addresses: [(address: IPAddress, link: Link)]) throws(HostNetworkError) {
+    try count(.listen)
+    listened = addresses.map(\.link)
+  }
+
+  func announce(_ address: IPAddress, on link: Link) throws(HostNetworkError) {
+    try record(.announced)
+    announcements.append((address, link, clock))
+  }
+
+  func probe(_ address: IPAddress, on link: Link) throws(HostNetworkError) { try record(.probed) }
+  func resetConnections(of addresses: [IPAddress]) throws(HostNetworkError) { try record(.reset) }
+  func tickle(_ flows: [Flow]) throws(HostNetworkError) { try record(.tickled(flows.count)) }
+
+  private func record(_ action: Action) throws(HostNetworkError) {
+    actions.append(action)
+    onAction(self, action)
+    if failing.contains(action) { throw HostNetworkError("no \(action)") }
+  }
+
+  private func count(_ call: Call) throws(HostNetworkError) {
+    calls[call, default: 0] += 1
+    if failingCalls.contains(call) { throw HostNetworkError("no \(call)") }
+  }
+}
