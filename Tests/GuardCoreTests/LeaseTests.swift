@@ -118,6 +118,7 @@ struct LeaseTests {
       let harness = try GuardHarness(tier: tier)
       try harness.acquire(1, for: .milliseconds(300))
       harness.host.failing = Set(failing)
+      harness.host.failingCalls = [.install]
       #expect(throws: AddressReleaseError.self) {
         try harness.send(.release(Term(1)))
       }

@@ -42,12 +42,13 @@ struct ReleaseNoticeTests {
     }
   }
 
-  @Test("is not sent if closing the fence and removing the address both fail")
+  @Test("is not sent if the fence can be neither closed nor replaced, and the address stays")
   func releaseFails() throws {
     let harness = try GuardHarness()
     _ = try harness.send(.releaseNotice([1]))
     try harness.acquire(1, for: .milliseconds(300))
     harness.host.failing = [.closed, .removed]
+    harness.host.failingCalls = [.install]
     #expect(throws: (any Error).self) { try harness.reconnect(isDead: true) }
     #expect(!harness.host.takeActions().contains(.sentReleaseNotice))
   }

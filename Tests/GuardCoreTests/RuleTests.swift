@@ -88,15 +88,13 @@ struct RuleTests {
     #expect(try host.served == [GuardFixtures.ip("10.77.0.9")])
   }
 
-  @Test("fences are full until a killed guard's leftovers are removed, which is repeated")
+  @Test("a handshake waits until a killed guard's leftovers are removed, which is repeated")
   func leftovers() throws {
-    let harness = try GuardHarness(sendsHello: false)
+    let harness = try GuardHarness(sendsHello: false, isMultiplexed: true)
     harness.host.failingCalls = [.removeLeftovers]
-    _ = try harness.open(GuardFixtures.serve())
-    #expect(harness.host.rules.values.map(\.isFullFence) == [true])
+    #expect(try !harness.open(GuardFixtures.serve()).isReady)
     (harness.host.failingCalls, harness.host.calls) = ([], [:])
-    _ = try harness.advance(.seconds(5))
-    #expect(harness.host.rules.values.map(\.isFullFence) == [false])
+    #expect(try harness.advance(.seconds(5)).isReady)
     #expect(harness.host.calls[.removeLeftovers] == 3)
   }
 

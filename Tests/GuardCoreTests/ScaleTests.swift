@@ -64,6 +64,23 @@ struct ScaleTests {
     #expect(harness.host.served.count == 256)
   }
 
+  @Test("have their load balancers installed and removed a few at a time")
+  func balancers() throws {
+    let harness = try holder(groups: 32)
+    var count: Int { harness.host.rules.values.count { $0.forwarding != nil } }
+    for (request, expected) in [
+      (GuardRequest.forward(try GuardFixtures.balancer()), 32), (.close, 0),
+    ] {
+      _ = try harness.send(each: Array(repeating: request, count: 32))
+      for _ in 0..<8 {
+        let before = count
+        _ = try harness.tick()
+        #expect(abs(count - before) == Limits.balancersPerStep)
+      }
+      #expect(count == expected)
+    }
+  }
+
   @Test("a storm of events causes few observations")
   func eventStorm() throws {
     let harness = try GuardHarness()

@@ -31,11 +31,12 @@ final class BlockedStderrGuard {
     defer { posix_spawn_file_actions_destroy(&actions) }
     posix_spawn_file_actions_addopen(&actions, 2, "\(directory)/errors", O_WRONLY, 0)
     let program = try #require(Self.program)
-    let arguments: [String] = [program, "--socket", "\(directory)/socket"]
+    // A guard removes leftovers, so it must not see this machine's network.
+    let arguments: [String] = ["unshare", "--net", program, "--socket", "\(directory)/socket"]
     let argv = arguments.map { strdup($0) } + [nil]
     defer { for argument in argv { free(argument) } }
     var pid = pid_t()
-    let code = posix_spawn(&pid, program, &actions, nil, argv, environ)
+    let code = posix_spawnp(&pid, "unshare", &actions, nil, argv, environ)
     try #require(code == 0)
     self.pid = pid
   }

@@ -19,9 +19,4 @@ enum Limits {
   /// The maximum number of events read from one source before the event loop moves on to the other
   /// sources.
   static let eventsPerIteration = 64
-  /// How often vipguard checks that a systemd unit that it manages is still active.
-  static let unitCheck = TimeSpan.seconds(1)
-  /// A managed systemd unit is killed this long before its stop timeout expires, so that its
-  /// processes have exited by the timeout.
-  static let killAllowance = TimeSpan.milliseconds(500)
 }

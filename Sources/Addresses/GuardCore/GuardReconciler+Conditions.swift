@@ -50,7 +50,7 @@ extension GuardReconciler {
   }
 
   private func doubt(about channel: GuardChannel) -> String? {
-    channel.health.queryFailure ?? rules.doubt ?? listener.failure
+    channel.health.queryFailure ?? rules.doubt ?? listener.failure ?? leftoverFailure
   }
 
   private func checkTraffic(of channel: GuardChannel) -> (HostCondition.Status, String) {

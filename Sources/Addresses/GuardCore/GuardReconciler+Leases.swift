@@ -120,12 +120,13 @@ extension GuardReconciler {
     for placement in channel.placements {
       let hasFlows = lease.translated.contains(placement.address)
       released.insert(
-        placement.address, on: placement.link.index, hasFlows: hasFlows,
+        placement.address, on: placement.link.index,
+        forwarding: placement.address == channel.addresses[0] ? lease.forwarding : nil,
+        hasFlows: hasFlows,
         fenceUntil: kernel.now() + (hasFlows ? Limits.balancerFenceDelay : Limits.cleanupDelay))
     }
     rules.scheduleUpdate(at: kernel.now() + Limits.cleanupDelay)
     releases.addresses += channel.addresses
-    releases.translated += lease.translated
     if resetting { releases.resetting += channel.addresses }
     schedule(channel)
   }
@@ -145,15 +146,18 @@ extension GuardReconciler {
       log.attempt { () throws(HostNetworkError) in
         try released.removeFromLinks(batch.addresses.prefix(Limits.addressesPerStep))
       } && batch.addresses.count <= Limits.addressesPerStep
-    if isRemoved, batch.translated.isEmpty { return }
+    // Tracked flows are forwarded even without the address.
+    let hasFlows = batch.addresses.contains(where: released.hasFlows)
+    if isRemoved, !hasFlows { return }
     if !isRemoved { released.expedite() }
     rules.verify()
     if rules.doubt != nil { rules.distrust() }
     repairRules()
     guard rules.state != .intact else { return }
     try released.removeFromLinks(batch.addresses)
-    guard !batch.translated.isEmpty else { return }
+    guard hasFlows else { return }
     // Repairs are paused, but the forwarding rules may have outlived their fence.
+    released.discardForwarding()
     try rules.rewrite(desiredRules)
     released.clean(at: kernel.now(), isFenced: true, log: log)
   }

@@ -7,14 +7,13 @@ extension GuardReconciler {
   func observe() throws(AddressReleaseError) {
     let now = kernel.now()
     let parts = observations.begin(at: now)
-    if parts.removesLeftovers || mayHaveLeftovers { removeLeftovers() }
+    if parts.removesLeftovers || leftoverFailure != nil { removeLeftovers() }
     queries.invalidate()
-    let previous = host.observation
     var failure: String?
     var hasChanged = false
     do throws(HostNetworkError) {
       let observation = try kernel.observe()
-      hasChanged = observation != previous
+      hasChanged = observation != host.observation
       if hasChanged { host = HostSnapshot(observation) }
       sysctls.repairHostWide(links: observation.links)
     } catch {
@@ -32,19 +31,20 @@ extension GuardReconciler {
       schedule(channel)
     }
     try commit()
-    reconcileRules(afterLinkChange: host.observation.links != previous.links)
+    reconcileRules()
     try commit()
     listener.update(for: channels.all, in: kernel)
   }
 
   private func removeLeftovers() {
+    leftoverFailure = nil
     do throws(HostNetworkError) {
       for line in try kernel.removeLeftovers() { log.writeOnce(line) }
     } catch {
-      guard error.isUnsupported else { return log.writeOnce(error.description) }
+      guard !error.isUnsupported else { return }
+      leftoverFailure = error.description
+      observations.request()
     }
-    if mayHaveLeftovers { rules.scheduleUpdate() }
-    mayHaveLeftovers = false
   }
 
   private func compare(_ channel: GuardChannel, hostHasChanged: Bool) {

@@ -21,6 +21,10 @@ extension GuardReconciler {
     case .renew(let term, let until):
       if extend(channel, in: term, until: until) { batch.renewed.append(channel) }
     case .release(let term):
+      // The reply also vouches for what earlier leases have left behind their fences.
+      releases.addresses += channel.addresses.filter {
+        released.hasFlows($0) || released.isConfigured($0)
+      }
       release(channel, resetting: true)
       send(.released(term), on: channel)
     case .announce(let term):

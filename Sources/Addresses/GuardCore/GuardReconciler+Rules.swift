@@ -6,34 +6,35 @@ import NetworkTypes
 extension GuardReconciler {
   var desiredRules: [AddressRules] {
     var desired = released.addresses.filter { channels[$0]?.isFenced != true }.map {
-      AddressRules($0, isFullFence: true)
+      AddressRules($0, isFullFence: true, forwarding: released.forwarding(of: $0))
     }
     for channel in channels.all where channel.isFenced {
-      let isFull = channel.lease != nil || channel.health.foreignCopy != nil || mayHaveLeftovers
+      let isFull = channel.lease != nil || channel.health.foreignCopy != nil
       for (index, address) in channel.addresses.enumerated() {
+        let forwarding =
+          if let lease = channel.lease { index == 0 ? lease.forwarding : nil } else {
+            released.forwarding(of: address)
+          }
         desired.append(
           AddressRules(
             address, isFullFence: isFull || released.contains(address),
-            forwarding: index == 0 ? channel.lease?.forwarding : nil))
+            forwarding: forwarding))
       }
     }
     return desired
   }
 
-  /// - Parameter afterLinkChange: see `repairRules`.
-  func reconcileRules(afterLinkChange: Bool = false) {
+  func reconcileRules() {
     rules.verify()
     if rules.updateAt != .distantFuture {
       do throws(HostNetworkError) { try rules.update(to: desiredRules) } catch { rules.distrust() }
     }
-    repairRules(afterLinkChange: afterLinkChange)
+    repairRules()
   }
 
   /// Rewrites damaged rules and reopens the holders' fences, or else ends every lease. Load
   /// balancers follow in later steps, because hundreds would take longer than the VIP's lease.
-  /// - Parameter afterLinkChange: whether a new or renamed interface explains the repair, which
-  ///   then does not count as interference.
-  func repairRules(afterLinkChange: Bool = false) {
+  func repairRules() {
     let isRepair = rules.wasEverInstalled
     guard rules.state == .needsRewrite, isRepair || channels.all.contains(where: \.isFenced) else {
       return
@@ -41,13 +42,14 @@ extension GuardReconciler {
     for channel in channels.all where isRepair { discardForwarding(of: channel) }
     var failure =
       "another program keeps changing Quoin's nftables rules; make it leave the quoin tables alone"
-    if !isRepair || afterLinkChange || rules.spendRepair() {
+    if !isRepair || rules.spendRepair() {
       for _ in 0..<Limits.rewriteAttempts {
         do throws(HostNetworkError) {
+          released.discardForwarding()
           try rules.rewrite(desiredRules)
           try reopenFences(of: channels.all)
           if isRepair {
-            log.writeOnce("reinstalled the nftables rules after a change on this host")
+            log.writeOnce("reinstalled the nftables rules, which another program had changed")
           }
           return
         } catch {
@@ -118,7 +120,10 @@ extension GuardReconciler {
       rules.verify()
       // Unless it was a flush, the kernel rejects these load balancers, and the others can stay.
       if rules.state != .needsRewrite {
-        for channel in holders { suspend(channel, because: error.description) }
+        for channel in holders {
+          channel.lease?.forwarding = nil
+          suspend(channel, because: error.description)
+        }
       }
       return repairRules()
     }
@@ -127,6 +132,7 @@ extension GuardReconciler {
 
   /// Removes forwarding rules before tracked flows, and those before the full fence.
   func cleanUp(at time: Instant) {
+    if released.discardForwarding(limit: Limits.balancersPerStep) { rules.scheduleUpdate() }
     reconcileRules()
     let count = released.addresses.count
     released.clean(at: time, isFenced: rules.state == .intact, log: log)

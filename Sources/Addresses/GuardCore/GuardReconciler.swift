@@ -38,8 +38,8 @@ package final class GuardReconciler<Kernel: HostNetwork> {
   var released: ReleasedAddresses
   var sysctls: ForwardingSysctls
   var listener = SegmentListener()
-  /// Until a killed guard's flows are known to be gone, every fence is a full one.
-  var mayHaveLeftovers = true
+  /// While set, a killed guard's rules may still block or forward any address.
+  var leftoverFailure: String?
 
   /// - Parameter output: performs an action at once. It must not call the reconciler.
   package init(kernel: Kernel, settings: GuardSettings, output: @escaping (GuardOutput) -> Void) {

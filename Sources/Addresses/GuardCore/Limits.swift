@@ -58,7 +58,7 @@ enum Limits {
   static let timeSlice = TimeSpan.milliseconds(2)
   /// How many addresses one step adds or removes, for the same reason.
   static let addressesPerStep = 32
-  /// How many load balancers one step installs. Each has a map of 1,024 elements.
+  /// How many load balancers one step installs or removes. Each has a map of 1,024 elements.
   static let balancersPerStep = 4
   /// How long after a release its rules and flows are deleted, and how soon a failure is retried.
   /// Deleting is slow, and must not compete with the failover.
@@ -67,8 +67,9 @@ enum Limits {
   /// holder's third announcement. A packet that this host routed meanwhile would be tracked without
   /// translation, and its connection would be reset when the address moves back.
   static let balancerFenceDelay = TimeSpan.milliseconds(1500)
-  /// How many cleanup steps an exiting guard takes, enough for 256 groups of eight addresses.
-  static let cleanupStepsAtExit = 128
+  /// How many cleanup steps an exiting guard takes, enough for 256 load balancers and a large
+  /// connection tracking table.
+  static let cleanupStepsAtExit = 1024
   /// How often in a row the rules are rewritten. A firewall reload flushes them once or twice.
   static let rewriteAttempts = 4
   /// More than five flushes a second are no longer firewall reloads.

@@ -1,5 +1,6 @@
 import Determinism
 import Glibc
+import GuardCore
 import GuardProtocol
 import LinuxNetwork
 import NetworkTypes
@@ -15,23 +16,47 @@ import Testing
   "The guard and the kernel", .realTime, .serialized, .timeLimit(.minutes(1)),
   .enabled(if: IsolatedNetwork.isSupported, "needs root to make network namespaces"))
 struct KernelTests {
-  /// A guard policy that has completed the handshake, and a neighbor that probes its address.
+  /// A guard that has answered a handshake, and a neighbor that probes its address.
   private final class KernelHarness {
-    let host = LinuxHostNetwork()
-    let policy: GuardPolicy<LinuxHostNetwork>
+    let host: LinuxHostNetwork
+    private(set) lazy var reconciler = GuardReconciler(
+      kernel: host,
+      settings: GuardSettings(networks: [IPNetwork(address, length: 8)].compactMap(\.self))
+    ) { [unowned self] in
+      if case .send(.single(let reply), _) = $0 { replies.append(reply) }
+    }
     let neighbor: NeighborDiscoverySocket
     let address: IPAddress
+    private(set) var rejection: String?
+    private var replies: [GuardReply] = []
 
-    init(_ text: String, in network: IsolatedNetwork) throws {
+    init(_ text: String, on interface: String = "eth0", in network: IsolatedNetwork) throws {
       let address = IPAddress(text) ?? .unspecified(.v4)
       self.address = address
       neighbor = try network.onNeighbor {
         try NeighborDiscoverySocket(for: address, on: .named("peer0"))
       }
-      policy = GuardPolicy(kernel: host)
-      let replies = try policy.receive(.hello(GuardFixtures.hello([text])))
-      guard case .ready = replies.first else {
-        throw IsolatedNetwork.SetupError(description: "no welcome: \(replies)")
+      host = try LinuxHostNetwork()
+      reconciler.connect(1, process: 1, user: 0)
+      let hello = GuardHello(
+        cluster: ClusterID(1, epoch: 1), node: NodeID(1),
+        addresses: [.init(address: address, interface: interface)], lifetimeSeconds: 60, port: 7379)
+      if case .unusable(let reason) = try (send(.serve(hello)) + runIteration()).first {
+        rejection = reason
+      }
+    }
+
+    func send(_ request: GuardRequest) throws -> [GuardReply] {
+      try reconciler.receive(.single(request), from: 1)
+      defer { replies = [] }
+      return replies
+    }
+
+    /// Runs the event loop until the shell command succeeds.
+    func run(until command: String) throws -> Bool {
+      try IsolatedNetwork.wait(upTo: 1000) {
+        _ = try runIteration()
+        return (try? IsolatedNetwork.shell(command)) != nil
       }
     }
 
@@ -48,7 +73,7 @@ struct KernelTests {
 
     /// Claims the address for `span` and returns whether the claim was granted.
     func claim(_ term: UInt64, for span: TimeSpan) throws -> Bool {
-      var replies = try policy.receive(.claim(Term(term), until: BootClock.now() + span))
+      var replies = try send(.claim(Term(term), until: BootClock.now() + span))
       return try IsolatedNetwork.wait(upTo: 100) {
         replies += try runIteration()
         return replies.contains(.claimed(Term(term)))
@@ -57,9 +82,10 @@ struct KernelTests {
 
     /// Runs one iteration of the guard's event loop.
     func runIteration() throws -> [GuardReply] {
-      var replies: [GuardReply] = []
-      for event in host.events() { replies += try policy.handle(event) }
-      return replies + (try policy.tick())
+      for event in host.events() { reconciler.handle(event) }
+      try reconciler.tick()
+      defer { replies = [] }
+      return replies
     }
 
     /// Runs the event loop until it produces `reply`. Returns false on timeout.
@@ -68,7 +94,8 @@ struct KernelTests {
     }
   }
 
-  private static let addresses = [GuardFixtures.address, "fd77::100"]
+  private static let address = "10.77.0.100"
+  private static let addresses = [address, "fd77::100"]
 
   @Test("probes are answered only between claim and release", arguments: addresses)
   func lifecycle(_ text: String) async throws {
@@ -77,13 +104,13 @@ struct KernelTests {
       let before = try harness.isAnswered
       let isClaimed = try harness.claim(1, for: .seconds(5))
       let during = try harness.isAnswered
-      let released = try harness.policy.receive(.release(Term(1)))
+      let released = try harness.send(.release(Term(1)))
       let after = try harness.isAnswered
-      try harness.policy.handleDisconnect(isDead: false)
-      let left = try OrphanedAddressFinder.addresses()
-      return [before, isClaimed, during, released == [.released(Term(1))], after, !left.isEmpty]
+      try harness.reconciler.shutDown()
+      try IsolatedNetwork.shell("! { nft list ruleset; ip address; } | grep -e quoin -e \(text)")
+      return [before, isClaimed, during, released == [.released(Term(1))], after]
     }
-    #expect(responses == [false, true, true, true, false, false])
+    #expect(responses == [false, true, true, true, false])
   }
 
   @Test("pitfall 61: a guard that is frozen answers no longer than its lease", arguments: addresses)
@@ -100,10 +127,10 @@ struct KernelTests {
     #expect(responses == [true, true, false])
   }
 
-  /// Commands with which other programs destroy the fence of `GuardFixtures.address`.
+  /// Commands with which other programs destroy the fence.
   private static let flushes = [
-    "nft flush ruleset", "nft delete table netdev quoin_0a4d0064",
-    "nft flush table netdev quoin_0a4d0064", "ip link delete spare0 && nft flush ruleset",
+    "nft flush ruleset", "nft delete $(nft list tables arp)", "nft flush $(nft list tables arp)",
+    "ip link delete spare0 && nft flush ruleset",
   ]
 
   @Test(
@@ -112,23 +139,19 @@ struct KernelTests {
   func firewallReload(_ command: String, whileHolding: Bool) async throws {
     let responses = try await IsolatedNetwork.run { network in
       try IsolatedNetwork.ip("link add spare0 type veth peer name spare1")
-      let harness = try KernelHarness(GuardFixtures.address, in: network)
+      let harness = try KernelHarness(Self.address, in: network)
       var until = BootClock.now() + .seconds(2)
       var isHeld = try !whileHolding || harness.claim(1, for: .seconds(2))
       try IsolatedNetwork.shell(command)
       if whileHolding {
         until = until + .milliseconds(100)
-        isHeld = try isHeld && harness.policy.receive(.renew(Term(1), until: until)).isEmpty
-        // A renewal does not notice missing rules in a table that exists; the periodic check does.
-        usleep(1_000_000)
-        _ = try harness.runIteration()
+        isHeld = try isHeld && harness.send(.renew(Term(1), until: until)).isEmpty
       } else {
         until = BootClock.now() + .milliseconds(500)
         isHeld = try harness.claim(1, for: .milliseconds(500))
       }
       let during = try harness.isAnswered
       // The guard is frozen from here on, and the address outlives the lease.
-      try harness.host.addOrRenew(GuardFixtures.interfaceAddress())
       _ = IsolatedNetwork.wait(upTo: 3000) { BootClock.now() > until }
       return [isHeld, during, try harness.isAnswered]
     }
@@ -136,44 +159,38 @@ struct KernelTests {
   }
 
   @Test(
-    "a standby restores its fence and its load balancer rules by itself",
+    "a holder restores its load balancer rules by itself, and a standby its closed fence",
     arguments: [
-      "nft flush ruleset", "nft delete table ip quoin_0a4d0064",
-      "nft flush chain ip quoin_0a4d0064 to_backend",
-      // Another table of the same name, with as many rules.
-      "nft delete table ip quoin_0a4d0064 && "
-        + "nft 'table ip quoin_0a4d0064 { chain c { counter; counter; counter; counter; }; }'",
-    ])
-  func standbyRestoresRules(_ command: String) async throws {
+      "nft flush ruleset", "nft flush ruleset inet", "nft flush $(nft list tables inet)",
+      // Another table of the same name.
+      "t=$(nft list tables inet) && nft \"delete $t; $t { chain c { counter; }; }\"",
+    ], [false, true])
+  func restoresRules(_ command: String, isHolder: Bool) async throws {
     let outcome = try await IsolatedNetwork.run { network in
       try IsolatedNetwork.shell("echo 1 >/proc/sys/net/ipv4/ip_forward")
-      let harness = try KernelHarness(GuardFixtures.address, in: network)
+      let harness = try KernelHarness(Self.address, in: network)
       let backend = PortForwardingRule.Target(
         IPAddress("10.77.0.4") ?? .unspecified(.v4), port: 8080)
       let rules = PortForwardingRule(
         port: 80, isUDP: false, seed: 1, targets: [backend],
         buckets: Array(repeating: 0, count: PortForwardingRule.bucketCount))
-      var replies = try harness.policy.receive(.forward(rules))
+      _ = try harness.send(.forward(rules))
+      if isHolder { _ = try harness.claim(1, for: .seconds(30)) }
       try IsolatedNetwork.shell(command)
-      usleep(1_000_000)
-      replies += try harness.runIteration()
-      for word in ["@live", "dnat", "8080"] {
-        try IsolatedNetwork.shell("nft list ruleset | grep \(word) >/dev/null")
-      }
-      // The restored fence is closed.
-      try harness.host.addOrRenew(GuardFixtures.interfaceAddress())
-      return [replies.isEmpty, try harness.isAnswered]
+      let isRestored = try harness.run(
+        until: "nft list ruleset inet | grep \(isHolder ? "dnat" : "drop") >/dev/null")
+      if !isHolder { try IsolatedNetwork.ip("address add \(Self.address)/32 dev eth0") }
+      return [isRestored, try harness.isAnswered]
     }
-    #expect(outcome == [true, false])
+    #expect(outcome == [true, isHolder])
   }
 
   @Test("state left by a killed guard does not block the next one")
   func leftovers() async throws {
     let responses = try await IsolatedNetwork.run { network in
-      let first = try KernelHarness(GuardFixtures.address, in: network)
-      let isClaimed = try first.claim(1, for: .seconds(5))
+      let isClaimed = try KernelHarness(Self.address, in: network).claim(1, for: .seconds(5))
       // The first guard is dropped without cleanup: its sockets close and its kernel state remains.
-      let second = try KernelHarness(GuardFixtures.address, in: network)
+      let second = try KernelHarness(Self.address, in: network)
       return [isClaimed, try second.isAnswered, try second.claim(2, for: .seconds(5))]
     }
     #expect(responses == [true, false, true])
@@ -182,9 +199,9 @@ struct KernelTests {
   @Test("pitfall 70: a conflict rejects a claim, and is reported by a holder")
   func conflict() async throws {
     let (rejection, reportsConflict) = try await IsolatedNetwork.run { network in
-      let harness = try KernelHarness(GuardFixtures.address, in: network)
+      let harness = try KernelHarness(Self.address, in: network)
       let otherHost = harness.neighbor.interface.hardwareAddress
-      var replies = try harness.policy.receive(
+      var replies = try harness.send(
         .claim(Term(1), until: BootClock.now() + .seconds(5)))
       try harness.neighbor.announce()
       let isRefused = try IsolatedNetwork.wait(upTo: 100) {
@@ -201,9 +218,9 @@ struct KernelTests {
   @Test("a deleted address is restored; carrier loss ends the lease")
   func addressAndCarrierLoss() async throws {
     let (isBack, isLost) = try await IsolatedNetwork.run { network in
-      let harness = try KernelHarness(GuardFixtures.address, in: network)
+      let harness = try KernelHarness(Self.address, in: network)
       guard try harness.claim(1, for: .seconds(30)) else { return (false, false) }
-      try IsolatedNetwork.ip("address del \(GuardFixtures.address)/32 dev eth0")
+      try IsolatedNetwork.ip("address del \(Self.address)/32 dev eth0")
       let isBack = try IsolatedNetwork.wait(upTo: 1000) {
         _ = try harness.runIteration()
         return try harness.isAnswered
@@ -216,18 +233,14 @@ struct KernelTests {
 
   @Test("tearing down one address does not block the guard")
   func teardownDoesNotBlock() async throws {
-    let spans = try await IsolatedNetwork.run { _ in
-      let fenceSocket = NFTablesSocket()
-      defer { withExtendedLifetime(fenceSocket) {} }
+    let spans = try await IsolatedNetwork.run { network in
       var spans: [TimeSpan] = []
       for number in 101...120 {
-        let policy = GuardPolicy(kernel: LinuxHostNetwork(nftSocket: fenceSocket))
-        let replies = try policy.receive(.hello(GuardFixtures.hello(["10.77.0.\(number)"])))
-        guard case .ready = replies.first else {
-          throw IsolatedNetwork.SetupError(description: "no welcome: \(replies)")
-        }
+        let harness = try KernelHarness("10.77.0.\(number)", in: network)
+        defer { withExtendedLifetime(harness) {} }
+        guard try harness.claim(1, for: .seconds(5)) else { continue }
         let startTime = BootClock.now()
-        try policy.handleDisconnect(isDead: true)
+        try harness.reconciler.disconnect(1, isDead: true)
         spans.append(BootClock.now().since(startTime))
       }
       return spans
@@ -238,22 +251,11 @@ struct KernelTests {
 
   @Test("an unusable address or interface is rejected with a specific message")
   func unusable() async throws {
-    let messages = try await IsolatedNetwork.run { _ in
+    let messages = try await IsolatedNetwork.run { network in
       var messages: [String] = []
       func sendHello(_ interface: String, _ address: String) throws {
-        let interfaceAddress = GuardHello.InterfaceAddress(
-          address: IPAddress(address) ?? .unspecified(.v4), interface: interface)
-        let hello = GuardHello(
-          cluster: ClusterID(1, epoch: 1), node: NodeID(1), addresses: [interfaceAddress],
-          lifetimeSeconds: 2,
-          port: 7379)
-        guard
-          case .unusable(let reason) = try GuardPolicy(kernel: LinuxHostNetwork()).receive(
-            .hello(hello)
-          )
-          .first
-        else { return messages.append("welcome") }
-        messages.append(reason)
+        messages.append(
+          try KernelHarness(address, on: interface, in: network).rejection ?? "welcome")
       }
       try sendHello("eth7", "10.77.0.100")
       try sendHello("lo", "10.77.0.100")

@@ -73,7 +73,8 @@ struct ChannelTable {
       return "vipguard is not configured for service addresses; start it with --networks"
     }
     let flag = channel.isVIP ? "--vip-networks" : "--networks"
-    return "\(outside) is outside the networks that vipguard may manage (\(flag))"
+    return "\(outside) is outside the networks that vipguard may manage (\(flag)); "
+      + "run kvctl setup on this host, or restart vipguard with it allowed"
   }
 
   func rejection(of rule: PortForwardingRule, on channel: GuardChannel) -> String? {

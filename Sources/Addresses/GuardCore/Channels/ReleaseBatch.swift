@@ -5,6 +5,4 @@ struct ReleaseBatch {
   var addresses: [IPAddress] = []
   /// Those whose connections are reset first, while the resets can still reach the clients.
   var resetting: [IPAddress] = []
-  /// Those that a load balancer would keep forwarding even after their removal.
-  var translated: [IPAddress] = []
 }

@@ -7,6 +7,8 @@ struct ReleasedAddresses {
   private struct Remainder {
     /// The interface on which the address may still be configured.
     var link: Int32?
+    /// The load balancer that is still installed. Removing one takes a transaction of its own.
+    var forwarding: PortForwardingRule?
     var hasFlows: Bool
     var fenceUntil: Instant
   }
@@ -21,10 +23,25 @@ struct ReleasedAddresses {
 
   func contains(_ address: IPAddress) -> Bool { remainders[address] != nil }
 
-  mutating func insert(_ address: IPAddress, on link: Int32?, hasFlows: Bool, fenceUntil: Instant) {
+  func hasFlows(_ address: IPAddress) -> Bool { remainders[address]?.hasFlows == true }
+  func isConfigured(_ address: IPAddress) -> Bool { remainders[address]?.link != nil }
+  func forwarding(of address: IPAddress) -> PortForwardingRule? { remainders[address]?.forwarding }
+
+  /// Takes load balancers out of the desired rules, and returns whether there were any.
+  @discardableResult
+  mutating func discardForwarding(limit: Int = .max) -> Bool {
+    let chosen = remainders.filter { $1.forwarding != nil }.prefix(limit)
+    for (address, _) in chosen { remainders[address]?.forwarding = nil }
+    return !chosen.isEmpty
+  }
+
+  mutating func insert(
+    _ address: IPAddress, on link: Int32?, forwarding: PortForwardingRule? = nil, hasFlows: Bool,
+    fenceUntil: Instant
+  ) {
     let old = remainders[address]
     remainders[address] = Remainder(
-      link: link ?? old?.link, hasFlows: hasFlows || old?.hasFlows == true,
+      link: link ?? old?.link, forwarding: forwarding, hasFlows: hasFlows || old?.hasFlows == true,
       fenceUntil: max(fenceUntil, old?.fenceUntil ?? fenceUntil))
     deadline = min(deadline, fenceUntil, kernel.now() + Limits.cleanupDelay)
   }
@@ -60,6 +77,7 @@ struct ReleasedAddresses {
       try removeFromLinks(configured.prefix(Limits.addressesPerStep))
     }
     if isRemoved, configured.count > Limits.addressesPerStep { return expedite() }
+    if remainders.values.contains(where: { $0.forwarding != nil }) { return expedite() }
     let tracked = remainders.filter { $1.hasFlows }.map(\.0)
     var delay = Limits.cleanupDelay
     log.attempt { () throws(HostNetworkError) in
