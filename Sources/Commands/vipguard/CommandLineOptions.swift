@@ -18,30 +18,6 @@ struct CommandLineOptions: Equatable {
 
   let mode: RunMode
 
-  static let usage = """
-    vipguard: hold virtual IPs for one kvnode, and release them if it stops renewing
-
-    usage: vipguard --socket PATH [--uid USER] [--networks LIST]
-                    [--vip-networks LIST] [--forwarding LIST]
-           vipguard --clean [ADDRESS ...]
-           vipguard --hold UNIT    used by the units that kvctl setup --unit writes
-           vipguard --version
-
-      --socket PATH    Unix socket for kvnode. Only USER and root may connect.
-      --uid USER       Name or ID of the user that runs kvnode. Default: root.
-      --networks LIST  Networks allowed for service addresses, such as
-                       10.77.0.0/24,fd77::/64. Default: none.
-      --vip-networks LIST
-                       Networks allowed for the cluster's VIP, or none.
-                       Default: any address.
-      --forwarding LIST
-                       Keep the sysctls that load balancers need enabled, for
-                       ipv4, ipv6 or ipv4,ipv6. Default: change no sysctl.
-      --clean          Remove the addresses and nftables rules that a killed
-                       vipguard left behind (default: all), and exit. Those of a
-                       running vipguard are skipped.
-    """
-
   init(_ arguments: [String]) throws(SystemError) {
     var socket: String?
     var user: uid_t?
@@ -128,4 +104,30 @@ struct CommandLineOptions: Equatable {
     }
     return value
   }
+}
+
+extension CommandLineOptions {
+  static let usage = """
+    vipguard: hold virtual IPs for one kvnode, and release them if it stops renewing
+
+    usage: vipguard --socket PATH [--uid USER] [--networks LIST]
+                    [--vip-networks LIST] [--forwarding LIST]
+           vipguard --clean [ADDRESS ...]
+           vipguard --hold UNIT    used by the units that kvctl setup --unit writes
+           vipguard --version
+
+      --socket PATH    Unix socket for kvnode. Only USER and root may connect.
+      --uid USER       Name or ID of the user that runs kvnode. Default: root.
+      --networks LIST  Networks allowed for service addresses, such as
+                       10.77.0.0/24,fd77::/64. Default: none.
+      --vip-networks LIST
+                       Networks allowed for the cluster's VIP, or none.
+                       Default: any address.
+      --forwarding LIST
+                       Keep the sysctls that load balancers need enabled, for
+                       ipv4, ipv6 or ipv4,ipv6. Default: change no sysctl.
+      --clean          Remove the addresses and nftables rules that a killed
+                       vipguard left behind (default: all), and exit. Those of a
+                       running vipguard are skipped.
+    """
 }

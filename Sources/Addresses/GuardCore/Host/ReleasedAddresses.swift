@@ -80,13 +80,15 @@ struct ReleasedAddresses {
     if remainders.values.contains(where: { $0.forwarding != nil }) { return expedite() }
     let tracked = remainders.filter { $1.hasFlows }.map(\.0)
     var delay = Limits.cleanupDelay
-    log.attempt { () throws(HostNetworkError) in
-      guard !tracked.isEmpty else { return }
-      if try !kernel.deleteTrackedFlows(of: tracked) {
+    do throws(HostNetworkError) {
+      if !tracked.isEmpty, try !kernel.deleteTrackedFlows(of: tracked) {
         delay = Limits.timeSlice
       } else if isFenced {
         remainders.updateAll { $1.hasFlows = false }
       }
+    } catch {
+      log.writeOnce("a released load balancer stays blocked for this host's containers: \(error)")
+      if error.isUnsupported { delay = Limits.repairPause }
     }
     remainders.removeAll { $1.link == nil && !$1.hasFlows && $1.fenceUntil <= time }
     deadline = remainders.isEmpty ? .distantFuture : kernel.now() + delay
