@@ -18,7 +18,7 @@ extension KernelTests {
       let observed = try await NamespaceLab.run(hosts: 2) { lab in
         let (server, client) = (lab.hosts[0], lab.hosts[1])
         let holder = try VIPHolder(vip, on: server)
-        _ = try holder.fence.open(until: BootClock.now() + .seconds(30))
+        try holder.open()
         let listener = try server.listen(on: vip, port: 7000)
         let other = try server.listen(on: hostAddress, port: 7000)
         let idle = try NamespaceLab.require(
@@ -30,7 +30,7 @@ extension KernelTests {
         _ = writing.send("question")
         let accepted = [listener, listener, other].map { $0.accept(within: 1000) }
         let flows = try server.withNamespace { try TCPConnections.flows(to: vip, port: 7000) }
-        let count = try server.withNamespace { try TCPConnections.reset(to: vip) }
+        let count = try server.withNamespace { try TCPConnections.reset(to: [vip]) }
         var observed: [Bool] = [
           flows.count == 2 && flows.allSatisfy { $0.local == vip && $0.localPort == 7000 },
           try server.withNamespace { try TCPConnections.flows(to: vip, port: 7001) }.isEmpty,
@@ -49,12 +49,12 @@ extension KernelTests {
       let vip = try #require(IPAddress("10.77.0.100"))
       let observed = try await NamespaceLab.run(hosts: 2) { lab in
         let holder = try VIPHolder(vip, on: lab.hosts[0])
-        _ = try holder.fence.open(until: BootClock.now() + .seconds(30))
+        try holder.open()
         let listener = try lab.hosts[0].listen(on: .unspecified(.v6), port: 7000)
         let client = try NamespaceLab.require(
           try lab.hosts[1].connect(to: vip, port: 7000, within: 1000))
         let flows = try lab.hosts[0].withNamespace { try TCPConnections.flows(to: vip) }
-        let count = try lab.hosts[0].withNamespace { try TCPConnections.reset(to: vip) }
+        let count = try lab.hosts[0].withNamespace { try TCPConnections.reset(to: [vip]) }
         withExtendedLifetime(listener) {}
         return (flows.map(\.local), count, client.isReset(within: 500))
       }
@@ -67,7 +67,7 @@ extension KernelTests {
       let observed = try await NamespaceLab.run(hosts: 3) { lab in
         let (old, new, client) = (lab.hosts[0], lab.hosts[1], lab.hosts[2])
         let holder = try VIPHolder(vip, on: old)
-        _ = try holder.fence.open(until: BootClock.now() + .seconds(30))
+        try holder.open()
         let listener = try old.listen(on: vip, port: 7000)
         let connection = try NamespaceLab.require(
           try client.connect(to: vip, port: 7000, within: 1000))
@@ -76,7 +76,7 @@ extension KernelTests {
         // The old holder is disconnected, so it cannot reset its clients.
         try lab.unplug(old)
         let successor = try VIPHolder(vip, on: new)
-        _ = try successor.fence.open(until: BootClock.now() + .seconds(30))
+        try successor.open()
         try new.withNamespace {
           try NeighborDiscoverySocket(for: vip, on: .named("eth0")).announce()
         }
@@ -93,7 +93,7 @@ extension KernelTests {
       let vip = try #require(IPAddress("10.77.0.100"))
       let counts = try await NamespaceLab.run(hosts: 2) { lab in
         let holder = try VIPHolder(vip, on: lab.hosts[0])
-        _ = try holder.fence.open(until: BootClock.now() + .seconds(30))
+        try holder.open()
         let listener = try lab.hosts[0].listen(on: vip, port: 7000)
         var ends: [TCPSocket?] = []
         for _ in 0..<450 {
@@ -101,7 +101,7 @@ extension KernelTests {
           ends.append(listener.accept(within: 1000))
         }
         let listed = try lab.hosts[0].withNamespace { try TCPConnections.flows(to: vip).count }
-        return [listed, try lab.hosts[0].withNamespace { try TCPConnections.reset(to: vip) }]
+        return [listed, try lab.hosts[0].withNamespace { try TCPConnections.reset(to: [vip]) }]
       }
       #expect(counts == [450, 450])
     }

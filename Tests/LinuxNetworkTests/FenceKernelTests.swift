@@ -18,12 +18,13 @@ extension KernelTests {
       let (checks, failures) = try await NamespaceLab.run(hosts: 2) { lab in
         let holder = try VIPHolder(vip, on: lab.hosts[0])
         let observer = try VIPProber(of: vip, on: lab.hosts[1])
+        try holder.open()
         // Send the same message each time: the handling of a changed timeout depends on the kernel
         // version.
         let opening = FenceDeadlines(timeout: 90, wallDeadline: .max)
         var (checks, failures) = (0, 0)
         for _ in 0..<count {
-          try holder.fence.send(opening)
+          try holder.send(opening)
           let renewed = BootClock.now()
           // An element that was not renewed would be gone before the next renewal brings it back.
           _ = NamespaceLab.wait(upTo: 1000) { BootClock.now().since(renewed) > .milliseconds(50) }
@@ -50,10 +51,10 @@ extension KernelTests {
         let listener = try server.listen(on: vip, port: 7000)
         var observed: [String: Bool] = [:]
         observed["shut: neighbour"] = try client.isAnswered(about: vip)
-        _ = try holder.fence.open(until: BootClock.now() + .seconds(5))
+        try holder.open()
         observed["open: neighbour"] = try client.isAnswered(about: vip)
         observed["open: client"] = try client.connect(to: vip, port: 7000, within: 500) != nil
-        try holder.fence.close()
+        try holder.close()
         // The client still has the MAC address cached, so its SYN is really sent.
         observed["shut again: client"] = try client.connect(to: vip, port: 7000, within: 150) != nil
         observed["shut again: neighbour"] = try client.isAnswered(about: vip)
@@ -75,7 +76,7 @@ extension KernelTests {
         let holder = try VIPHolder(vip, on: lab.hosts[0])
         return try (0..<5).map { _ in
           let deadline = BootClock.now() + .milliseconds(300)
-          guard try holder.fence.open(until: deadline) else { return Int64.max }
+          guard try holder.open(until: deadline) else { return Int64.max }
           let observer = try VIPProber(of: vip, on: lab.hosts[1])
           let last = try observer.lastAnsweredProbeTime(until: deadline + .milliseconds(200))
           return Int64(last.nanoseconds / 1000) - Int64(deadline.nanoseconds / 1000)
@@ -92,15 +93,16 @@ extension KernelTests {
       let vip = try #require(IPAddress("10.77.0.100"))
       let answered = try await NamespaceLab.run(hosts: 2) { lab in
         let (holder, client) = (try VIPHolder(vip, on: lab.hosts[0]), lab.hosts[1])
+        try holder.open()
         let deadline = BootClock.now() + .milliseconds(100)
         let stale = try #require(
-          FenceDeadlines(until: deadline, at: .now(), margin: holder.fence.margin))
+          FenceDeadlines(until: deadline, at: .now(), margin: holder.ruleset.margin))
         _ = NamespaceLab.wait(upTo: 1000) { BootClock.now() > deadline }
-        try holder.fence.send(stale)
+        try holder.send(stale)
         let afterFreeze = try client.isAnswered(about: vip, within: 60)
         // Without its wall-clock deadline, the same message opens the fence for a full lease.
         let relative = FenceDeadlines(timeout: stale.timeout, wallDeadline: .max)
-        try holder.fence.send(relative)
+        try holder.send(relative)
         return [afterFreeze, try client.isAnswered(about: vip, within: 60)]
       }
       #expect(answered == [false, true])
@@ -115,15 +117,13 @@ extension KernelTests {
         let boot = BootClock.now()
         // Clock readings are 50 ms apart, so every attempt appears to take that long.
         var clockReads: UInt64 = 0
-        let slow = try host.withNamespace {
-          try AddressFence(for: vip, on: .named("eth0")) {
-            clockReads += 1
-            return .init(
-              wall: FenceDeadlines.ClockReading.now().wall,
-              boot: boot + .milliseconds(50 * clockReads))
-          }
+        holder.ruleset.clocks = {
+          clockReads += 1
+          return .init(
+            wall: FenceDeadlines.ClockReading.now().wall,
+            boot: boot + .milliseconds(50 * clockReads))
         }
-        let isOpen = try slow.open(until: boot + .seconds(2))
+        let isOpen = try holder.open(until: boot + .seconds(2))
         let attempts = clockReads / 2
         withExtendedLifetime(holder) {}
         return (isOpen, attempts, try lab.hosts[1].isAnswered(about: vip))
@@ -136,31 +136,41 @@ extension KernelTests {
       let vip = try #require(IPAddress("10.77.0.100"))
       let responses = try await NamespaceLab.run(hosts: 2) { lab in
         let (holder, client) = (try VIPHolder(vip, on: lab.hosts[0]), lab.hosts[1])
-        _ = try holder.fence.open(until: BootClock.now() + .seconds(5))
-        let isOpen = try holder.fence.open(until: BootClock.now() + .milliseconds(2))
+        try holder.open()
+        let isOpen = try holder.open(until: BootClock.now() + .milliseconds(2))
         let isAnswered = try client.isAnswered(about: vip)
-        return [isOpen, isAnswered, try holder.fence.open(until: Instant(nanoseconds: 0))]
+        return [isOpen, isAnswered, try holder.open(until: Instant(nanoseconds: 0))]
       }
       #expect(responses == [false, false, false])
     }
 
-    @Test("a closed fence drops outgoing packets from the VIP", arguments: addresses)
-    func egress(text: String) async throws {
-      let vip = try #require(IPAddress(text))
-      let received = try await NamespaceLab.run(hosts: 2) { lab in
+    @Test("the timeout closes the fence after the wall clock is set back", arguments: addresses)
+    func clockStep(text: String) async throws {
+      try await NamespaceLab.run(hosts: 2, text) { lab, vip in
         let holder = try VIPHolder(vip, on: lab.hosts[0])
-        guard holder.fence.guardsEgress else { return [false, true] }
-        let segment = try lab.hosts[0].withNamespace {
-          try NeighborDiscoverySocket(for: vip, on: lab.hosts[0].interface())
-        }
-        let observer = try VIPProber(of: vip, on: lab.hosts[1])
-        do { try segment.announce() } catch NetworkError.refused(_, ENOBUFS) {}  // dropped
-        let whileClosed = try observer.receivesClaim(within: 100)
-        _ = try holder.fence.open(until: BootClock.now() + .seconds(5))
-        try segment.announce()
-        return [whileClosed, try observer.receivesClaim(within: 100)]
+        holder.ruleset.clocks = { .init(wall: .max / 2, boot: BootClock.now()) }
+        try lab.check(holder.open(until: BootClock.now() + .milliseconds(500)), "it opens")
+        try lab.check(lab.hosts[1].canReach(vip) && !holder.ruleset.isClosed(vip), "it is open")
+        usleep(500_000)
+        try lab.check(!lab.hosts[1].canReach(vip) && holder.ruleset.isClosed(vip), "it is closed")
+        try lab.check(!lab.hosts[1].isAnswered(about: vip), "probes get no response")
       }
-      #expect(received == [false, true])
+    }
+
+    @Test(
+      "a closed fence stops an established connection both ways", arguments: addresses,
+      [false, true])
+    func established(text: String, isFull: Bool) async throws {
+      try await NamespaceLab.run(hosts: 2, text) { lab, vip in
+        let holder = try VIPHolder(vip, on: lab.hosts[0])
+        try holder.install(full: isFull)
+        try holder.open()
+        let connection = try LabConnection(
+          from: lab.hosts[1], to: vip, lab.hosts[0].listen(on: vip, port: 80))
+        try lab.check(connection.deliveries() == [true, true], "data passes")
+        try holder.close()
+        try lab.check(connection.deliveries() == [false, false], "no data passes")
+      }
     }
 
     @Test("the host's own address stays reachable while the fence is closed", arguments: addresses)
@@ -177,63 +187,66 @@ extension KernelTests {
       #expect(isReachable)
     }
 
-    @Test("no other interface responds while the fence is closed", arguments: addresses)
+    @Test("no interface added later responds while the fence is closed", arguments: addresses)
     func secondInterface(text: String) async throws {
       let vip = try #require(IPAddress(text))
       let observed = try await NamespaceLab.run(hosts: 2) { lab in
-        try lab.addInterface("eth1", to: lab.hosts[0])
         let holder = try VIPHolder(vip, on: lab.hosts[0])
+        try lab.addInterface("eth1", to: lab.hosts[0])
+        try lab.hosts[0].ip("link set eth1 down", "link set eth1 name lan1", "link set lan1 up")
         let whileClosed = try lab.hosts[1].responders(about: vip)
-        _ = try holder.fence.open(until: BootClock.now() + .seconds(5))
+        try holder.open()
         return (whileClosed.count, try lab.hosts[1].responders(about: vip).isEmpty)
       }
       #expect(observed == (0, false))
     }
 
-    @Test("a reinstalled fence is closed, and one removal suffices")
+    @Test("an update keeps a fence open, a replacement closes it, and no rules leave no table")
     func reinstall() async throws {
-      let vip = try #require(IPAddress("10.77.0.100"))
-      let observed = try await NamespaceLab.run(hosts: 2) { lab in
-        let (host, client) = (lab.hosts[0], lab.hosts[1])
-        let crashed = try VIPHolder(vip, on: host)
-        _ = try crashed.fence.open(until: BootClock.now() + .seconds(5))
-        return try host.withNamespace {
-          let fence = try AddressFence(for: vip, on: .named("eth0"))
-          try fence.install()
-          let isAnswered = try client.isAnswered(about: vip)
-          return [
-            isAnswered, try AddressFence.removeLeftovers(of: vip),
-            try AddressFence.removeLeftovers(of: vip),
-          ]
-        }
-      }
-      #expect(observed == [false, true, false])
-    }
-
-    @Test("uninstalling a fence is idempotent")
-    func uninstallTwice() async throws {
-      let vip = try #require(IPAddress("10.77.0.100"))
-      try await NamespaceLab.run(hosts: 1) { lab in
+      try await NamespaceLab.run(hosts: 2, "10.77.0.100") { lab, vip in
         let holder = try VIPHolder(vip, on: lab.hosts[0])
-        try holder.lease.remove()
-        try holder.fence.uninstall()
-        try holder.fence.uninstall()
+        try holder.open()
+        try holder.install(full: false)
+        try lab.check(lab.hosts[1].isAnswered(about: vip), "it is still open")
+        try holder.install(replacing: true)
+        try lab.check(!lab.hosts[1].isAnswered(about: vip), "it is closed")
+        for _ in 0..<2 { try holder.ruleset.install([], replacing: false) }
+        try lab.check(lab.hosts[0].sh("nft list tables") == "", "no table is left")
+        try lab.check((try? holder.open()) == nil, "a missing fence cannot be opened")
       }
     }
 
-    @Test("closing a fence that was never installed fails")
-    func neverInstalled() async throws {
-      let vip = try #require(IPAddress("10.77.0.100"))
-      let thrownError = try await NamespaceLab.run(hosts: 1) { lab in
-        try lab.hosts[0].withNamespace {
-          let fence = try AddressFence(for: vip, on: .named("eth0"))
-          do {
-            try fence.close()
-            return nil as NetworkError?
-          } catch { return error as? NetworkError }
+    @Test("addresses that shared a lease expire and close separately", arguments: addresses)
+    func sharedLease(text: String) async throws {
+      try await NamespaceLab.run(hosts: 2, text) { lab, vip in
+        let holder = try VIPHolder(standbyFor: vip, on: lab.hosts[0])
+        let (ruleset, all) = (holder.ruleset, vip.series(2048))
+        try ruleset.install(all.map { .init($0, isFullFence: true) }, replacing: true)
+        let sample = [all[0], all[1], all[2], all[2047]]
+        for address in sample {
+          try holder.addresses.add(address, to: holder.interface, seconds: 60)
         }
+        func open(_ addresses: ArraySlice<IPAddress>, for span: TimeSpan) throws {
+          let deadline = BootClock.now() + span
+          let wait = try NamespaceLab.wait(upTo: 10_000) {
+            try ruleset.open(addresses.map { ($0, deadline) }).isEmpty
+          }
+          try lab.check(wait != nil, "they open")
+        }
+        func answers() throws -> [Bool] {
+          try sample.map { try lab.hosts[1].isAnswered(about: $0) }
+        }
+        try open(all[...], for: .seconds(50))
+        try lab.check(answers() == [true, true, true, true], "all are open")
+        try open(all[0...1], for: .milliseconds(500))
+        try open(all[1...1], for: .seconds(50))
+        try ruleset.close([all[2]])
+        usleep(500_000)
+        try lab.check(answers() == [false, true, false, true], "each has its own state")
+        try ruleset.close(all)
+        try lab.check(answers() == [false, false, false, false], "all are closed")
+        try lab.hosts[0].sh("test $(nft list ruleset | grep -c -e lease_ -e open_) = 0")
       }
-      #expect(thrownError == .refused(operation: "close the nftables fence", code: ENOENT))
     }
   }
 }

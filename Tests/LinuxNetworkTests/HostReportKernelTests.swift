@@ -36,21 +36,10 @@ extension KernelTests {
       let isLeft = try await NamespaceLab.run(hosts: 1) { lab in
         try lab.hosts[0].withNamespace {
           _ = HostVIPDiagnostics(for: unusedAddress, on: "eth0")
-          return try AddressFence.removeLeftovers(of: unusedAddress)
+          return try !lab.hosts[0].sh("nft list tables").isEmpty
         }
       }
       #expect(!isLeft)
-    }
-
-    @Test("the fence covers a second interface, but not a bridge port")
-    func secondInterface() async throws {
-      let report = try await report(
-        after: "link add eth1 type veth peer name eth2", "link add br1 type bridge",
-        "link set eth2 master br1")
-      let finding = report.results.first { $0.subject == "other interfaces" }
-      let names = finding?.message.split(separator: ";").first?.split { " ,".contains($0) }
-      #expect(names.map { $0.suffix(2).sorted() } == ["br1", "eth1"], "\(report)")
-      #expect(report.tier == .fenceAndLifetime)
     }
 
     @Test("a missing or non-Ethernet interface is fatal", arguments: ["eth7", "lo"])

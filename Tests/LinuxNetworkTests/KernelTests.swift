@@ -8,5 +8,6 @@ import Testing
   .enabled(
     if: NamespaceLab.isSupported,
     "needs root (CAP_SYS_ADMIN, CAP_NET_ADMIN, CAP_NET_RAW) to make network namespaces"),
-  .enabled("needs a kernel with nf_tables and its netdev family", NamespaceLab.supportsNFTables))
+  .enabled(
+    "needs a kernel with nf_tables and its inet and arp families", NamespaceLab.supportsNFTables))
 enum KernelTests {}

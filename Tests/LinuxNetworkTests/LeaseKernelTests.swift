@@ -19,7 +19,7 @@ extension KernelTests {
       let lifetime = try await NamespaceLab.run(hosts: 1) { lab in
         let host = lab.hosts[0]
         let hostAddress = try #require(IPAddress(text.contains(":") ? "fd77::1" : "10.77.0.1"))
-        let lease = try host.withNamespace { try AddressLease(vip, on: .named("eth0")) }
+        let lease = try VIPHolder(standbyFor: vip, on: host)
         try lease.renew(seconds: 60)
         try lease.renew(seconds: 2)
         let gone = try NamespaceLab.wait(upTo: 30_000) { try !host.has(vip) }
@@ -36,7 +36,7 @@ extension KernelTests {
       let survives = try await NamespaceLab.run(hosts: 1) { lab in
         let host = lab.hosts[0]
         try host.ip("address flush dev eth0 scope global")
-        let lease = try host.withNamespace { try AddressLease(vip, on: .named("eth0")) }
+        let lease = try VIPHolder(standbyFor: vip, on: host)
         try lease.renew(seconds: 60)
         try host.ip("address add 10.77.0.1/24 dev eth0")
         try lease.remove()
@@ -50,7 +50,7 @@ extension KernelTests {
       let vip = try #require(IPAddress(text))
       let presence = try await NamespaceLab.run(hosts: 1) { lab in
         let host = lab.hosts[0]
-        let lease = try host.withNamespace { try AddressLease(vip, on: .named("eth0")) }
+        let lease = try VIPHolder(standbyFor: vip, on: host)
         try lease.remove()
         try lease.renew(seconds: 60)
         let before = try host.has(vip)
@@ -65,7 +65,7 @@ extension KernelTests {
     func interfaceGone() async throws {
       let vip = try #require(IPAddress("10.77.0.100"))
       try await NamespaceLab.run(hosts: 1) { lab in
-        let lease = try lab.hosts[0].withNamespace { try AddressLease(vip, on: .named("eth0")) }
+        let lease = try VIPHolder(standbyFor: vip, on: lab.hosts[0])
         try lease.renew(seconds: 60)
         try lab.hosts[0].ip("link delete eth0")
         try lease.remove()
@@ -81,11 +81,11 @@ extension KernelTests {
         try host.ip("address add \(vip)/\(vip.bytes.count * 8) dev eth0 nodad")
         let (lease, index) = try host.withNamespace {
           let interface = try NetworkInterface.named("eth0")
-          return (try AddressLease(vip, on: interface), interface.index)
+          return (try VIPHolder(standbyFor: vip, on: host), interface.index)
         }
         var thrownError: NetworkError?
         do { try lease.renew(seconds: 60) } catch { thrownError = error as? NetworkError }
-        let found = try host.withNamespace { try AddressLease.removeLeftovers(of: vip) }
+        let found = try withExtendedLifetime(lease) { try !host.clean([vip]).isEmpty }
         return (thrownError == .addressTaken(interface: index), found, try host.has(vip))
       }
       #expect(observed.0)
@@ -100,9 +100,9 @@ extension KernelTests {
         let host = lab.hosts[0]
         return try host.withNamespace {
           // Drop the lease without removing its address, as a crash would.
-          try AddressLease(vip, on: .named("eth0")).renew(seconds: 60)
-          let found = try AddressLease.removeLeftovers(of: vip)
-          return [found, try host.has(vip), try AddressLease.removeLeftovers(of: vip)]
+          try VIPHolder(standbyFor: vip, on: lab.hosts[0]).renew(seconds: 60)
+          let found = try !host.clean([vip]).isEmpty
+          return [found, try host.has(vip), try !host.clean([vip]).isEmpty]
         }
       }
       #expect(observed == [true, false, false])
@@ -117,7 +117,7 @@ extension KernelTests {
         try host.ip(
           "address add \(vip)/128 dev eth0 valid_lft 30 preferred_lft 0 nodad noprefixroute")
         return try host.withNamespace {
-          [try AddressLease.removeLeftovers(of: vip), try host.has(vip)]
+          [try !host.clean([vip]).isEmpty, try host.has(vip)]
         }
       }
       #expect(observed == [true, false])
@@ -128,10 +128,10 @@ extension KernelTests {
       let vip = try #require(IPAddress(text))
       let unanswered = try await NamespaceLab.run(hosts: 2) { lab in
         let holder = try VIPHolder(vip, on: lab.hosts[0])
-        _ = try holder.fence.open(until: BootClock.now() + .seconds(30))
+        try holder.open()
         return try (0..<40).filter { _ in
-          try holder.lease.remove()
-          try holder.lease.renew(seconds: 60)
+          try holder.remove()
+          try holder.renew(seconds: 60)
           return try !lab.hosts[1].isAnswered(about: vip, within: 50)
         }.count
       }
@@ -145,11 +145,11 @@ extension KernelTests {
       let vip = try #require(IPAddress(text))
       let failures = try await NamespaceLab.run(hosts: 2) { lab in
         let holder = try VIPHolder(vip, on: lab.hosts[0])
-        _ = try holder.fence.open(until: BootClock.now() + .seconds(30))
+        try holder.open()
         let listener = try lab.hosts[0].listen(on: vip, port: 7000)
         return try (0..<40).filter { _ in
-          try holder.lease.remove()
-          try holder.lease.renew(seconds: 60)
+          try holder.remove()
+          try holder.renew(seconds: 60)
           let client = try lab.hosts[1].connect(to: vip, port: 7000, within: 300)
           return client == nil || listener.accept(within: 300) == nil
         }.count
@@ -162,12 +162,34 @@ extension KernelTests {
       let vip = try #require(IPAddress("10.77.0.100"))
       let isConfigured = try await NamespaceLab.run(hosts: 1) { lab in
         try lab.hosts[0].withNamespace {
-          try AddressLease(vip, on: .named("eth0")).renew(seconds: 2)
-          try AddressLease(vip, on: .named("eth0")).renew(seconds: 60)
+          try VIPHolder(standbyFor: vip, on: lab.hosts[0]).renew(seconds: 2)
+          try VIPHolder(standbyFor: vip, on: lab.hosts[0]).renew(seconds: 60)
           return try lab.hosts[0].has(vip)
         }
       }
       #expect(isConfigured)
+    }
+
+    @Test("subnets, routes and sysctls are read, and absence is not an error")
+    func queries() async throws {
+      try await NamespaceLab.run(hosts: 1, "10.88.0.100") { lab, vip in
+        let host = lab.hosts[0]
+        try host.withNamespace {
+          let addresses = try InterfaceAddresses(owner: nil)
+          try lab.check(addresses.outputInterface(to: vip) == nil, "there is no route")
+          try host.ip("address add 10.88.0.1/24 dev eth0 label eth0:0")
+          try lab.check(HostInterface.reaching(vip) == "eth0", "the label is ignored")
+          try lab.check(
+            addresses.outputInterface(to: vip) == host.interface().index, "it is routed")
+          for type in ["blackhole", "prohibit", "unreachable"] {
+            try host.ip("route replace \(type) \(vip)")
+            try lab.check(addresses.outputInterface(to: vip) == nil, "\(type) is no route")
+          }
+          try Sysctl.write("net/ipv4/conf/eth0/arp_ignore", 2)
+          try lab.check(Sysctl.read("net/ipv4/conf/eth0/arp_ignore") == 2, "it was set")
+          try lab.check(Sysctl.read("net/ipv4/conf/eth7/arp_ignore") == nil, "it is absent")
+        }
+      }
     }
 
     @Test("a missing interface has a specific error")

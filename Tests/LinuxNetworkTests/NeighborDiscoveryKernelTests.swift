@@ -16,13 +16,13 @@ extension KernelTests {
       let caches = try await NamespaceLab.run(hosts: 3) { lab in
         let client = lab.hosts[2]
         let old = try VIPHolder(vip, on: lab.hosts[0])
-        _ = try old.fence.open(until: BootClock.now() + .seconds(30))
+        try old.open()
         let listener = try lab.hosts[0].listen(on: vip, port: 7000)
         _ = try client.connect(to: vip, port: 7000, within: 1000)
         var caches = [try client.neighbor(vip) == lab.hosts[0].interface().hardwareAddress]
-        try old.fence.close()
+        try old.close()
         let new = try VIPHolder(vip, on: lab.hosts[1])
-        _ = try new.fence.open(until: BootClock.now() + .seconds(30))
+        try new.open()
         let hardware = try lab.hosts[1].interface().hardwareAddress
         try lab.hosts[1].withNamespace {
           try NeighborDiscoverySocket(for: vip, on: .named("eth0")).announce()
@@ -40,12 +40,11 @@ extension KernelTests {
       let vip = try #require(IPAddress(text))
       let learns = try await NamespaceLab.run(hosts: 2) { lab in
         let (former, holder) = (lab.hosts[0], lab.hosts[1])
-        let fence = try former.withNamespace { try AddressFence(for: vip, on: .named("eth0")) }
-        try fence.install()
+        _ = try VIPHolder(standbyFor: vip, on: former)
         let unusedMAC = "02:00:00:00:00:99"
         try former.ip("neighbour replace \(vip) dev eth0 lladdr \(unusedMAC) nud stale")
         let open = try VIPHolder(vip, on: holder)
-        _ = try open.fence.open(until: BootClock.now() + .seconds(30))
+        try open.open()
         try holder.withNamespace {
           try NeighborDiscoverySocket(for: vip, on: .named("eth0")).announce()
         }
@@ -117,101 +116,31 @@ extension KernelTests {
       #expect(received.0)
       #expect(received.1)
     }
-  }
 
-  @Suite("Interface monitor")
-  struct InterfaceMonitorKernelTests {
-    static let addresses = ["10.77.0.100", "fd77::100"]
-
-    @Test("external removal of the address is reported", arguments: addresses)
-    func removed(text: String) async throws {
-      let vip = try #require(IPAddress(text))
-      let events = try await NamespaceLab.run(hosts: 1) { lab in
-        let host = lab.hosts[0]
-        let monitor = try host.withNamespace { try InterfaceMonitor(for: vip, on: .named("eth0")) }
-        let lease = try host.withNamespace { try AddressLease(vip, on: .named("eth0")) }
-        try lease.renew(seconds: 60)
-        try lease.renew(seconds: 60)
-        let own = try monitor.events()
-        try host.ip("address delete \(vip)/\(vip.bytes.count * 8) dev eth0")
-        return (own, try monitor.gather(1))
-      }
-      #expect(events.0 == [])
-      #expect(events.1 == [.addressRemoved])
-    }
-
-    @Test("carrier loss and recovery are each reported once")
-    func carrier() async throws {
-      let vip = try #require(IPAddress("10.77.0.100"))
-      let events = try await NamespaceLab.run(hosts: 1) { lab in
-        let host = lab.hosts[0]
-        let monitor = try host.withNamespace { try InterfaceMonitor(for: vip, on: .named("eth0")) }
-        try lab.unplug(host)
-        let down = try monitor.gather(1)
-        try lab.plug(host)
-        return [down, try monitor.gather(1)]
-      }
-      #expect(events == [[.carrier(false)], [.carrier(true)]])
-    }
-
-    @Test("adding the address to another interface is reported")
-    func taken() async throws {
-      let vip = try #require(IPAddress("10.77.0.100"))
-      let events = try await NamespaceLab.run(hosts: 1) { lab in
-        let monitor = try lab.hosts[0].withNamespace {
-          try InterfaceMonitor(for: vip, on: .named("eth0"))
+    @Test(
+      "one socket reports claims for the watched addresses only", arguments: addresses, [1, 2048])
+    func sharedSocket(text: String, count: Int) async throws {
+      try await NamespaceLab.run(hosts: 2, text) { lab, vip in
+        let (own, other) = (try lab.hosts[0].interface(), try lab.hosts[1].interface())
+        let listener = try lab.hosts[0].withNamespace { try NetworkSegments() }
+        let sender = try lab.hosts[1].withNamespace { try NetworkSegments() }
+        let all = vip.series(count + 1)
+        func claims(watchingOn index: Int32, isAllowed: Bool = true) throws -> Set<IPAddress> {
+          try lab.hosts[0].withNamespace {
+            try listener.listen(for: Set(all.dropLast().map { .init($0, on: index) }))
+          }
+          for address in [all[0], all[count - 1], all[count]] {
+            try sender.probe(address, from: other.hardwareAddress, on: other.index)
+            try sender.announce(address, at: other.hardwareAddress, on: other.index) { isAllowed }
+          }
+          usleep(50_000)
+          return Set(try listener.claims().filter { $0.by == other.hardwareAddress }.map(\.address))
         }
-        try lab.hosts[0].ip("address add 10.77.0.100/8 dev lo")
-        return try monitor.gather(1)
+        try lab.check(
+          claims(watchingOn: own.index) == [all[0], all[count - 1]], "both are claimed")
+        try lab.check(claims(watchingOn: own.index, isAllowed: false) == [], "probes claim nothing")
+        try lab.check(claims(watchingOn: 1) == [], "other interfaces are ignored")
       }
-      #expect(events == [.addressTaken(interface: 1)])
     }
-
-    @Test("a buffer overrun is reported, and later events are delivered")
-    func overrun() async throws {
-      let vip = try #require(IPAddress("10.77.0.100"))
-      let observed = try await NamespaceLab.run(hosts: 1) { lab in
-        let host = lab.hosts[0]
-        let monitor = try host.withNamespace { try InterfaceMonitor(for: vip, on: .named("eth0")) }
-        // Each change causes a notification, and the kernel buffers about 200 KiB per listener.
-        for round in 0..<4 {
-          try host.ip(
-            (0..<250).flatMap { number in
-              let address = "10.\(round).\(number).1/32 dev lo"
-              return ["address add \(address)", "address delete \(address)"]
-            })
-        }
-        let first = try monitor.events()
-        try lab.unplug(host)
-        return (first, try monitor.gather(1))
-      }
-      #expect(observed == ([.overrun], [.carrier(false)]))
-    }
-
-    @Test("the loss of the interface is noticed")
-    func interfaceGone() async throws {
-      let vip = try #require(IPAddress("10.77.0.100"))
-      let events = try await NamespaceLab.run(hosts: 1) { lab in
-        let monitor = try lab.hosts[0].withNamespace {
-          try InterfaceMonitor(for: vip, on: .named("eth0"))
-        }
-        try lab.hosts[0].ip("link delete eth0")
-        return try monitor.gather(2)
-      }
-      #expect(events == [.carrier(false), .interfaceGone])
-    }
-  }
-}
-
-extension InterfaceMonitor {
-  /// Collects `count` events, waiting up to 3 s because the kernel reports carrier changes only
-  /// once a second.
-  fileprivate func gather(_ count: Int) throws -> [NetworkEvent] {
-    var gathered: [NetworkEvent] = []
-    _ = try NamespaceLab.wait(upTo: 3000) {
-      gathered += try events()
-      return gathered.count >= count
-    }
-    return gathered
   }
 }

@@ -1,3 +1,4 @@
+import Determinism
 import NetworkTypes
 import Testing
 
@@ -9,7 +10,7 @@ struct FenceTableNameTests {
   func roundTrip() throws {
     for text in ["10.77.0.100", "0.0.0.0", "255.1.2.3", "fd00::100", "::"] {
       let address = try #require(IPAddress(text))
-      #expect(FenceRules.address(ofTable: FenceRules.table(of: address)) == address)
+      #expect(LegacyGuards.address(ofTable: "quoin_" + address.hexadecimal) == address)
     }
   }
 
@@ -17,9 +18,31 @@ struct FenceTableNameTests {
     "other tables are left alone",
     arguments: [
       "", "quoin_", "quoin", "filter", "quoin_0a4d006", "quoin_0a4d00640", "quoin_0A4D0064",
-      "quoin_+a4d0064", "xquoin_0a4d0064", "quoin_0a4d00zz", "quoin_0a4d0064_old",
+      "quoin_+a4d0064", "xquoin_0a4d0064", "quoin_0a4d00zz", "quoin_0a4d0064_old", "quoin_guard_",
+      "quoin_guard_+7", "quoin_guard_07", "quoin_guard_7x",
     ])
   func unrelatedTables(_ name: String) {
-    #expect(FenceRules.address(ofTable: name) == nil)
+    #expect(LegacyGuards.address(ofTable: name) == nil && GuardID(table: name) == nil)
+  }
+
+  @Test("only a privileged netfilter socket proves that a guard runs")
+  func liveness() {
+    let listing =
+      "sk Eth Pid Groups\n0 12  7   00000040 0\n0 12  8   00000000 0\n0 0   9   00000040 0"
+    #expect(GuardID.running(in: listing) == [GuardID(port: 7)])
+  }
+
+  @Test("random text is accepted only as the exact name of what it yields")
+  func randomText() {
+    var random = SeededRandom(seed: 29)
+    let parts = ["guard_", "0a4d", "12", "40", "0", " ", "\n", "+", "é", "F"]
+    for _ in 0..<5000 {
+      let name = "quoin_" + (0..<random.below(9)).map { _ in parts[Int(random.below(10))] }.joined()
+      if let id = GuardID(table: name) { #expect(id.table == name) }
+      if let address = LegacyGuards.address(ofTable: name) {
+        #expect("quoin_" + address.hexadecimal == name)
+      }
+      #expect(GuardID.running(in: name).count <= 1)
+    }
   }
 }

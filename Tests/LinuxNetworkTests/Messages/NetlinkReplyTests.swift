@@ -27,6 +27,27 @@ struct NetlinkReplyTests {
     #expect(read > 5000)
   }
 
+  @Test("a damaged tracked flow never yields a deletion without a tuple, which would delete all")
+  func damagedFlows() {
+    var message = NetlinkMessage(1 << 8, [], header: [2, 0, 0, 0])
+    for tuple: UInt16 in [1, 2] {
+      message.nest(tuple) { $0.nest(1) { $0.attribute(2, [10, 0, 0, 1]) } }
+    }
+    message.attribute(3, [0, 0, 0, 0x30])
+    var (random, parsed) = (SeededRandom(seed: 18), 0)
+    for _ in 0..<5000 {
+      var bytes = message.encoded(1)
+      bytes[Int(random.below(UInt64(bytes.count)))] = UInt8(random.below(256))
+      guard let flow = NetlinkReply.all(in: bytes)?.first.flatMap(BalancedFlow.init) else {
+        continue
+      }
+      parsed += 1
+      let request = NetlinkReply.all(in: flow.deleteRequest.encoded(1))?.first
+      #expect(request?.attributes(after: 4)[nested: 1].isEmpty == false)
+    }
+    #expect(parsed > 1000)
+  }
+
   @Test("random frames are parsed or rejected without a crash")
   func randomFrames() {
     var random = SeededRandom(seed: 17)

@@ -5,15 +5,12 @@ import Testing
 
 @Suite("Route messages")
 struct RTNetlinkMessageTests {
-  private let interface: NetworkInterface
+  /// The captures' eth0 had index 3.
+  private let interface: (index: Int32, name: String) = (3, "eth0")
   private let vip: IPAddress
   private let vip6: IPAddress
 
   init() throws {
-    let hardware = try #require(HardwareAddress("02:00:00:00:00:01"))
-    // The captures' eth0 had index 3.
-    interface = NetworkInterface(
-      index: 3, name: "eth0", hardwareAddress: hardware, isUp: true, hasCarrier: true)
     vip = try #require(IPAddress("10.77.0.100"))
     vip6 = try #require(IPAddress("fd77::100"))
   }
@@ -61,10 +58,7 @@ struct RTNetlinkMessageTests {
 
   @Test("a long interface name is truncated to fit the label suffix")
   func longName() throws {
-    let long = NetworkInterface(
-      index: 3, name: "enp130s0f1np1", hardwareAddress: interface.hardwareAddress, isUp: true,
-      hasCarrier: true)
-    let bytes = RTNetlinkMessages.setAddress(vip, on: long, seconds: 6).encoded(1)
+    let bytes = RTNetlinkMessages.setAddress(vip, on: (3, "enp130s0f1np1"), seconds: 6).encoded(1)
     let reply = try #require(NetlinkReply.all(in: bytes)?.first)
     let label = reply.attributes(after: 8).first { $0.type == 3 }?.payload.prefix { $0 != 0 }
     #expect(label.map { String(decoding: $0, as: UTF8.self) } == "enp130s0f1n:vip")

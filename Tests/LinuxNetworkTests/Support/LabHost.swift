@@ -35,6 +35,28 @@ struct LabHost {
   func ip(_ commands: String...) throws { try ip(commands) }
   func ip(_ commands: [String]) throws { _ = try withNamespace { try NamespaceLab.ip(commands) } }
 
+  /// Runs a shell script on this host, and returns its output. Throws if a command fails.
+  @discardableResult
+  func sh(_ script: String) throws -> String {
+    try withNamespace { try NamespaceLab.spawn(["sh", "-e"], [script], reading: true) }
+  }
+
+  /// The host's own address in the family of `other`.
+  func address(like other: IPAddress) -> IPAddress { addresses[other.family == .v4 ? 0 : 1] }
+
+  /// Removes what dead guards have left.
+  func clean(_ selection: Set<IPAddress> = []) throws -> [String] {
+    try withNamespace {
+      try LeftoverRemover(sparing: InterfaceAddresses(owner: nil), NFTablesSocket())
+        .remove(only: selection, mayBlock: true)
+    }
+  }
+
+  /// Makes this host send the address's packets to `host`, whether or not that answers ARP or NDP.
+  func direct(_ address: IPAddress, to host: LabHost) throws {
+    try ip("neighbour replace \(address) dev eth0 lladdr \(host.interface().hardwareAddress)")
+  }
+
   /// Whether `address` is reachable, as shown by a refused connection to a closed port.
   func canReach(_ address: IPAddress) throws -> Bool {
     try withNamespace {

@@ -18,13 +18,14 @@ final class NamespaceLab {
 
   static let isSupported = geteuid() == 0 && access("/proc/self/ns/net", R_OK) == 0
 
-  /// False when the kernel has no nf_tables, or not its netdev family.
+  /// False when the kernel has no nf_tables, or not its inet and arp families.
   static func supportsNFTables() async throws -> Bool {
     do {
       return try await run(hosts: 1) { lab in
         try lab.hosts[0].withNamespace {
           guard let address = IPAddress("10.77.0.100") else { return false }
-          try AddressFence(for: address, on: .named("eth0")).install()
+          try GuardRuleset(NFTablesSocket()).install(
+            [.init(address, isFullFence: true)], replacing: true)
           return true
         }
       }
@@ -87,6 +88,14 @@ final class NamespaceLab {
     }
   }
 
+  /// Also parses an address for `body`.
+  static func run(
+    hosts: Int, _ address: String,
+    _ body: @escaping @Sendable (NamespaceLab, IPAddress) throws -> Void
+  ) async throws {
+    try await run(hosts: hosts) { try body($0, require(IPAddress(address))) }
+  }
+
   /// Simulates unplugging the host's cable. Its interface stays administratively up.
   func unplug(_ host: LabHost) throws { try bridge(["link set port\(host.number) down"]) }
   func plug(_ host: LabHost) throws { try bridge(["link set port\(host.number) up"]) }
@@ -109,6 +118,11 @@ final class NamespaceLab {
   /// the output if `reading` is true.
   @discardableResult
   static func ip(_ commands: [String], reading: Bool = false) throws -> String {
+    try spawn(["ip", "-batch", "-"], commands, reading: reading)
+  }
+
+  /// Runs a program that reads `commands` from its standard input.
+  static func spawn(_ program: [String], _ commands: [String], reading: Bool) throws -> String {
     let input = try TextPipe(commands.joined(separator: "\n") + "\n")
     let output = try TextPipe("")
     var actions = posix_spawn_file_actions_t()
@@ -118,13 +132,13 @@ final class NamespaceLab {
     if reading { posix_spawn_file_actions_adddup2(&actions, output.writeEnd, 1) }
     var child: pid_t = 0
     let arguments: [UnsafeMutablePointer<CChar>?] =
-      (["ip", "-batch", "-"] as [String]).map { strdup($0) }
+      program.map { strdup($0) }
     defer { for argument in arguments { free(argument) } }
-    let code = posix_spawnp(&child, "ip", &actions, nil, arguments + [nil], nil)
-    guard code == 0 else { throw SetupError(description: "no ip(8): \(code)") }
+    let code = posix_spawnp(&child, program[0], &actions, nil, arguments + [nil], nil)
+    guard code == 0 else { throw SetupError(description: "no \(program[0]): \(code)") }
     var status: Int32 = 0
     guard waitpid(child, &status, 0) == child, status == 0 else {
-      throw SetupError(description: "ip(8) refused one of \(commands)")
+      throw SetupError(description: "\(program[0]) refused one of \(commands)")
     }
     return output.contents()
   }
@@ -133,6 +147,11 @@ final class NamespaceLab {
   static func require<Value>(_ value: Value?) throws -> Value {
     guard let value else { throw SetupError(description: "there is no \(Value.self)") }
     return value
+  }
+
+  /// Throws unless `condition` holds, for the same reason.
+  func check(_ condition: Bool, _ expectation: String, line: Int = #line) throws {
+    if !condition { throw SetupError(description: "line \(line): expected that \(expectation)") }
   }
 
   /// Polls until `condition` holds. Returns the elapsed milliseconds, or nil on timeout.

@@ -93,7 +93,7 @@ struct FenceRules {
     batch.addRule(
       to: "closed_in", [.load(.inputKind), .compare(.equal, Self.bridge), .untrack, .accept])
     batch.addRule(to: "closed_in", [.count, .drop])
-    let routed: [NFTablesExpression] = [.load(.inputType), .compare(.unequal, Self.loopback)]
+    let routed: [NFTablesExpression] = [.load(.inputIndex), .compare(.unequal, [0, 0, 0, 0])]
     batch.addChain("closed_out")
     batch.addRule(to: "closed_out", routed, [.count, .drop])
     batch.addRule(to: "closed_out", [.load(.outputKind), .compare(.equal, Self.bridge), .accept])
@@ -108,9 +108,13 @@ struct FenceRules {
       addCheck(
         to: "postrouting", family.loadSource, family, Self.full,
         ifClosed: [.go(to: "closed_out")], in: &batch)
+      // This host's own neighbor solicitations also have an input interface, but unlike any routed
+      // packet they have a hop limit of 255.
+      let exceptNDP: [NFTablesExpression] =
+        family == .v4 ? [] : [.load(.network, offset: 7, count: 1), .compare(.unequal, [255])]
       batch.addRule(
-        to: "postrouting", routed, family.loadDestination,
-        [.member(of: family.set(Self.full)), .count, .drop])
+        to: "postrouting", routed, family.loadDestination, [.member(of: family.set(Self.full))],
+        exceptNDP, [.count, .drop])
     }
   }
 

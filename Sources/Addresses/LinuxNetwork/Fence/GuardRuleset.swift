@@ -157,8 +157,8 @@ package final class GuardRuleset {
     }
     var pending: [Instant: Set<IPAddress>] = [:]
     for request in requests { pending[request.until, default: []].insert(request.address) }
-    for _ in 0..<Limits.openAttempts where !pending.isEmpty {
-      for deadline in try attemptOpening(pending) { pending[deadline] = nil }
+    for attempt in 0..<Limits.openAttempts where !pending.isEmpty {
+      for deadline in try attemptOpening(pending, isRetry: attempt > 0) { pending[deadline] = nil }
     }
     let failed = pending.values.joined().sorted()
     try close(failed)
@@ -166,7 +166,8 @@ package final class GuardRuleset {
   }
 
   /// Returns the deadlines by which the kernel is certain to close the fences that it has opened.
-  private func attemptOpening(_ groups: [Instant: Set<IPAddress>]) throws(NetworkError) -> [Instant]
+  private func attemptOpening(_ groups: [Instant: Set<IPAddress>], isRetry: Bool)
+    throws(NetworkError) -> [Instant]
   {
     let operation = "open the nftables fence"
     var (batch, next) = (NFTablesBatch(rules.inet), leases)
@@ -174,6 +175,10 @@ package final class GuardRuleset {
     var isRenewalOnly = true
     let start = clocks()
     for (deadline, addresses) in groups {
+      // After a slow call, closing a little earlier is better than failing again.
+      let spare = min(
+        Limits.maxCallAllowance, .nanoseconds(deadline.since(start.boot).nanoseconds / 4))
+      let margin = isRetry ? max(margin, tick * 2 + spare) : margin
       // Some kernels round a timeout of less than a jiffy to zero, which means no timeout.
       guard let limits = FenceDeadlines(until: deadline, at: start, margin: margin),
         .milliseconds(limits.timeout) >= tick

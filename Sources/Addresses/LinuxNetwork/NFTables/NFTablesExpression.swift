@@ -7,6 +7,7 @@ struct NFTablesExpression: Sendable {
   enum MetaKey: UInt32 {
     case length = 0  // NFT_META_LEN
     case protocolNumber = 1  // NFT_META_PROTOCOL: the Ethernet type
+    case inputIndex = 4  // NFT_META_IIF
     case inputType = 8  // NFT_META_IIFTYPE
     case outputType = 9  // NFT_META_OIFTYPE
     case family = 15  // NFT_META_NFPROTO
