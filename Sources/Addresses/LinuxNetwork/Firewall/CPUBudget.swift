@@ -3,8 +3,11 @@ import Glibc
 
 /// Limits the CPU time of a resumable task, both per call and across a burst of calls.
 struct CPUBudget {
+  private let perCall: TimeSpan
   private var windowEnd = Instant(nanoseconds: 0)
   private var spent = TimeSpan.zero
+
+  init(perCall: TimeSpan) { self.perCall = perCall }
 
   /// Repeats `step` until it returns false or the time is used up.
   mutating func run(at now: Instant, _ step: () throws(NetworkError) -> Bool) throws(NetworkError) {
@@ -12,7 +15,10 @@ struct CPUBudget {
     guard spent < Limits.Firewall.timePerWindow else { return }
     let start = Self.threadTime
     defer { spent = spent + Self.threadTime.since(start) }
-    while try step(), Self.threadTime.since(start) < Limits.Firewall.timePerCall {}
+    while try step() {
+      let used = Self.threadTime.since(start)
+      guard used < perCall, spent + used < Limits.Firewall.timePerWindow else { return }
+    }
   }
 
   static var threadTime: Instant { Instant(nanoseconds: BootClock.read(CLOCK_THREAD_CPUTIME_ID)) }

@@ -16,9 +16,11 @@ struct FirewallAdvice {
       "the firewall drops \(packets) in table \(table.family) \(Self.printable(table.name)), "
       + "chain \(Self.printable(drop.chain))"
     let message = "\(cause); run: \(ufw ?? firewalld ?? iptables ?? nft)"
-    guard message.utf8.count <= Limits.Firewall.messageBytes,
+    // Recent versions of firewalld own their table, so that nft cannot add to it.
+    guard table.name != "firewalld" || firewalld != nil,
+      message.utf8.count <= Limits.Firewall.messageBytes,
       [table.name, drop.base.name].allSatisfy({ $0 == Self.printable($0) })
-    else { return "\(cause); see FIREWALLS.md for the rule to add" }
+    else { return "\(cause); see FIREWALLS.md" }
     return message
   }
 

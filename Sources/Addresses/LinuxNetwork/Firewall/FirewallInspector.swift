@@ -10,6 +10,7 @@ package import NetworkTypes
 package final class FirewallInspector {
   private final class Inspection {
     let traffic: ServiceTraffic
+    let createdAt: Instant
     var queriedAt = Instant(nanoseconds: 0)
     var result: Result<String?, NetworkError> = .failure(FirewallInspector.inProgress)
     var expiry = Instant(nanoseconds: 0)
@@ -18,14 +19,14 @@ package final class FirewallInspector {
     /// Nil unless the inspection is queued.
     var nextBackend: Int?
 
-    init(_ traffic: ServiceTraffic) { self.traffic = traffic }
+    init(_ traffic: ServiceTraffic, at now: Instant) { (self.traffic, createdAt) = (traffic, now) }
   }
 
   static let inProgress = NetworkError.refused(operation: "check the firewall", code: EINPROGRESS)
 
   private let monitor: FirewallMonitor
   private let resolver = PacketPathResolver()
-  private var budget = CPUBudget()
+  private var budget = CPUBudget(perCall: Limits.Firewall.evaluationTimePerCall)
   private var inspections: [ServiceTraffic: Inspection] = [:]
   /// First in, first out, so that the first calls of every burst cannot use up the budget.
   private var queue: [Inspection] = []
@@ -34,17 +35,27 @@ package final class FirewallInspector {
   package init(_ socket: NFTablesSocket) { monitor = FirewallMonitor(socket) }
 
   /// The cause and the command to run, if the service or one of its backends is certain to be
-  /// blocked for every client. Throws EINPROGRESS until there is a first result.
+  /// blocked for every client. Throws EINPROGRESS for up to two seconds, until the first result.
   package func problem(for traffic: ServiceTraffic) throws(NetworkError) -> String? {
     try problem(for: traffic, at: BootClock.now())
   }
 
   func problem(for traffic: ServiceTraffic, at now: Instant) throws(NetworkError) -> String? {
+    do { return try result(for: traffic, at: now) } catch {
+      guard error == Self.inProgress, let inspection = inspections[traffic],
+        now >= inspection.createdAt + Limits.Firewall.firstResultTimeout
+      else { throw error }
+      return nil
+    }
+  }
+
+  /// Throws `inProgress` for as long as there is no result.
+  func result(for traffic: ServiceTraffic, at now: Instant) throws(NetworkError) -> String? {
     if now >= nextCleanup { cleanUp(at: now) }
     try monitor.update(at: now)
-    guard let ruleset = monitor.ruleset else { throw Self.inProgress }
-    let inspection = inspections[traffic] ?? addInspection(of: traffic)
+    let inspection = inspections[traffic] ?? addInspection(of: traffic, at: now)
     inspection.queriedAt = now
+    guard let ruleset = monitor.ruleset else { throw Self.inProgress }
     if ruleset.baseChains.isEmpty {
       (inspection.result, inspection.expiry) = (.success(nil), now)
       return nil
@@ -58,8 +69,8 @@ package final class FirewallInspector {
     return try inspection.result.get()
   }
 
-  private func addInspection(of traffic: ServiceTraffic) -> Inspection {
-    let inspection = Inspection(traffic)
+  private func addInspection(of traffic: ServiceTraffic, at now: Instant) -> Inspection {
+    let inspection = Inspection(traffic, at: now)
     inspections[traffic] = inspection
     return inspection
   }

@@ -8,9 +8,15 @@ extension Limits {
     static let resultLifetime = TimeSpan.seconds(3)
     /// The result for traffic that has not been queried for this long is discarded.
     static let idleLifetime = TimeSpan.seconds(10)
-    /// CPU time for each of scanning and evaluating. The allowance per window keeps a burst of 256
-    /// calls well below the shortest lease, 80 ms.
-    static let timePerCall = TimeSpan.milliseconds(2)
+    /// How long a missing first result is an error. A firewall that is merely large must not keep
+    /// the host from holding addresses.
+    static let firstResultTimeout = TimeSpan.seconds(2)
+    /// CPU time per call. ufw and firewalld take 3 ms to scan, and a scan that fits in one call
+    /// overlaps none of Quoin's transactions.
+    static let scanTimePerCall = TimeSpan.milliseconds(4)
+    static let evaluationTimePerCall = TimeSpan.milliseconds(1)
+    /// CPU time per window, for each of scanning and evaluating. It keeps a burst of 256 calls well
+    /// below the shortest lease, 80 ms.
     static let timePerWindow = TimeSpan.milliseconds(6)
     static let window = TimeSpan.milliseconds(100)
     /// Maximum rules in a chain or legacy table, elements in a set, and chains in a listed family.

@@ -7,7 +7,7 @@ final class FirewallMonitor {
   /// Changes whenever `ruleset` does.
   private(set) var digest: Int?
   private let reader: NFTablesReader
-  private var budget = CPUBudget()
+  private var budget = CPUBudget(perCall: Limits.Firewall.scanTimePerCall)
   private var scan: FirewallScan?
   private var nextScan = Instant(nanoseconds: 0)
   private var unconfirmedDigest: Int?

@@ -212,7 +212,7 @@ final class FirewallScan {
       let query = NFTablesReader.query(.rule, .dump, of: name, in: table)
       try start(.rules(object, .init(name: name)), query)
     case .set(let name, let lengths):
-      // Since kernel 6.16, NFTA_SET_COUNT reveals the size in advance.
+      // On recent kernels, NFTA_SET_COUNT reveals the size in advance.
       guard let set = try reader.get(NFTablesReader.query(.set, of: name, in: table)),
         set.number(20) ?? 0 <= Limits.Firewall.objectSize,
         let parser = NFTablesSetParser(set, fieldLengths: lengths)

@@ -98,7 +98,7 @@ struct LegacyIPTable {
   ) -> FirewallRule.Action {
     let name = Self.name(target, 2)
     guard name.isEmpty, let verdict: Int32 = ByteOrder.host(target, at: 32) else {
-      return XTablesExtension.action(ofTarget: name)
+      return XTablesParser.action(ofTarget: name)
     }
     switch Int(verdict) {
     case -1: return .drop
@@ -144,7 +144,7 @@ struct LegacyIPTable {
     while !rest.isEmpty {
       let size = short(rest, 0)
       guard size >= 32, size <= rest.count else { return [.unknown] }
-      conditions += XTablesExtension(rest.prefix(size).dropFirst(32))
+      conditions += XTablesParser(rest.prefix(size).dropFirst(32))
         .conditions(ofMatch: name(rest, 2), revision: Int(rest[rest.startIndex + 31]))
       rest = rest.dropFirst(size)
     }

@@ -33,9 +33,9 @@ struct NFTablesRuleParser {
     case "fib" where data.number(2) == 3 && data.number(3) == 2:
       store(Operand(.destinationType, length: 4), in: data.number(1))
     case "match":
-      rule.conditions += XTablesExtension(data[3] ?? [])
+      rule.conditions += XTablesParser(data[3] ?? [])
         .conditions(ofMatch: data.text(1), revision: data.number(2) ?? 0)
-    case "target": rule.action = XTablesExtension.action(ofTarget: data.text(1))
+    case "target": rule.action = XTablesParser.action(ofTarget: data.text(1))
     case "immediate", "fib", "limit", "quota", "connlimit", "dynset", "exthdr", "rt", "socket",
       "numgen", "hash", "byteorder", "osf", "xfrm":
       addUnknown()

@@ -1,6 +1,6 @@
 /// Translates the matches and targets that iptables-nft and iptables-legacy share. Their options
 /// are C structures in host byte order (linux/netfilter/xt_*.h).
-struct XTablesExtension {
+struct XTablesParser {
   typealias Condition = FirewallRule.Condition
 
   private let options: ArraySlice<UInt8>
