@@ -28,7 +28,7 @@ extension Limits {
     static let scanSize = 3000
     /// The part of a scan that NAT chains may use. kube-proxy has thousands of them.
     static let natScanSize = 256
-    /// Maximum tables or chains listed, including Quoin's own for 256 addresses.
+    /// Maximum tables or chains listed, including Quoin's own: at most 3,000 in a family.
     static let listSize = 8192
     /// Maximum rules and set elements compared with one packet in one base chain. Only a large set
     /// that many rules share exceeds it.
