@@ -9,7 +9,7 @@ from service_cluster import ServiceCluster, script
 _BALANCER = "--balancer --networks 10.0.0.0/25,fd00::/64"
 _IPV6 = "/proc/sys/net/ipv6/conf"
 _CONFIGURATION = "/etc/quoin/node.yaml"
-_NETWORKD = "[Match]\nName=eth0\n[Network]\nAddress=10.0.0.2/24\n"
+_NETWORKD = "[Match]\nName=eth0\n[Network]\nKeepConfiguration=static\n"
 
 
 def _routes(machine: Machine) -> str:
@@ -74,11 +74,14 @@ class PermissionDrill:
         n2 = self._n2
         (n2.root / "etc/systemd/network/eth0.network").write_text(_NETWORKD)
         n2.must("systemctl enable --now systemd-networkd")
-        wait_until("networkd", lambda: n2.must(f"cat {_IPV6}/eth0/accept_ra") == "0\n")
+        n2.must("/lib/systemd/systemd-networkd-wait-online --timeout 30")
         n2.must(f"kvctl setup --host 10.0.0.2 {_BALANCER}")
         expect(n2.must(f"cat {_IPV6}/eth0/accept_ra"), "0")
         _wait_for_route(n2)
         self._reboot(n2)
+        # The kernel may have added that route before systemd-networkd took over.
+        expect(n2.must(f"ip -6 route flush default; cat {_IPV6}/eth0/accept_ra"), "0")
+        _wait_for_route(n2)
 
     def _conflicting_configuration(self) -> None:
         print("==> Setup rejects configuration that would lose the route at boot", flush=True)
