@@ -31,6 +31,9 @@ struct HostFaultsCommand: AsyncParsableCommand {
     guard machine.isEmpty || (machine.count == 3 && !negativeControl && level == nil) else {
       throw ValidationError("give --machine three times, and without --negative-control or --level")
     }
+    if negativeControl, only != [.hangGuard] {
+      throw ValidationError("--negative-control needs --only hang-guard")
+    }
     if machine.isEmpty, let kind = only.first(where: \.needsSystemd) {
       throw ValidationError("\(kind.rawValue) needs systemd: give --machine")
     }

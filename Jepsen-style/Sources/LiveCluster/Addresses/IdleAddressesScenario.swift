@@ -57,7 +57,7 @@ package struct IdleAddressesScenario {
     for (index, address) in addresses.enumerated() {
       let holder = onOneNode ? leader : hosts[index % hosts.count]
       try await lab.client.defineServiceAddress(members: [
-        "address": "\"\(address)\"", "name": "\"web\(index)\"", "failback_ms": "1000",
+        "address": "\"\(address)\"", "name": "\"web\(index)\"", "failback": #""1s""#,
         "nodes": "\([holder] + hosts.filter { $0 != holder })",
       ])
     }

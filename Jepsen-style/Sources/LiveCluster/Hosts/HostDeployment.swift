@@ -1,5 +1,7 @@
 /// How Quoin is installed and supervised on the lab's hosts.
 protocol HostDeployment {
+  /// The addresses that it can host.
+  var addresses: [TestAddress] { get }
   /// Creates the lab's namespaces and links.
   func createNetwork() throws
   /// Starts a cluster with TLS and authentication, and returns the path of its CA certificate.

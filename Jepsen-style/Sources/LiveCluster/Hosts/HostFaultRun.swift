@@ -121,9 +121,10 @@ package struct HostFaultRun {
 
   /// A probe that does not even find the rightful holder could not find a second one.
   private func requireWorkingProbes() throws(HarnessError) {
+    let needed: [HolderProbe.Evidence: TestAddress] = [.process: .unit, .forwarding: .udpBalancer]
     for evidence in HolderProbe.Evidence.allCases
     where !observer.state.evidenceSeen.contains(evidence) {
-      if evidence != .process || cluster.systemd != nil {
+      if observer.state.addresses.contains(needed[evidence] ?? .plain) {
         throw HarnessError("the observer's \(evidence.rawValue) probe finds no holder")
       }
     }

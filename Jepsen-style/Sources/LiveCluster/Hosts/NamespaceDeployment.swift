@@ -16,6 +16,11 @@ struct NamespaceDeployment: HostDeployment {
     reaper = try ProcessGroupReaper(log: "/dev/null", cleanup: "kill -9 " + pids)
   }
 
+  /// A unit needs systemd, and a balancer needs the fence.
+  var addresses: [TestAddress] {
+    [.vip, .plain, .groupMember] + (lab.plan.isNegativeControl ? [] : [.tcpBalancer, .udpBalancer])
+  }
+
   func createNetwork() throws { try lab.create() }
 
   func install() async throws -> String {

@@ -44,7 +44,7 @@ final class SharedHostCluster {
     ]
     let lockFiles = (deployment as? SystemdDeployment)?.unitLockFiles ?? []
     observer = try HostObserver(
-      TestAddress.allCases.filter { $0 != .unit || !lockFiles.isEmpty }, unitLockFiles: lockFiles,
+      deployment.addresses, unitLockFiles: lockFiles,
       client: client)
   }
 

@@ -29,6 +29,7 @@ struct SystemdDeployment: HostDeployment {
     """,
   ]
 
+  let addresses = TestAddress.allCases
   let plan: TestNetworkTopology
   /// The process ID of each host's systemd.
   let machines: [pid_t]
