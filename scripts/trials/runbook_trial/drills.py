@@ -14,6 +14,7 @@ from bird_drill import BirdDrill
 from cloud_drill import CloudDrill
 from fault_drill import FaultDrill
 from host_drill import HostDrill
+from interference_drill import InterferenceDrill
 from nspawn import Failed, Machine, prepare_network, wait_until
 from permission_drill import PermissionDrill
 from placement_drill import PlacementDrill
@@ -47,8 +48,9 @@ _SERVICE_DRILLS: dict[str, Callable[[ServiceCluster, int], None]] = {
     "faults": lambda cluster, seed: FaultDrill(cluster, seed).run(),
     "backends": lambda cluster, _: BackendDrill(cluster).run(),
     "throughput": lambda cluster, _: ThroughputDrill(cluster).run(),
+    "interference": lambda cluster, seed: InterferenceDrill(cluster, seed).run(),
 }
-_LONG_DRILLS = ("faults", "backends", "throughput")
+_LONG_DRILLS = ("faults", "backends", "throughput", "interference")
 
 
 class Drills:
