@@ -16,9 +16,9 @@ final class PacketPathResolver {
     var endpoint: HypotheticalPacket.Endpoint?
     if let backend {
       guard let route = try get(RTNetlinkMessages.route(to: backend.address)),
-        let index = route.attributes(after: 12).first(where: { $0.type == 4 })  // RTA_OIF
+        let index = route.attributes(after: 12)[payload: 4]  // RTA_OIF
       else { return nil }
-      let output = RTNetlinkMessages.isLocal(route) ? nil : try interface(index: index.payload)
+      let output = RTNetlinkMessages.isLocal(route) ? nil : try interface(index: index)
       endpoint = .init(backend.address, port: backend.port, via: output)
     }
     return HypotheticalPacket(
@@ -39,11 +39,9 @@ final class PacketPathResolver {
     let attributes = link?.attributes(after: 16) ?? []
     var interface = HypotheticalPacket.Interface()
     // For a member of a VRF (IFLA_MASTER), some hooks see the VRF device instead.
-    if let link, let name = attributes.first(where: { $0.type == 3 }),
-      !attributes.contains(where: { $0.type == 10 })
-    {
+    if let link, let name = attributes[payload: 3], attributes[payload: 10] == nil {
       interface.index = PartialBits(UInt128(leading: link.payload.dropFirst(4).prefix(4)))
-      interface.name = PartialBits(UInt128(leading: name.payload))
+      interface.name = PartialBits(UInt128(leading: name))
     }
     interfaces[key] = interface
     return interface

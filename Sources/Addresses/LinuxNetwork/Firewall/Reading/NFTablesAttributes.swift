@@ -5,7 +5,7 @@ struct NFTablesAttributes {
   init(_ bytes: ArraySlice<UInt8>) { all = NetlinkReply.attributes(in: bytes) }
   init(_ reply: NetlinkReply) { all = reply.attributes(after: 4) }
 
-  subscript(type: UInt16) -> ArraySlice<UInt8>? { all.first { $0.type == type }?.payload }
+  subscript(type: UInt16) -> ArraySlice<UInt8>? { all[payload: type] }
 
   func nested(_ type: UInt16) -> NFTablesAttributes { NFTablesAttributes(self[type] ?? []) }
 
@@ -14,15 +14,11 @@ struct NFTablesAttributes {
   }
 
   /// A signed 32-bit integer.
-  func number(_ type: UInt16) -> Int? {
-    self[type].flatMap { ByteOrder.network($0, at: 0, as: Int32.self) }.map { Int($0) }
-  }
+  func number(_ type: UInt16) -> Int? { all[number: type].map { Int(Int32(bitPattern: $0)) } }
 
   func hasFlag(_ flags: Int, in type: UInt16) -> Bool { (number(type) ?? 0) & flags != 0 }
 
-  func text(_ type: UInt16) -> String {
-    String(decoding: self[type]?.prefix { $0 != 0 } ?? [], as: UTF8.self)
-  }
+  func text(_ type: UInt16) -> String { all[text: type] ?? "" }
 
   /// A nested NFTA_DATA_VALUE.
   func data(_ type: UInt16) -> ArraySlice<UInt8>? { nested(type)[1] }
