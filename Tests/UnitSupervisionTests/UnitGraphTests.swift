@@ -41,6 +41,7 @@ struct UnitGraphTests {
     let snapshot = graph.snapshot(
       jobs: " 7 x restart running\n 8 y stop waiting\n", cgroupRoot: "/c")
     #expect(snapshot.rejection == nil)
+    #expect(graph.snapshot(jobs: "7 x reload running").units[1].job == nil)
     try #require(snapshot.units.map(\.name) == Self.database.dropLast().map(\.key))
     #expect(snapshot.units.map(\.isEssential) == [true, true, false, false])
     #expect(snapshot.units.map(\.job) == [nil, .start, .stop, nil])

@@ -25,7 +25,7 @@ package struct UnitStatus: Hashable, Sendable {
   package var automaticRestarts = 0
   /// Whether the service needs this unit to keep running. False for a timer's job, for example.
   package var isEssential = true
-  /// The unit does nothing itself, and serves only while a member runs.
+  /// The unit is a oneshot that does nothing itself, and so serves only while a member runs.
   package var isOneshot = false
   /// `TimeoutStartSec=`, or nil if it is infinite.
   package var startTimeout: TimeSpan?

@@ -19,8 +19,13 @@ package struct UnitDropIns: Sendable {
 
   package var supervisorText: String {
     """
-    # Written by Quoin, for a supervisor that died or hung.
+    # Written by Quoin.
+    [Unit]
+    # Only keeps the unit loaded, so that systemd does not parse it again for each query.
+    PropagatesReloadTo=\(unit)
+
     [Service]
+    # For a supervisor that died or hung.
     ExecStopPost=
     ExecStopPost=-rm -f \(SystemdUnitPaths.permit(of: unit))
     ExecStopPost=-sh -c 'test ! -e "$$0" || . "$$0"' \(SystemdUnitPaths.killScript(of: unit))

@@ -71,14 +71,15 @@ package struct UnitGraph: Sendable {
 
   /// - Parameter jobs: the output of `systemctl list-jobs`. `show` omits a job's type.
   package func snapshot(jobs: String = "", cgroupRoot: String = "") -> UnitSnapshot {
-    let stopJobs: [String] = jobs.split(separator: "\n").compactMap { line in
+    let jobTypes: [(String, String)] = jobs.split(separator: "\n").compactMap { line in
       let fields: [Substring] = line.split(separator: " ")
-      guard fields.count > 2, fields[2] == "stop" else { return nil }
-      return String(fields[0])
+      guard fields.count > 2 else { return nil }
+      return (String(fields[0]), String(fields[2]))
     }
     let started = members.flatMap(\.starts)
     let units = tracked.map { unit in
-      var status = unit.status(cgroupRoot: cgroupRoot, stopJobs: stopJobs)
+      let jobType = jobTypes.first { $0.0 == unit["Job"] }?.1
+      var status = unit.status(cgroupRoot: cgroupRoot, jobType: jobType)
       let isWrapped = root.isWrapper && !unit["PartOf"].isEmpty && unit["TriggeredBy"].isEmpty
       let isNeeded = started.contains(unit.name) || isWrapped
       status.isEssential =

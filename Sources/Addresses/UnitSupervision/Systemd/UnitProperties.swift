@@ -59,9 +59,10 @@ struct UnitProperties: Sendable {
   }
 
   /// - Parameter root: the cgroup of systemd's root slice, which is not empty in some containers.
-  func status(cgroupRoot root: String, stopJobs: [String]) -> UnitStatus {
+  func status(cgroupRoot root: String, jobType: String?) -> UnitStatus {
     var status = UnitStatus(name, state)
-    if hasJob { status.job = stopJobs.contains(self["Job"]) ? .stop : .start }
+    // A job that ended before it was listed counts as a start, which only causes another query.
+    if hasJob, jobType != "reload" { status.job = jobType == "stop" ? .stop : .start }
     status.invocation = self["InvocationID"]
     status.mainProcess = Int32(self["MainPID"]).flatMap { $0 > 0 ? $0 : nil }
     status.automaticRestarts = Int(UInt32(self["NRestarts"]) ?? 0)
