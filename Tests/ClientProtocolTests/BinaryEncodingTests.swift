@@ -1,6 +1,8 @@
 import BinaryCodec
 import ClientProtocol
 import Determinism
+import NetworkTypes
+import RaftTypes
 import TestTraits
 import Testing
 
@@ -89,6 +91,37 @@ struct BinaryEncodingTests {
         #expect(result.encoded() == bytes)
       }
     }
+  }
+
+  @Test("the address fields of level 5 round-trip, and corrupt ones never trap")
+  func addressFields() throws {
+    var random = SeededRandom(seed: 5)
+    let address = try #require(IPAddress("10.0.0.1"))
+    var entry = ServiceAddressEntry(ServiceAddress(address, name: "web", policy: .spread))
+    entry.hold = AddressAssignment(
+      number: 1, node: NodeID(1), life: 1, linger: .zero, since: .zero, reason: .lost)
+    entry.hold?.downtime = .seconds(2)
+    entry.service.options.startGrace = .seconds(9)
+    var report = AddressCandidateReport(life: 1, linger: .zero)
+    report.appliedIndex = LogIndex(7)
+    report.health[address] = ServiceHealth(.unknown, "stopping")
+    report.health[address]?.blocksTakeover = true
+    var line = ServiceAddressOverview.AddressStatus(entry: entry, mayFail: 1)
+    line.condition = ServiceAddressCondition(.down, "is down", standbys: [NodeID(2)])
+    let overview = ServiceAddressOverview(lines: [line], candidates: [])
+    func check<Value: BinaryCoded & Equatable>(_ value: Value) throws {
+      try expectRoundTrip(value)
+      expectNoPrefixDecodes(value)
+      for _ in 0..<500 {
+        var bytes = value.encoded()
+        bytes[Int(random.below(UInt64(bytes.count)))] = UInt8(random.below(256))
+        if let decoded = try? Value(decoding: bytes[...]) { try expectRoundTrip(decoded) }
+      }
+    }
+    try check(ClientCall(.services(.report(report)), timeoutMilliseconds: 1))
+    var samples = SampleGenerator(seed: 5)
+    try check(ClientReply(stamp: samples.reply().stamp, body: .services(.overview(overview))))
+    try check(VIPFailoverRecord(downtime: .seconds(1)))
   }
 
   private func expectRoundTrip<Value: BinaryCoded & Equatable>(_ value: Value) throws {

@@ -1,9 +1,9 @@
 import ClientProtocol
-import KeyValueClient
 import RaftTypes
 import Testing
 
 @testable import ClusterAdmin
+@testable import KeyValueClient
 @testable import kvctl
 
 private func node(
@@ -30,6 +30,32 @@ private func response(
 
 @Suite("kvctl status")
 struct StatusTests {
+  @Test("outages come first and are bounded; a missing standby is only a warning")
+  func outages() {
+    var screen = StatusScreen(status: response(7381, term: 3, leader: 1, [node(1)]).status)
+    var address = ServiceAddressList.Address()
+    (address.name, address.address) = ("web", "10.0.0.80")
+    address.condition = ServiceAddressCondition(.serving, "has no standby")
+    screen.addresses = ServiceAddressList(addresses: [address], nodes: [])
+    #expect(screen.outages.isEmpty && screen.lines.last?.contains("has no standby") == true)
+    address.condition = ServiceAddressCondition(.down, "has no holder")
+    screen.addresses = ServiceAddressList(
+      addresses: Array(repeating: address, count: 256), nodes: [])
+    #expect(screen.lines[0].contains("web at 10.0.0.80 has no holder"))
+    #expect(screen.outages.last == "and 251 more: see kvctl address ls")
+  }
+
+  @Test("a VIP without a holder, or that its holder cannot serve, is an outage")
+  func vipOutage() {
+    var status = response(7381, term: 3, leader: 1, [node(1)]).status
+    status.vip = VirtualAddressStatus(address: "10.0.0.9:7379", holder: nil)
+    #expect(StatusScreen(status: status).lines[0].contains("has no holder"))
+    status.vip?.holder = NodeID(1)
+    #expect(StatusScreen(status: status).outages.isEmpty)
+    status.nodes[0].remarks = [NodeStatus.vipBlockedWarning + ": no subnet"]
+    #expect(StatusScreen(status: status).lines[0].contains("no subnet"))
+  }
+
   @Test("one answer is shown as the server wrote it")
   func verbatim() {
     let one = response(7381, term: 3, leader: 1, [node(1), node(2)], document: "as it came")

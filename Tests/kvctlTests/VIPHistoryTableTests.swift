@@ -25,6 +25,7 @@ struct VIPHistoryTableTests {
     ])
     #expect(history.rows.map(\.endReason) == [.released, .holderLost, .neverHeld, .stillHeld])
     #expect(history.rows.map(\.gap) == [nil, 20, nil, 100])
+    #expect(history.rows.map(\.downtime) == [nil, 20, nil, nil])
     #expect(history.rows.map { $0.until?.milliseconds } == [500, 900, 950, nil])
   }
 

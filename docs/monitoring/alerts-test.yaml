@@ -116,3 +116,23 @@ tests:
           - {labels: '{alertname="QuoinAddressConflict"}', value: 1}
           - {labels: '{alertname="QuoinLearnerLags"}', value: 1}
           - {labels: '{alertname="QuoinServiceDown"}', value: 1}
+
+  - name: each service address has its own alerts
+    interval: 15s
+    input_series:
+      - {series: 'quoin_service_addresses_down{job="quoin", instance="n1"}', values: 1x80}
+      - {series: 'quoin_service_address_up{job="quoin", instance="n1", address="10.0.0.1", policy="spread"}', values: 0x80}
+      - {series: 'quoin_service_address_standbys{job="quoin", instance="n1", address="10.0.0.1", policy="spread"}', values: 0x80}
+      - {series: 'quoin_service_address_up{job="quoin", instance="n1", address="10.0.0.2", policy="spread"}', values: 1x80}
+      - {series: 'quoin_service_address_standbys{job="quoin", instance="n1", address="10.0.0.2", policy="spread"}', values: 0x80}
+      - {series: 'quoin_service_address_moves_total{job="quoin", instance="n1", address="10.0.0.2", policy="spread"}', values: 9x80}
+      - {series: 'quoin_service_address_up{job="quoin", instance="n1", address="10.0.0.3", policy="follow"}', values: 1x80}
+      - {series: 'quoin_service_address_standbys{job="quoin", instance="n1", address="10.0.0.3", policy="follow"}', values: 0x80}
+      - {series: 'quoin_service_address_moves_total{job="quoin", instance="n1", address="10.0.0.3", policy="follow"}', values: 0+1x80}
+    promql_expr_test:
+      - expr: count by (alertname, address) (ALERTS{alertstate="firing", alertname=~"QuoinService.*"})
+        eval_time: 19m
+        exp_samples:
+          - {labels: '{alertname="QuoinServiceDown", address="10.0.0.1"}', value: 1}
+          - {labels: '{alertname="QuoinServiceNoStandby", address="10.0.0.2"}', value: 1}
+          - {labels: '{alertname="QuoinServiceMovesOften", address="10.0.0.3"}', value: 1}

@@ -157,9 +157,30 @@ groups:
           action: "Check the link between the sites, and kvctl status on both. A promotion now would lose those writes."
 
       - alert: QuoinServiceDown
-        expr: quoin_service_addresses_down > 0
+        # A leader of an older release has only the total.
+        expr: >-
+          max without (instance) (quoin_service_address_up) == 0
+          or (quoin_service_addresses_down > 0 unless on (job, instance) quoin_service_address_up)
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} service addresses have no healthy holder."
+          summary: '{{ or $labels.address "A service address" }} has no healthy holder.'
           action: "Run kvctl address ls for each node's reason."
+
+      - alert: QuoinServiceNoStandby
+        # With the policy follow, the check passes on only one node by design.
+        expr: >-
+          max without (instance) (quoin_service_address_standbys{policy!="follow"}) == 0
+          and max without (instance) (quoin_service_address_up) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.name }} at {{ $labels.address }} cannot fail over."
+          action: "Run kvctl address ls for each node's reason."
+
+      - alert: QuoinServiceMovesOften
+        expr: max without (instance) (increase(quoin_service_address_moves_total[15m])) > 4
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.name }} at {{ $labels.address }} keeps moving between nodes."
+          action: "Run kvctl address history {{ $labels.address }} for the reasons."

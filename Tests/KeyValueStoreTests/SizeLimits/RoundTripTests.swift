@@ -2,6 +2,7 @@ import BinaryCodec
 import ClientProtocol
 import Determinism
 import EntryFormat
+import NetworkTypes
 import RaftTypes
 import TestTraits
 import Testing
@@ -151,5 +152,36 @@ struct RoundTripTests {
     try pair.restartCopy(chunkSize: 4096)
     try pair.apply(.snapshotMark)
     #expect(pair.copy.fate(of: bytes("b"), sentAgo: 0) == .unknown)
+  }
+
+  @Test(
+    "start grace and downtime apply only from level 5, and survive a snapshot",
+    arguments: [4, 5] as [UInt8])
+  func addressFields(level: UInt8) throws {
+    var pair = StorePair()
+    try pair.apply(.level(FeatureLevel(level)))
+    let (address, span) = (try #require(IPAddress("10.0.0.1")), TimeSpan.seconds(2))
+    var service = ServiceAddress(address, name: "web", policy: .spread)
+    try pair.apply(.command(Command(.service(.define(service))).encoded()[...]))
+    var next = ServiceAddressOperation.Assignment(
+      node: NodeID(1), life: 1, linger: span, reason: .lost)
+    (service.options.startGrace, next.downtime) = (span, span)
+    let operations: [ServiceAddressOperation] = [
+      .pass(address, over: nil, next: next), .pass(address, over: 3, next: next), .define(service),
+    ]
+    for operation in operations {
+      let result = try pair.apply(.command(Command(.service(operation)).encoded()[...]))
+      #expect(result?.outcome == (level == 5 ? .serviceChanged : .refused(.malformed)))
+    }
+    try pair.apply(
+      .termStart(claim: VIPClaim(node: NodeID(1), tier: .gate, linger: span).encoded()[...]))
+    try pair.apply(.address(VIPFailoverRecord(downtime: span).encoded()[...]))
+    try pair.restartCopy(chunkSize: 4096)
+    let entry = try #require(pair.copy.services.entries[address])
+    let found = [
+      entry.service.options.startGrace, entry.hold?.downtime, entry.past.last?.downtime,
+      pair.copy.addresses.entries.last?.downtime,
+    ]
+    #expect(found.allSatisfy { $0 == (level == 5 ? span : nil) })
   }
 }

@@ -34,8 +34,11 @@ struct ServiceAddressTestCluster {
   private var runIDs = [1: 0, 2: 0, 3: 0]
   private var pendingActions: [PendingGuardAction] = []
 
-  init(seed: UInt64, _ services: [ServiceAddress]) {
-    replicas = ReplicaTestCluster { $0.servesAddresses = true }
+  init(
+    seed: UInt64, _ services: [ServiceAddress], level: FeatureLevel? = nil,
+    withoutAddresses: NodeID? = nil
+  ) {
+    replicas = ReplicaTestCluster { $0.servesAddresses = $0.id != withoutAddresses }
     random = SeededRandom(seed: seed)
     let leader = replicas.elect()
     for number in 1...3 {
@@ -43,7 +46,7 @@ struct ServiceAddressTestCluster {
         replicas.step(number, .peerLevel(NodeID(UInt64(peer)), .newest))
       }
     }
-    _ = replicas.call(leader, .raiseLevel(to: nil))
+    _ = replicas.call(leader, .raiseLevel(to: level))
     for service in services { change(.define(service)) }
   }
 
@@ -88,7 +91,8 @@ struct ServiceAddressTestCluster {
 
   /// Reports health checks and performs the guard actions that are due.
   mutating func runHosts() {
-    for node in 1...3 where replicas[node].isUp {
+    for node in 1...3
+    where replicas[node].isUp && replicas[node].replica.state.settings.servesAddresses {
       if let table = replicas[node].serviceTable {
         replicas[node].serviceTable = nil
         reportHealth(node, table.map(\.address))

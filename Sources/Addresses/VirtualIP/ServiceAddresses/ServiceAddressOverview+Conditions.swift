@@ -27,8 +27,9 @@ extension ServiceAddressOverview {
     let lines = lines.map { line in
       var line = line
       var condition = evaluator.condition(
-        of: line.entry, hasEnded: false, keepsQuorum: true, waits: [])
-      // Only the leader knows whether the quorum or a unit is the obstacle.
+        of: line.entry, hasEnded: false, keepsQuorum: true,
+        waits: nodes.compactMap { $0.apparentWait(for: line.entry) })
+      // Only the leader knows the obstacle, which is usually the quorum.
       if line.mayFail == 0, !condition.standbys.isEmpty {
         condition.standbys = []
         if condition.state == .serving { condition.problem = "has no standby" }
@@ -50,6 +51,16 @@ extension ServiceAddressOverview.Candidate {
     let current = isFresh ? health : SortedMap()
     return replacingHealth(
       SortedMap(entries.map { ($0.service.address, current[$0.service.address] ?? unknown) }))
+  }
+
+  /// The wait for this node that its health implies. Only the leader knows of all waits.
+  fileprivate func apparentWait(for entry: ServiceAddressEntry) -> UnitTakeoverTracker.Wait? {
+    guard let unit = entry.service.options.unit, let health = health[entry.service.address] else {
+      return nil
+    }
+    let isAwaited = entry.hold == nil && entry.past.isEmpty && entry.service.allows(node)
+    guard health.reportsSurvivors || isAwaited && health.state == .unknown else { return nil }
+    return .confirmation(from: node, of: unit.name, health.remark)
   }
 
   fileprivate func replacingHealth(_ health: SortedMap<IPAddress, ServiceHealth>) -> Self {

@@ -13,6 +13,12 @@ struct UnitTakeoverTracker: Hashable, Sendable {
   struct Wait: Hashable, Sendable {
     let node: NodeID
     let reason: String
+
+    static func confirmation(from node: NodeID, of unit: String, _ cause: String) -> Wait {
+      Wait(
+        node: node,
+        reason: "waiting for node \(node.number) to confirm that \(unit) is stopped (\(cause))")
+    }
   }
 
   /// Records when this node first saw the unit, and the assignment that predates the unit.
@@ -96,9 +102,7 @@ struct UnitTakeoverTracker: Hashable, Sendable {
           ? Wait(node: node, reason: "waiting for node \(node.number) to report") : nil
       }
       return missingConfirmation(node, reports[node], service, first, cluster, at: now).map {
-        Wait(
-          node: node,
-          reason: "waiting for node \(node.number) to confirm that \(unit) is stopped (\($0))")
+        .confirmation(from: node, of: unit, $0)
       }
     }
     // Status quotes the first wait, so those that end by themselves go last.

@@ -1,0 +1,71 @@
+import ClientProtocol
+import Determinism
+import NetworkTypes
+import RaftTypes
+import Testing
+
+@testable import VirtualIP
+
+@Suite("What a holder reports")
+struct ServiceAddressHolderTests {
+  private var holder = ServiceAddressHolder(node: NodeID(1), runID: 1, SchedulerHarness.times)
+  private var entry = SchedulerHarness().entries[0]
+  private let now = Instant(nanoseconds: 1)
+
+  init() {
+    entry.hold = AddressAssignment(
+      number: 7, node: NodeID(1), life: 1, linger: .zero, since: .zero, reason: .free)
+    holder.update([entry], at: now)
+    send(.health(ServiceHealth(.healthy)))
+    _ = report()
+    _ = holder.reconcile(at: now)
+  }
+
+  private mutating func send(_ event: ServiceAddressEvent) {
+    holder.handle(event, to: entry.service.address, at: now)
+  }
+
+  private mutating func report(level: UInt8 = 5, leader: UInt8 = 5) -> ServiceHealth? {
+    holder.reportSoon(at: now)
+    defer { holder.handleResponse([7], at: now) }
+    return holder.takeDueReport(
+      level: FeatureLevel(level), leaderLevel: FeatureLevel(leader), applied: .zero, at: now)?
+      .health.values.first
+  }
+
+  @Test("it serves only while it holds the address and is healthy")
+  mutating func serving() {
+    #expect(report()?.state == .unknown)
+    #expect(!holder.isServing(entry.service.address))
+    send(.claimed(7))
+    #expect(report()?.state == .healthy)
+    #expect(holder.isServing(entry.service.address))
+    send(.health(ServiceHealth(.unknown, String(repeating: "é", count: 1000))))
+    #expect(report()?.remark.utf8.count == 700)
+    #expect(!holder.isServing(entry.service.address))
+    send(.refused(7))
+    #expect(report()?.state == .failing)
+  }
+
+  @Test("below level 5 it sends nothing new, and an older leader does not evict it")
+  mutating func level4() {
+    send(.health(ServiceHealth(.unknown, "starting")))
+    #expect(report(level: 4) == nil)
+    #expect(report(level: 4, leader: 4) == ServiceHealth(.healthy, "starting"))
+    send(.health(SchedulerHarness.survivors))
+    let sent = report(level: 4)
+    #expect(sent?.state == .unable && sent?.blocksTakeover == false)
+  }
+
+  @Test("it gives up an assignment that predates the address's unit")
+  mutating func gainsUnit() {
+    send(.claimed(7))
+    entry.service.options.unit = SchedulerHarness.unit
+    holder.update([entry], at: now)
+    #expect(holder.reconcile(at: now).map(\.action) == [.release(7)])
+    send(.released(7))
+    holder.update([entry], at: now)
+    _ = report()
+    #expect(holder.reconcile(at: now).isEmpty)
+  }
+}

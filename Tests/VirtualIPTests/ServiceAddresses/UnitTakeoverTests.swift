@@ -1,0 +1,104 @@
+import ClientProtocol
+import Determinism
+import NetworkTypes
+import RaftTypes
+import Testing
+
+@testable import VirtualIP
+
+@Suite("Taking over a managed unit")
+struct UnitTakeoverTests {
+  private func makeLeader(_ level: UInt8, nodes: [UInt64] = [1, 2]) -> SchedulerHarness {
+    SchedulerHarness(level: level) {
+      ($0.options.unit, $0.nodes) = (SchedulerHarness.unit, nodes.map { NodeID($0) })
+    }
+  }
+
+  @Test(
+    "the first takeover waits for every live node, listed or not", arguments: [4, 5] as [UInt8],
+    [SchedulerHarness.survivors, ServiceHealth(.unknown, "no guard")])
+  func unconfirmed(level: UInt8, health: ServiceHealth) {
+    var leader = makeLeader(level)
+    leader.health[3] = health
+    leader.run(seconds: 20)
+    #expect(leader.holder == nil && leader.condition.problem.contains("node 3"))
+    leader.health[3] = ServiceHealth(.healthy)
+    leader.run(seconds: 1)
+    #expect(leader.holder == 1)
+  }
+
+  @Test("silence confirms nothing, until the node is left out", arguments: [4, 5] as [UInt8])
+  func silent(level: UInt8) {
+    var leader = makeLeader(level, nodes: [])
+    leader.powerOff(2)
+    #expect(leader.condition.problem.contains("node 2"))
+    leader.run(seconds: 20)
+    #expect(leader.holder == nil && leader.condition.problem.contains("--nodes"))
+    let forwarded = leader.overview.belowLevel5.withConditions(SchedulerHarness.times)
+    #expect(forwarded.lines[0].condition?.problem.contains("waiting for node 2") == true)
+    leader.entries[0].service.nodes = [NodeID(1), NodeID(3)]
+    leader.commit()
+    leader.run(seconds: 1)
+    #expect(leader.holder == 1)
+  }
+
+  @Test(
+    "survivors block a failover, also across their node's restart", arguments: [4, 5] as [UInt8])
+  func survivors(level: UInt8) {
+    var leader = makeLeader(level)
+    leader.run(seconds: 2)
+    leader.health[3] = SchedulerHarness.survivors
+    leader.entries[0].wish = NodeID(2)
+    leader.run(seconds: 2)
+    #expect(leader.condition.state == .serving && leader.condition.standbys.isEmpty)
+    leader.powerOff(1)
+    leader.run(seconds: 20)
+    #expect(
+      leader.condition.state == .down && leader.condition.problem.contains("2 processes left"))
+    leader.editReport = { node, report in if node == 3 { report.life = 2 } }
+    leader.health[3] = ServiceHealth(.unknown, "starting")
+    leader.run(seconds: 2)
+    #expect(leader.holder != 2)
+    leader.health[3] = ServiceHealth(.healthy)
+    leader.run(seconds: 1)
+    #expect(leader.holder == 2)
+  }
+
+  @Test("an unknown standby does not block a later failover", arguments: [4, 5] as [UInt8])
+  func unknownStandby(level: UInt8) {
+    var leader = makeLeader(level, nodes: [])
+    leader.run(seconds: 2)
+    leader.health[2] = ServiceHealth(.unknown, "no guard")
+    leader.powerOff(1)
+    leader.run(seconds: 6)
+    #expect(leader.holder == 3)
+  }
+
+  @Test("a new leader waits for the nodes that it has not heard from, but not for ever")
+  func newLeader() {
+    var leader = makeLeader(5)
+    leader.run(seconds: 1)
+    leader.scheduler.becomeLeader(Term(2), at: leader.now)
+    (leader.health[3], leader.entries[0].wish) = (nil, NodeID(2))
+    leader.run(seconds: 1)
+    #expect(leader.holder == 1)
+    leader.run(seconds: 2)
+    #expect(leader.holder == 2)
+  }
+
+  @Test("a report on an earlier definition confirms nothing", arguments: [true, false])
+  func redefined(isRemovedFirst: Bool) {
+    var leader = isRemovedFirst ? makeLeader(5) : SchedulerHarness()
+    leader.run(seconds: 3)
+    if isRemovedFirst { leader.entries = [ServiceAddressEntry(leader.entries[0].service)] }
+    leader.entries[0].service.options.unit = SchedulerHarness.unit
+    leader.entries[0].hold?.isRecalled = true
+    leader.commit()
+    leader.editReport = { node, report in if node == 2 { report.appliedIndex = LogIndex(11) } }
+    leader.run(seconds: 10)
+    #expect(leader.condition.problem.hasPrefix("has no holder: waiting for node 2"))
+    leader.editReport = { _, _ in }
+    leader.run(seconds: 1)
+    #expect(leader.condition.state == .serving)
+  }
+}
