@@ -1,5 +1,6 @@
 import Determinism
 import Glibc
+import NetworkTypes
 import NodeConfig
 import PosixStorage
 import Testing
@@ -51,7 +52,7 @@ struct HostSetupTests {
   func fuzz() {
     var random = SeededRandom(seed: 5)
     func text(_ alphabet: String) -> String {
-      String((0..<15).compactMap { _ in alphabet.randomElement(using: &random) })
+      String((0..<15).map { _ in Array(alphabet)[Int(random.below(UInt64(alphabet.count)))] })
     }
     for _ in 0..<500 {
       let written = plan([(text("abc012.-#;=*"), 1, false)]).text
