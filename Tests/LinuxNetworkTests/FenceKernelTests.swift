@@ -115,13 +115,13 @@ extension KernelTests {
         let host = lab.hosts[0]
         let holder = try VIPHolder(vip, on: host)
         let boot = BootClock.now()
-        // Clock readings are 50 ms apart, so every attempt appears to take that long.
+        // Clock readings are 300 ms apart, which is more than any retry allows for.
         var clockReads: UInt64 = 0
         holder.ruleset.clocks = {
           clockReads += 1
           return .init(
             wall: FenceDeadlines.ClockReading.now().wall,
-            boot: boot + .milliseconds(50 * clockReads))
+            boot: boot + .milliseconds(300 * clockReads))
         }
         let isOpen = try holder.open(until: boot + .seconds(2))
         let attempts = clockReads / 2
@@ -129,6 +129,22 @@ extension KernelTests {
         return (isOpen, attempts, try lab.hosts[1].isAnswered(about: vip))
       }
       #expect(observed == (false, UInt64(Limits.openAttempts), false))
+    }
+
+    @Test("slow calls shorten an opening instead of failing it")
+    func slowCalls() async throws {
+      try await NamespaceLab.run(hosts: 1, "10.77.0.100") { lab, vip in
+        let holder = try VIPHolder(vip, on: lab.hosts[0])
+        var time = BootClock.now()
+        let deadline = time + .seconds(2)
+        holder.ruleset.clocks = {
+          time = time + .milliseconds(50)
+          return .init(wall: 1, boot: time)
+        }
+        try lab.check(holder.open(until: deadline), "it opens")
+        time = Instant(nanoseconds: deadline.nanoseconds - 100_000_000)
+        try lab.check(holder.ruleset.isClosed(vip), "it closes at least one call early")
+      }
     }
 
     @Test("a deadline in the past or within the margin leaves the fence closed")

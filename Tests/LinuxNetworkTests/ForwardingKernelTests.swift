@@ -49,9 +49,8 @@ extension KernelTests {
       _ guest: LabHost, to bridge: String, of host: LabHost, as networks: [String]
     ) throws {
       try guest.ip("link delete eth0")
-      try host.ip(
-        "link add guest up master \(bridge) type veth peer name eth0 netns /proc/\(getpid())/fd/\(guest.namespace)"
-      )
+      let namespace = "/proc/\(getpid())/fd/\(guest.namespace)"
+      try host.ip("link add guest up master \(bridge) type veth peer name eth0 netns \(namespace)")
       try guest.ip(
         "link set eth0 up", "address add \(networks[0]) dev eth0",
         "address add \(networks[1]) dev eth0 nodad")
@@ -177,9 +176,11 @@ extension KernelTests {
         try lab.check(host.canReach(vip), "the host is a client")
         try standby.install(full: true)
         try lab.check(!guest.canReach(vip) && host.canReach(vip), "only the host is a client")
-        try host.ip("neighbour change \(vip) dev eth0 nud probe")
-        let confirmed = try NamespaceLab.wait(upTo: 500) {
-          try host.sh("ip neighbour show \(vip)").contains("REACHABLE")
+        // IPv6 sends no probe until the link-local address has passed duplicate address detection.
+        let confirmed = try NamespaceLab.wait(upTo: 5000) {
+          try host.direct(vip, to: lab.hosts[0])
+          try host.ip("neighbour change \(vip) dev eth0 nud probe")
+          return try host.sh("sleep 0.1; ip neighbour show \(vip)").contains("REACHABLE")
         }
         try lab.check(confirmed != nil, "the host's unicast neighbor probes pass")
       }

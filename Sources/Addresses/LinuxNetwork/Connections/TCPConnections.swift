@@ -12,7 +12,7 @@ package enum TCPConnections {
     return try entries(of: [address], port: port, by: socket).prefix(Limits.maxFlows).map(\.flow)
   }
 
-  /// Resets all TCP connections of `addresses` and returns their count. Clients receive the RST only
+  /// Resets the addresses' TCP connections and returns their count. Clients receive the RST only
   /// if the fence is not blocking the address. Throws `unsupported` if the kernel was
   /// built without INET_DIAG_DESTROY; only the process that owns the sockets can then close them.
   @discardableResult

@@ -157,8 +157,9 @@ package final class GuardRuleset {
     }
     var pending: [Instant: Set<IPAddress>] = [:]
     for request in requests { pending[request.until, default: []].insert(request.address) }
-    for attempt in 0..<Limits.openAttempts where !pending.isEmpty {
-      for deadline in try attemptOpening(pending, isRetry: attempt > 0) { pending[deadline] = nil }
+    var allowance = TimeSpan.zero
+    for _ in 0..<Limits.openAttempts where !pending.isEmpty {
+      for deadline in try attemptOpening(pending, allowance: &allowance) { pending[deadline] = nil }
     }
     let failed = pending.values.joined().sorted()
     try close(failed)
@@ -166,7 +167,8 @@ package final class GuardRuleset {
   }
 
   /// Returns the deadlines by which the kernel is certain to close the fences that it has opened.
-  private func attemptOpening(_ groups: [Instant: Set<IPAddress>], isRetry: Bool)
+  /// - Parameter allowance: the call latency to expect. It is raised for the next attempt.
+  private func attemptOpening(_ groups: [Instant: Set<IPAddress>], allowance: inout TimeSpan)
     throws(NetworkError) -> [Instant]
   {
     let operation = "open the nftables fence"
@@ -176,9 +178,8 @@ package final class GuardRuleset {
     let start = clocks()
     for (deadline, addresses) in groups {
       // After a slow call, closing a little earlier is better than failing again.
-      let spare = min(
-        Limits.maxCallAllowance, .nanoseconds(deadline.since(start.boot).nanoseconds / 4))
-      let margin = isRetry ? max(margin, tick * 2 + spare) : margin
+      let quarter = TimeSpan.nanoseconds(deadline.since(start.boot).nanoseconds / 4)
+      let margin = max(margin, tick * 2 + min(allowance, quarter))
       // Some kernels round a timeout of less than a jiffy to zero, which means no timeout.
       guard let limits = FenceDeadlines(until: deadline, at: start, margin: margin),
         .milliseconds(limits.timeout) >= tick
@@ -197,6 +198,7 @@ package final class GuardRuleset {
     try commit(&batch, next, operation)
     // Assume that the kernel started the timeouts just as the call returned.
     let end = clocks().boot
+    allowance = max(allowance, Limits.maxCallAllowance, end.since(start.boot) * 2)
     if isRenewalOnly { latency.record(end.since(start.boot)) }
     return timeouts.filter { end + $0.timeout + tick * 2 <= $0.deadline }.map(\.deadline)
   }
