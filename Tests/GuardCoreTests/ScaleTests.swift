@@ -64,7 +64,7 @@ struct ScaleTests {
     #expect(harness.host.served.count == 256)
   }
 
-  @Test("have their load balancers installed and removed a few at a time")
+  @Test("have their load balancers installed and removed in steps")
   func balancers() throws {
     let harness = try holder(groups: 32)
     var count: Int { harness.host.rules.values.count { $0.forwarding != nil } }
@@ -72,7 +72,7 @@ struct ScaleTests {
       (GuardRequest.forward(try GuardFixtures.balancer()), 32), (.close, 0),
     ] {
       _ = try harness.send(each: Array(repeating: request, count: 32))
-      for _ in 0..<8 {
+      for _ in 0..<32 / Limits.balancersPerStep {
         let before = count
         _ = try harness.tick()
         #expect(abs(count - before) == Limits.balancersPerStep)

@@ -58,8 +58,8 @@ enum Limits {
   static let timeSlice = TimeSpan.milliseconds(2)
   /// How many addresses one step adds or removes, for the same reason.
   static let addressesPerStep = 32
-  /// How many load balancers one step installs or removes. Each has a map of 1,024 elements.
-  static let balancersPerStep = 4
+  /// How many load balancers one step installs or removes. Installing one takes 4 to 12 ms.
+  static let balancersPerStep = 1
   /// How long after a release its rules and flows are deleted, and how soon a failure is retried.
   /// Deleting is slow, and must not compete with the failover.
   static let cleanupDelay = TimeSpan.milliseconds(100)
