@@ -1,5 +1,5 @@
-/// An nf_tables netlink socket shared by all `AddressFence` objects on one thread. Closing the
-/// socket blocks for 10 ms or more, so it should be kept open rather than closed with each fence.
+/// A netfilter netlink socket that its users on one thread share. Closing it blocks for 10 ms or
+/// more, so it is kept open.
 package final class NFTablesSocket {
   private var socket: NetlinkSocket?
 
