@@ -8,7 +8,7 @@ from collections.abc import Iterator
 
 from nspawn import Failed, Machine, wait_until
 from overlap_observer import Observations
-from runbook import PASSWORD, expect
+from runbook import expect
 from service_cluster import HOST_NAME_FRONTEND, WEB, ServiceCluster, script
 
 _RELEASE = "1b4cc6d"
@@ -62,8 +62,8 @@ class UpgradeDrill:
             cluster.wait_for_all_nodes()
         run = cluster.witness.must
         run(f"kvctl balancer add shop {_BALANCER}:80 --backends {cluster.server.address}:8081")
-        run("kvctl user passwd root", PASSWORD + "\n")
-        run("cp /var/lib/quoin/n3/tls/authority.pem /mnt/offsite")
+        files = "root-password n1/tls/authority.pem"
+        cluster.nodes[0].must(f"cd /var/lib/quoin && cp {files} /mnt/offsite")
         self._wait_for_service()
 
     def _upgrade_and_roll_back(self) -> None:
@@ -141,8 +141,8 @@ class UpgradeDrill:
     def _wait_for_service(self) -> None:
         cluster, run = self._cluster, self._cluster.client.run
         put = (
-            f"curl -fs -m 5 -X PUT -d x --cacert /mnt/offsite/authority.pem -u root:{PASSWORD} "
-            f"https://{_VIP}:7379/v1/kv/step/{self._writes}"
+            "cd /mnt/offsite && curl -fs -m 15 -X PUT -d x --cacert authority.pem "
+            f"-u root:$(cat root-password) https://{_VIP}:7379/v1/kv/step/{self._writes}"
         )
         wait_until("a write through the VIP", lambda: run(put).status == 0)
         self._writes += 1
