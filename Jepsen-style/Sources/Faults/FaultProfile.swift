@@ -14,11 +14,15 @@ public enum FaultProfile: String, CaseIterable, Sendable {
   case members
   /// All kinds of fault.
   case swarm
+  /// Interference with the hosts' firewalls, interfaces, sysctls, daemons and units. Half of the
+  /// seeds add crashes and partitions.
+  case hosts
 
-  var hasNetworkFaults: Bool { self == .network || self == .members || self == .swarm }
+  var hasNetworkFaults: Bool { [.network, .members, .swarm, .hosts].contains(self) }
   var hasDiskFaults: Bool { self == .disks || self == .swarm }
   var hasCrashes: Bool { self != .calm && self != .network }
   var hasClockFaults: Bool { self == .machines || self == .swarm }
+  var hasHostFaults: Bool { self == .machines || self == .swarm || self == .hosts }
   var hasMembershipChanges: Bool { self == .members || self == .swarm }
 
   /// Whether a class of faults belongs to this profile.

@@ -23,7 +23,9 @@ public import Determinism
 /// - Large requests: in one seed of eight, 100 puts or 400 keys per command.
 /// - Feature level: usually the newest, otherwise the first, possibly raised during the run.
 /// - Witness: none, or one of three or more voters.
-/// - Service addresses: 0, 2 or 6, optionally with a group, a managed unit and a failing hook.
+/// - Service addresses: 0, 2 or 6, optionally with a group, a managed unit, a failing hook and
+///   load balancers.
+/// - Hosts: interference with rules, interfaces, sysctls, daemons and units, for up to 10 s.
 /// - Users: none, or several with constantly changing permissions.
 /// - Clients: 4-16, with retries, timeouts, unknown outcomes and sessions.
 public struct SwarmConfiguration: Hashable, Sendable {
@@ -112,11 +114,17 @@ public struct SwarmConfiguration: Hashable, Sendable {
   /// Whether authentication is enabled, with permissions that change throughout the run.
   public var hasUsers: Bool
   /// Whether the first service address has an address group and a systemd unit, and the second has
-  /// a hook command.
+  /// a hook command. Two of the others are then load balancers.
   public var hasServiceOptions = false
   /// The index of the witness node, or nil if there is none. A witness votes, but never holds a
   /// floating IP, and transfers leadership to another node if it is elected.
   public var witness: Int?
+  /// The mean interval between interferences with the hosts, or nil if there are none.
+  package var hostFaultEvery: TimeSpan?
+  /// Whether the run ends with the slow checks of hosts at rest and of a reported standby.
+  package var examinesHosts = false
+  /// Whether the cluster stays at feature level 4, as it does during an upgrade.
+  package var staysAtLevel4 = false
 
   public init(_ profile: FaultProfile, nodes: Int, _ random: inout SeededRandom) {
     self.nodes = nodes
@@ -127,7 +135,7 @@ public struct SwarmConfiguration: Hashable, Sendable {
     heartbeat = .milliseconds(interval)
     electionLeast = .milliseconds(minTimeout)
     electionMost = .milliseconds(maxTimeout)
-    let isNetworkBad = profile.hasNetworkFaults && random.chance(3, in: 4)
+    let isNetworkBad = profile.hasNetworkFaults && profile != .hosts && random.chance(3, in: 4)
     delayLeast = isNetworkBad ? .milliseconds([0, 1, 5, 30].pick(&random)) : .microseconds(100)
     delayMean = isNetworkBad ? .milliseconds([1, 5, 30, 100].pick(&random)) : .microseconds(200)
     lossPerMille = isNetworkBad ? [0, 0, 10, 50, 300].pick(&random) : 0
@@ -177,6 +185,23 @@ public struct SwarmConfiguration: Hashable, Sendable {
     services = hasGuards && levels == .newest && profile != .calm ? Int(addressCount) : 0
     hasUsers = levels == .newest && profile != .calm && separateRandom.chance(1, in: 4)
     drawRoles(profile, &separateRandom)
+    drawHostFaults(profile, &separateRandom)
+  }
+
+  private mutating func drawHostFaults(_ profile: FaultProfile, _ random: inout SeededRandom) {
+    if profile == .hosts {
+      (hasGuards, examinesHosts, levels, manyKeys, watchers) = (true, true, .newest, 0, 0)
+      (services, hasServiceOptions) = ([2, 2, 6].pick(&random), random.chance(7, in: 8))
+      (clients, operationsPerSecond, safety) = (4, 10, .seconds(20))
+      faultEvery = random.chance(1, in: 2) ? nil : .milliseconds([1500, 4000].pick(&random))
+    }
+    // A new service address is probed for 4 s before its first claim.
+    if services > 0 { safety = safety + .seconds(4) }
+    guard hasGuards, profile.hasHostFaults, profile == .hosts || random.chance(1, in: 2) else {
+      return
+    }
+    hostFaultEvery = .milliseconds([300, 1000, 2500].pick(&random))
+    staysAtLevel4 = services > 0 && random.chance(1, in: 6)
   }
 
   private mutating func drawRoles(_ profile: FaultProfile, _ random: inout SeededRandom) {

@@ -10,8 +10,7 @@ internal import VirtualIP
 /// looks like a slow network and disk.
 final class VIPReleaseBarrier {
   private let address: any VIPActionHandler
-  private var waiting: [ReplicaEffects] = []
-  private var isReleasing = false
+  private var queue = VIPReleaseQueue()
   /// Called to perform the effects that were delayed by a virtual IP release. It must skip their
   /// virtual IP actions, which this barrier performs.
   var resume: (ReplicaEffects) -> Void = { _ in }
@@ -23,30 +22,18 @@ final class VIPReleaseBarrier {
   /// - Returns: true if the caller may perform the remaining effects now. Otherwise they are passed
   ///   to `resume` after the release completes.
   func admit(_ effects: ReplicaEffects) -> Bool {
-    guard !isReleasing else {
-      waiting.append(effects)
-      return false
-    }
-    for (index, action) in effects.address.enumerated() {
-      guard let release = address.perform(action) else { continue }
-      var rest = effects
-      rest.address.removeFirst(index + 1)
-      waiting.append(rest)
-      isReleasing = true
+    queue.admit(effects) { action in
+      guard let release = address.perform(action) else { return false }
       // Perform the delayed effects in a later event-loop task, because the caller is still
       // processing the current effects.
       release.assumeIsolated().whenComplete { _ in
         release.eventLoop.assumeIsolated().execute { self.released() }
       }
-      return false
+      return true
     }
-    return true
   }
 
   private func released() {
-    isReleasing = false
-    let steps = waiting
-    waiting = []
-    for effects in steps where admit(effects) { resume(effects) }
+    for effects in queue.released() where admit(effects) { resume(effects) }
   }
 }

@@ -2,6 +2,7 @@ internal import KeyValueStore
 internal import RaftCore
 internal import RaftTypes
 internal import Replica
+internal import SimulatedHosts
 
 // Invariant checks that run after event-loop iterations.
 extension SimulatedCluster {
@@ -96,9 +97,17 @@ extension SimulatedCluster {
   /// It is not an error if no node holds it, because the kernel may expire the VIP just before the
   /// process releases it. The check is skipped if clock drift exceeds the assumed limit.
   func checkAddress(_ node: SimulatedNode, _ view: ObservedNodeState) throws(SimulationViolation) {
-    guard !allowsMultipleHolders, view.holdsAddress,
-      segment.holders(at: now).contains(where: { $0 != node.nodeIndex }), isClockDriftBounded
-    else { return }
+    guard view.holdsAddress else { return }
+    if let fleet {
+      let observer = fleet.exclusivity
+      guard !observer.toleratesOverlaps,
+        fleet.hosts.contains(where: {
+          $0 !== node.host && observer.isAccountable($0, for: HostFleet.vip)
+        })
+      else { return }
+    } else if loopbackHolder ?? node.nodeIndex == node.nodeIndex {
+      return
+    }
     throw SimulationViolation("\(node.id) holds the address no more and does not know it")
   }
 

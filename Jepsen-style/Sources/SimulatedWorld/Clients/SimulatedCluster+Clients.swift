@@ -67,7 +67,7 @@ extension SimulatedCluster {
     var target = Int(clientRandom.below(UInt64(nodes.count)))
     if clients[index].usesAddress, !clients[index].isProbe {
       // The connection fails if no node holds the VIP.
-      let holders = segment.holders(at: now)
+      let holders = vipHolders
       // Normally one node holds the VIP. If several do, the request reaches one of them at random.
       let found = holders.count < 2 ? holders.first : holders.pick(&clientRandom)
       guard let holder = found else {

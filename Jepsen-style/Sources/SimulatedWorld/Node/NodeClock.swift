@@ -1,11 +1,12 @@
 internal import Determinism
 internal import RaftTypes
+internal import SimulatedHosts
 
 /// The boot clock and wall clock of a simulated machine.
 ///
 /// The boot clock is monotonic but drifts. The wall clock may jump, and is only used to timestamp
 /// entries.
-struct NodeClock {
+struct NodeClock: HostClock {
   /// The boot clock's drift in parts per million. Positive is fast.
   let drift: Int64
   /// The boot clock's value at the start of the simulation, in nanoseconds.

@@ -1,3 +1,4 @@
+internal import ClientProtocol
 internal import Determinism
 internal import Faults
 internal import KeyValueStore
@@ -5,6 +6,7 @@ internal import PeerProtocol
 internal import RaftCore
 internal import RaftTypes
 internal import Replica
+internal import SimulatedHosts
 internal import WriteAheadLog
 
 // Node startup, recovery, shutdown and crashes.
@@ -41,7 +43,7 @@ extension SimulatedCluster {
     for peer in nodes where peer !== node { redial(node.nodeIndex, peer.nodeIndex) }
     takeBackup(of: node)
     for position in recovery.damaged.prefix(1) { enqueue(.snapshotDamaged(position), to: node) }
-    if parameters.services > 0 { startServiceAddressGuard(node) }
+    startHosting(on: node)
     enqueue(.timePassed, to: node)
   }
 
@@ -113,9 +115,7 @@ extension SimulatedCluster {
       clientAddress: "\(node.id):2", peerAddress: "\(node.id):1",
       virtualAddress: isWitness(node) ? nil : "10.0.0.1:1")
     settings.isWitness = isWitness(node)
-    if let terms = node.addressLeasePolicy, !settings.isWitness {
-      settings.addressLeasePolicy = terms
-    }
+    if node.host != nil { settings.addressLeasePolicy = leasePolicy(.gate) }
     settings.servesAddresses = parameters.services > 0 && !settings.isWitness
     settings.limits.minSnapshotBytes = 1 << 20
     settings.limits.minIdleBytes = 1 << 10
@@ -132,7 +132,10 @@ extension SimulatedCluster {
   func crash(_ node: SimulatedNode, _ crashKind: CrashKind) {
     node.pendingCrash = nil
     guard let process = node.process else {
-      if crashKind == .power { node.lostPower = true }
+      if crashKind == .power {
+        node.lostPower = true
+        node.host?.losePower()
+      }
       return
     }
     statistics.faults.add(crashKind == .power ? .powerLoss : .kill)
@@ -171,7 +174,8 @@ extension SimulatedCluster {
   }
 
   /// Cleans up after a process exits: releases its addresses and closes its connections.
-  func removeProcess(_ node: SimulatedNode, _ crashKind: CrashKind = .process) {
+  /// - Parameter crashKind: nil after a graceful shutdown.
+  func removeProcess(_ node: SimulatedNode, _ crashKind: CrashKind? = .process) {
     node.lastConfiguration =
       node.process.flatMap(MembershipAtLogIndex.init) ?? node.lastConfiguration
     node.process = nil
@@ -179,8 +183,7 @@ extension SimulatedCluster {
     node.runID += 1
     node.pausedUntil = nil
     node.backlog = []
-    releaseOrphanedAddress(at: node, by: crashKind)
-    if parameters.services > 0 { releaseOrphanedServiceAddresses(at: node, by: crashKind) }
+    stopHosting(on: node, by: crashKind)
     for peer in nodes where peer !== node {
       disconnect(node.nodeIndex, peer.nodeIndex, reset: true)
       disconnect(peer.nodeIndex, node.nodeIndex, reset: true)
@@ -202,7 +205,7 @@ extension SimulatedCluster {
       }
     }
     node.disk.crash()
-    removeProcess(node)
+    removeProcess(node, nil)
     // Once fault injection has ended, schedule another start of the node. The start that the fault
     // scheduled has no effect if it came while the process was suspended and had not yet exited.
     if !isSafetyPhase, !node.isPermanentlyDown {
@@ -233,6 +236,7 @@ extension SimulatedCluster {
     let missed = node.backlog
     node.backlog = []
     node.process?.timerAt = .distantFuture
+    node.host?.thawNode()
     for event in missed { eventQueue.add(event, at: now) }
     enqueue(.timePassed, to: node)
   }

@@ -9,7 +9,10 @@ internal import WriteAheadLog
 // Simulates a rolling upgrade from the first release (docs/guides/UPGRADING.md): nodes restart one
 // by one with the new binary, then an operator raises the feature level.
 extension SimulatedCluster {
-  var initialLevel: FeatureLevel { parameters.levels == .newest ? .newest : .first }
+  var initialLevel: FeatureLevel {
+    if parameters.staysAtLevel4 { return FeatureLevel(4) }
+    return parameters.levels == .newest ? .newest : .first
+  }
 
   /// The log entries with which each initial cluster member starts.
   var initialEntries: [Entry] { WriteAheadLog<SimulatedDisk>.founding(genesis, initialLevel) }

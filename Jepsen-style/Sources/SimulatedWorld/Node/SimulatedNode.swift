@@ -2,7 +2,7 @@ internal import Determinism
 internal import Faults
 internal import RaftTypes
 internal import Replica
-internal import VirtualIP
+internal import SimulatedHosts
 internal import WriteAheadLog
 
 /// A simulated host. Its disk and clocks outlive its process.
@@ -30,11 +30,8 @@ final class SimulatedNode {
   var hardState = HardState.blank
   /// The node's vote in each term, across restarts. It must never vote twice in a term (pitfall 2).
   var votes = SortedMap<Term, NodeID>()
-  /// The host's VIP fencing parameters, or nil if the VIP is a loopback socket.
-  var addressLeasePolicy: AddressLeasePolicy?
-  /// The Raft term of the pending request to add the virtual IP to this host, or nil if none is
-  /// pending.
-  var claimed: Term?
+  /// Nil for a witness, and if the VIP is a loopback socket.
+  var host: SimulatedHost?
   /// The highest index acknowledged to each term's leader, across restarts.
   var acknowledged = SortedMap<Term, LogIndex>()
   var contacts = PeerContactTracker()
@@ -143,6 +140,9 @@ final class NodeProcess {
   /// The background job that is preparing a log segment file for future use, if any.
   var spareSegmentJob: SpareSegmentJob?
   var inputs: [ReplicaInput] = []
+  var releaseQueue = VIPReleaseQueue()
+  /// Whether the replica has stopped, and the process only waits for the release of the VIP.
+  var hasStopped = false
   var timerAt = Instant.distantFuture
   /// When the timer last fired. To detect busy loops, `wakeupCount` counts how often it has fired
   /// at that same instant.

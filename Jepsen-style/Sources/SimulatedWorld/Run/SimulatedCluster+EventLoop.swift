@@ -4,6 +4,8 @@ internal import KeyValueStore
 internal import RaftCore
 internal import RaftTypes
 internal import Replica
+internal import SimulatedHosts
+internal import VirtualIP
 
 // One event-loop iteration passes all pending inputs to the replica and applies the effects in the
 // same order as production.
@@ -23,7 +25,9 @@ extension SimulatedCluster {
   }
 
   func runIteration(_ node: SimulatedNode) throws(SimulationViolation) {
-    guard let process = node.process, !process.inputs.isEmpty else { return }
+    guard let process = node.process, !process.inputs.isEmpty, !process.hasStopped,
+      node.host?.isStarting != true
+    else { return }
     let inputs = process.inputs
     process.inputs.removeAll(keepingCapacity: true)
     statistics.turns += 1
@@ -72,18 +76,15 @@ extension SimulatedCluster {
   private func applyEffects(
     _ effects: ReplicaEffects, _ node: SimulatedNode, _ process: NodeProcess
   ) throws(SimulationViolation) {
-    for action in effects.address { try perform(action, by: node) }
-    if let table = effects.serviceTable { updateDefinitions(table.map(\.service), by: node) }
-    for serviceAction in effects.services { perform(serviceAction, by: node) }
+    let isAdmitted = process.releaseQueue.admit(effects) { perform($0, by: node) }
+    if isAdmitted { transmit(effects, node, process) }
+    for action in effects.services { note("\(node.id)", "\(action.address): \(action.action)") }
+    node.host?.perform(effects.services, table: effects.serviceTable)
     try checkAddress(node, process.view)
-    for job in effects.storage { process.storage.submit(.job(job)) }
-    if !effects.storage.isEmpty { beginStorage(node) }
-    if let peers = effects.peers { setPeers(peers, of: node, process) }
     for outbound in effects.frames {
       try node.checkDurability(of: outbound.frame)
       try checkVoteTiming(node, outbound.frame)
       try checkForwardedCallID(node, outbound.frame)
-      send(outbound, from: node)
     }
     try checkNoRewind(node, process, effects)
     let services = process.services
@@ -99,9 +100,6 @@ extension SimulatedCluster {
       }
     }
     for watchEvent in effects.notifications { services.port.receive(watchEvent) }
-    for job in effects.snapshots {
-      if let queue = process.snapshots.submit(job) { beginSnapshot(node, queue) }
-    }
     for scan in effects.scans {
       // Models a background thread that reads an immutable view and finishes after a delay.
       let span = diskRandom.span(from: .zero, to: .milliseconds(20))
@@ -123,7 +121,29 @@ extension SimulatedCluster {
     if case .diskRolledBack(let copy)? = effects.error {
       return try resetRolledBackDisk(node, copy)
     }
-    if effects.stopped { handleCleanStop(node) }
+    process.hasStopped = effects.stopped
+    if effects.stopped, isAdmitted { handleCleanStop(node) }
+  }
+
+  /// Performs the effects that peers can observe, which wait for a release of the VIP.
+  private func transmit(_ effects: ReplicaEffects, _ node: SimulatedNode, _ process: NodeProcess) {
+    for job in effects.storage { process.storage.submit(.job(job)) }
+    if !effects.storage.isEmpty { beginStorage(node) }
+    if let peers = effects.peers { setPeers(peers, of: node, process) }
+    for outbound in effects.frames { send(outbound, from: node) }
+    for job in effects.snapshots {
+      if let queue = process.snapshots.submit(job) { beginSnapshot(node, queue) }
+    }
+  }
+
+  func resumeEffects(of node: SimulatedNode) {
+    guard let process = node.process else { return }
+    ready.append(node.nodeIndex)
+    for effects in process.releaseQueue.released()
+    where process.releaseQueue.admit(effects, perform: { perform($0, by: node) }) {
+      transmit(effects, node, process)
+      if effects.stopped { handleCleanStop(node) }
+    }
   }
 
   /// Fires a node's timer. Throws if it fires 1,000 times at the same instant, which would be a

@@ -126,6 +126,7 @@ extension SimulatedCluster {
     guard node.isUp, node.pausedUntil == nil else { return false }
     node.pausedUntil = now + span
     node.unresponsiveSince = now
+    freezeHosting(on: node, for: span)
     schedule(.resume(node.nodeIndex), in: span)
     return true
   }

@@ -7,6 +7,7 @@ internal import Properties
 internal import RaftCore
 internal import RaftTypes
 internal import Replica
+internal import SimulatedHosts
 
 // A simulation has two phases. In the safety phase, clients send requests while faults are
 // injected. In the liveness phase, faults are healed on a random quorum of nodes only, and that
@@ -16,6 +17,8 @@ extension SimulatedCluster {
     try run(until: now + parameters.safety)
     isSafetyPhase = false
     safetyEnded = now
+    fleet?.nemesis.stop()
+    fleet?.exclusivity.areReportsTimely = false
   }
 
   /// Heals a quorum of nodes and checks that it elects a leader, commits a write and converges.
@@ -45,8 +48,7 @@ extension SimulatedCluster {
     }
     try requireEventually("nobody has the address", of: &quorum) {
       (_, end) throws(SimulationViolation) in
-      try self.run(until: end + Self.gracePeriod) { self.isAddressSettled }
-      return self.isAddressSettled
+      try self.poll(until: end + Self.gracePeriod) { self.isAddressSettled }
     }
     try healServices()
     try requireServiceAddressesSettled(of: &quorum)
@@ -68,6 +70,13 @@ extension SimulatedCluster {
     try checkLeasesExpire()
     try readAllKeys(probe, quorum)
     try checkHistories()
+    guard parameters.examinesHosts else { return }
+    for node in nodes { node.host?.programs.isHookBroken = false }
+    quorum = try restartRemainingNodes()
+    try heal(quorum)
+    try requireServiceAddressesSettled(of: &quorum)
+    try checkHostsAtRest()
+    try checkStandbyTakesOver()
   }
 
   private func requireServiceAddressesSettled(of quorum: inout [SimulatedNode])
@@ -75,9 +84,11 @@ extension SimulatedCluster {
   {
     try requireEventually("a service address has no holder", of: &quorum) {
       (_, end) throws(SimulationViolation) in
-      try self.run(until: end + Self.gracePeriod) { self.areServicesSettled }
-      if !self.areServicesSettled { self.traceServiceAddresses() }
-      return self.areServicesSettled
+      if try self.poll(until: end + Self.longestPenalty, for: { self.areServicesSettled }) {
+        return true
+      }
+      self.traceServiceAddresses()
+      return false
     }
   }
 
@@ -163,6 +174,8 @@ extension SimulatedCluster {
   // Extra waiting time in liveness checks, long enough for the kernel to expire a floating IP on
   // its previous holder.
   private static var gracePeriod: TimeSpan { .seconds(5) }
+  // A host whose unit has failed stays ineligible for the stop timeout plus 10 s.
+  private static var longestPenalty: TimeSpan { .seconds(15) }
 
   var areClientsIdle: Bool { clients.allSatisfy { $0.operation == nil } }
 
@@ -228,7 +241,7 @@ extension SimulatedCluster {
   }
 
   private func restartRemainingNodes() throws(SimulationViolation) -> [SimulatedNode] {
-    note("!!", "nobody can be elected without the others: they come back")
+    note("!!", "the other nodes come back")
     for node in nodes where node.isPermanentlyDown {
       node.isPermanentlyDown = false
       try heal(node)

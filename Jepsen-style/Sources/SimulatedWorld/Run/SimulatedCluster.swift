@@ -6,28 +6,25 @@ internal import PeerProtocol
 internal import RaftCore
 internal import RaftTypes
 internal import Replica
-internal import VirtualIP
 internal import WriteAheadLog
 
 /// A whole cluster with its network, disks, clocks, addresses and clients, simulated on one thread
 /// in virtual time.
 ///
 /// All activity is driven by the event queue, and all randomness derives from one seed. The
-/// services, replica, log, store and protocol are production code.
+/// services, replica, log, store, protocol and address hosting are production code.
 final class SimulatedCluster {
   let parameters: SwarmConfiguration
   var reduction = SimulationReduction()
   var now = Instant(nanoseconds: 0)
   var eventQueue: EventQueue<SimulationEvent>
   var network: SimulatedNetwork
-  var segment: VIPNetworkSegment
-  var serviceSegment: ServiceAddressHolders
-  /// Tracks which hosts run the systemd unit tied to each service address.
-  var units: ServiceAddressHolders
-  /// Each host's simulated vipguard helper for service addresses, by node index.
-  var guards: [SimulatedAddressGuard]
+  /// Nil if the VIP is a loopback socket.
+  var fleet: HostFleet?
+  /// The node that has bound the loopback VIP.
+  var loopbackHolder: Int?
+  let serviceAddresses: [ServiceAddress]
   var fencesStayOpen = false
-  var allowsMultipleHolders = false
   let nodes: [SimulatedNode]
   var clients: [SimulatedClient] = []
   var watchers: [SimulatedWatcher] = []
@@ -80,10 +77,7 @@ final class SimulatedCluster {
     diskRandom = random.split()
     clientRandom = random.split()
     leases = LeaseExpiryChecker(maxDrift: parameters.driftMost)
-    segment = VIPNetworkSegment(nodeCount: parameters.nodes + parameters.spares)
-    serviceSegment = ServiceAddressHolders(nodeCount: parameters.nodes + parameters.spares)
-    units = serviceSegment
-    guards = Array(repeating: SimulatedAddressGuard(), count: parameters.nodes + parameters.spares)
+    serviceAddresses = parameters.serviceAddresses
     let all = (1...UInt64(parameters.nodes + parameters.spares)).map { NodeID($0) }
     let ids = Array(all.prefix(parameters.nodes))
     faults = FaultGenerator(parameters, nodes: all, random.split())
@@ -116,13 +110,7 @@ final class SimulatedCluster {
           disk: SimulatedDisk(tear, keepsPreviousSectors: parameters.weights.hasDecay)))
     }
     nodes = made
-    if parameters.hasGuards {
-      for node in nodes {
-        let tier: FencingTier = random.chance(1, in: 8) ? .lifetime : .gate
-        node.addressLeasePolicy = AddressLeasePolicy(
-          tier, minElectionTimeout: parameters.electionLeast)
-      }
-    }
+    addHosts(&random)
     for node in nodes where node.clock.drift != 0 { statistics.faults.add(.drift) }
     try oracle.recordEntries(initialEntries, after: .origin, in: ids[0])
     for node in nodes { try bootstrap(node) }
@@ -240,22 +228,12 @@ final class SimulatedCluster {
     case .syncsRestored(let nodeIndex): nodes[nodeIndex].disk.ignoresSyncs = false
     case .fault: injectNext()
     case .upgrade: upgradeNext()
-    case .claimCompletes(let nodeIndex, let runID, let term, let until):
-      if nodes[nodeIndex].runID == runID { try completeClaim(nodes[nodeIndex], term, until: until) }
-    case .releaseNotice(let from, let nodeIndex, let runID, let term):
+    case .host(let work): work()
+    case .hostUnblocks(let nodeIndex, let runID):
+      if nodes[nodeIndex].runID == runID { resumeEffects(of: nodes[nodeIndex]) }
+    case .releaseNotice(let from, let nodeIndex, let runID, let frame):
       guard nodes[nodeIndex].runID == runID else { return }
-      enqueue(.frame(.addressReleased(term), from: nodes[from].id), to: nodes[nodeIndex])
-    case .serviceAction(let nodeIndex, let runID, let action):
-      if guards[nodeIndex].runID == runID { try execute(action, by: nodes[nodeIndex]) }
-    case .serviceAddressEvent(let nodeIndex, let runID, let address, let event):
-      if nodes[nodeIndex].runID == runID { report(event, of: address, to: nodes[nodeIndex]) }
-    case .assignmentReleased(let from, let nodeIndex, let runID, let assignment):
-      guard nodes[nodeIndex].runID == runID else { return }
-      enqueue(.frame(.assignmentReleased(assignment), from: nodes[from].id), to: nodes[nodeIndex])
-    case .hookFinished(let nodeIndex, let runID, let assignment):
-      if nodes[nodeIndex].runID == runID { hookFinished(assignment, on: nodes[nodeIndex]) }
-    case .hookTimerFired(let nodeIndex, let runID):
-      if nodes[nodeIndex].runID == runID { hookTimerFired(on: nodes[nodeIndex]) }
+      enqueue(.frame(frame, from: nodes[from].id), to: nodes[nodeIndex])
     case .operator: runOperatorAction()
     case .clientWakes(let index): try wakeClient(index)
     case .request(let client, let attempt, let nodeIndex, let call):

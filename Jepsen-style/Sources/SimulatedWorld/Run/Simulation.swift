@@ -1,6 +1,7 @@
 internal import Determinism
 public import Faults
 public import Histories
+internal import SimulatedHosts
 
 /// One deterministic cluster simulation, defined by a seed.
 public struct Simulation: Hashable, Sendable {
@@ -59,7 +60,8 @@ public struct Simulation: Hashable, Sendable {
       world.reduction = reduction
       for node in world.nodes { node.disk.ignoresSyncsUntracked = disksIgnoreSyncs }
       world.fencesStayOpen = fencesStayOpen
-      world.allowsMultipleHolders = allowsMultipleHolders
+      for node in world.nodes { node.host?.kernel.neverReleases = fencesStayOpen }
+      if allowsMultipleHolders { world.fleet?.exclusivity.toleratesOverlaps = true }
       var violation: SimulationViolation?
       do throws(SimulationViolation) {
         try world.runReadyNodes()
@@ -81,9 +83,14 @@ public struct Simulation: Hashable, Sendable {
     var statistics = world.statistics
     statistics.events = world.transcript.events
     statistics.elections = world.oracle.elections
-    statistics.addressMoves = world.segment.changes
-    statistics.serviceMoves = world.serviceSegment.moves
-    statistics.unitStarts = world.units.moves
+    for host in world.fleet?.hosts ?? [] {
+      statistics.addressMoves += host.vipClaims
+      statistics.serviceMoves += host.serviceClaims
+      statistics.unitStarts += host.unitStarts
+      statistics.failedHooks += host.programs.failedHooks
+    }
+    statistics.hostFaults = world.fleet?.nemesis.injected.count ?? 0
+    statistics.rivalHolders = world.fleet?.exclusivity.overlaps ?? 0
     statistics.simulated = world.now.nanoseconds
     statistics.faults += world.network.counts
     for node in world.nodes { statistics.faults += node.disk.counts }

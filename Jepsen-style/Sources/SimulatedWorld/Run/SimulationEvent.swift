@@ -1,11 +1,9 @@
 internal import ClientProtocol
 internal import Determinism
 internal import Faults
-internal import NetworkTypes
 internal import PeerProtocol
 internal import RaftTypes
 internal import Replica
-internal import VirtualIP
 internal import WriteAheadLog
 
 /// A scheduled event in a cluster simulation.
@@ -35,20 +33,12 @@ enum SimulationEvent {
   case fault
   /// An operator does the next step of an upgrade.
   case upgrade
-  /// A host's vipguard helper finishes adding the virtual IP.
-  case claimCompletes(Int, runID: Int, Term, until: Instant)
-  /// A crashed node's vipguard helper notifies a peer that the virtual IP has been released.
-  case releaseNotice(from: Int, to: Int, runID: Int, Term)
-  /// A host's vipguard helper adds, renews or removes a service address. The event is ignored if
-  /// the helper has restarted since the action was requested.
-  case serviceAction(Int, guard: Int, ServiceAddressAction)
-  /// A host reports a service address event to its node.
-  case serviceAddressEvent(Int, runID: Int, IPAddress, ServiceAddressEvent)
-  /// A crashed node's vipguard helper notifies a peer that a service address has been released.
-  case assignmentReleased(from: Int, to: Int, runID: Int, UInt64)
-  /// The hook program that runs after a host claims a service address has finished.
-  case hookFinished(Int, runID: Int, UInt64)
-  case hookTimerFired(Int, runID: Int)
+  /// Work of a `SimulatedHost`, its nemesis or its observers.
+  case host(() -> Void)
+  /// A node's host has finished starting, or releasing the VIP.
+  case hostUnblocks(Int, runID: Int)
+  /// A node's vipguard notifies a peer that an address has been released.
+  case releaseNotice(from: Int, to: Int, runID: Int, PeerFrame)
   /// An operator changes the service address table, or a health check changes state.
   case `operator`
 
@@ -96,7 +86,7 @@ enum SimulationEvent {
     case .reply: 16
     case .clientTimeout: 17
     case .syncsRestored: 18
-    case .claimCompletes: 19
+    case .host: 19
     case .releaseNotice: 20
     case .freeze: 21
     case .scanDone: 22
@@ -105,16 +95,12 @@ enum SimulationEvent {
     case .watcherReconnects: 24
     case .watcherPulls: 25
     case .watcherReceives: 26
-    case .serviceAction: 28
-    case .serviceAddressEvent: 29
-    case .assignmentReleased: 30
+    case .hostUnblocks: 28
     case .operator: 31
     case .hangUp: 32
     case .serviceTimer: 33
     case .applicationWakes: 34
     case .applicationRequest: 35
-    case .hookFinished: 36
-    case .hookTimerFired: 37
     case .staleRead: 38
     }
   }
@@ -130,18 +116,15 @@ enum SimulationEvent {
       .scanDone(let nodeIndex, _, _),
       .memoryRestored(let nodeIndex, _), .request(_, _, let nodeIndex, _),
       .watcherPulls(let nodeIndex, _),
-      .releaseNotice(_, let nodeIndex, _, _), .serviceAddressEvent(let nodeIndex, _, _, _),
-      .assignmentReleased(_, let nodeIndex, _, _), .hangUp(let nodeIndex, _),
+      .releaseNotice(_, let nodeIndex, _, _), .hostUnblocks(let nodeIndex, _),
+      .hangUp(let nodeIndex, _),
       .serviceTimer(let nodeIndex, _, _),
-      .applicationRequest(_, _, let nodeIndex, _), .hookFinished(let nodeIndex, _, _),
-      .hookTimerFired(let nodeIndex, _),
-      .staleRead(let nodeIndex):
+      .applicationRequest(_, _, let nodeIndex, _), .staleRead(let nodeIndex):
       nodeIndex
     case .linkBreaks, .dial, .stallEnds, .start, .freeze, .resume, .diskSpaceRestored,
       .syncsRestored, .fault,
       .upgrade, .watcherReconnects, .watcherReceives, .clientWakes, .reply, .clientTimeout,
-      .claimCompletes,
-      .serviceAction, .operator, .applicationWakes:
+      .host, .operator, .applicationWakes:
       nil
     }
   }

@@ -30,9 +30,13 @@ public struct SimulationStatistics: Hashable, Sendable, Codable {
   public var serviceMoves = 0
   public var unitStarts = 0
   public var failedHooks = 0
+  /// Interferences with a host's rules, interfaces, sysctls, daemons or units.
+  public var hostFaults = 0
+  /// How often a standby that status named had to take over.
+  public var standbysTried = 0
   /// Elections that a witness won.
   public var witnessTerms = 0
-  /// The number of checks that found the virtual IP on several nodes, in runs that tolerate this.
+  /// The number of checks that found an address on several nodes, where that is tolerated.
   public var rivalHolders = 0
   /// How often the liveness check had to restart stopped nodes because the chosen quorum could not
   /// make progress alone, for example when a torn log record looked corrupt.
@@ -95,6 +99,8 @@ public struct SimulationStatistics: Hashable, Sendable, Codable {
     a.serviceMoves += b.serviceMoves
     a.unitStarts += b.unitStarts
     a.failedHooks += b.failedHooks
+    a.hostFaults += b.hostFaults
+    a.standbysTried += b.standbysTried
     a.witnessTerms += b.witnessTerms
     a.rivalHolders += b.rivalHolders
     a.reinforced += b.reinforced

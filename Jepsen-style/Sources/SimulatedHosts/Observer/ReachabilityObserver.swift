@@ -1,0 +1,113 @@
+internal import ClientProtocol
+package import Determinism
+package import NetworkTypes
+
+/// A client on the segment. It checks *True* by comparing status with the models, and *Harmless*
+/// for the containers of standbys. It never reads the state of Quoin's reconcilers.
+package final class ReachabilityObserver {
+  private enum Discrepancy: Hashable {
+    case status(StatusClaim)
+    case containersCutOff(IPAddress)
+  }
+
+  private struct Finding {
+    let discrepancy: Discrepancy
+    let host: Int
+    let since: Instant
+  }
+
+  /// The addresses that move with each service address, as status shows them.
+  package var groups = SortedMap<IPAddress, [IPAddress]>()
+  private let hosts: [SimulatedHost]
+  private let segment: SimulatedSegment
+  private var findings: [Finding] = []
+
+  package init(_ hosts: [SimulatedHost], on segment: SimulatedSegment) {
+    (self.hosts, self.segment) = (hosts, segment)
+  }
+
+  /// Reports a discrepancy that every sample has shown for longer than the allowed lag.
+  package func sample(_ claims: [StatusClaim], at now: Instant) {
+    let earlier = findings
+    findings = []
+    func record(
+      _ discrepancy: Discrepancy, _ host: SimulatedHost, _ text: @autoclosure () -> String
+    ) {
+      let since = earlier.first { $0.host == host.index && $0.discrepancy == discrepancy }?.since
+      findings.append(Finding(discrepancy: discrepancy, host: host.index, since: since ?? now))
+      if now.since(since ?? now) > Limits.statusLag { host.context.reportViolation(text()) }
+    }
+    for claim in claims {
+      guard let host = hosts.first(where: { $0.index == claim.host }) else { continue }
+      let address = claim.address
+      let problem =
+        claim.kind == .standby ? obstacle(to: address, on: host) : outage(of: address, on: host)
+      if let problem {
+        record(
+          .status(claim), host,
+          "untrue status: \(host.context.name) is \(claim.kind) for \(address), but \(problem)")
+      }
+      guard claim.kind == .serving else { continue }
+      for other in hosts where other !== host && cutsOffContainers(other, from: address) {
+        record(
+          .containersCutOff(address), other,
+          "harm to containers: those of \(other.context.name) cannot reach \(address)")
+      }
+    }
+  }
+
+  /// Connects to the address and its group. Returns why the host does not serve the client.
+  package func outage(of address: IPAddress, on host: SimulatedHost) -> String? {
+    let service = host.definitions.first { $0.address == address }
+    for member in groups[address] ?? [address] {
+      guard host.kernel.resolves(member), host.kernel.accepts(member) else {
+        return "it does not answer"
+      }
+      guard segment.destination(of: member) === host.kernel else {
+        return "the client sends to another MAC address"
+      }
+    }
+    guard host.kernel.hasOwnAddresses else { return "it has no route to the client" }
+    guard let service else { return nil }
+    if service.options.unit != nil, host.systemd?.isServing != true {
+      return "its unit does not respond"
+    }
+    if service.options.balancer != nil {
+      let backends = host.kernel.forwardConnection(to: address).map(\.address)
+      guard !backends.allSatisfy(host.programs.unreachableBackends.contains) else {
+        return "it forwards to no backend"
+      }
+    }
+    return isDown(service, on: host) ? "its service is down" : nil
+  }
+
+  /// Why the host could not serve the address if it were assigned to it now.
+  private func obstacle(to address: IPAddress, on host: SimulatedHost) -> String? {
+    let kernel = host.kernel
+    guard host.isNodeRunning, host.vipguard.isRunning else { return "its daemons do not run" }
+    guard kernel.isConnected, kernel.hasOwnAddresses, kernel.sysctls.resolves(address.family) else {
+      return "it is not on the network"
+    }
+    guard let service = host.definitions.first(where: { $0.address == address }) else { return nil }
+    if service.options.unit != nil, host.supervisor?.isRunning != true {
+      return "it has no supervisor"
+    }
+    if let backends = service.options.balancer?.backends.map(\.address) {
+      guard kernel.hasNFTables, kernel.canForward(address.family),
+        !backends.allSatisfy(host.programs.unreachableBackends.contains)
+      else { return "it cannot forward" }
+    }
+    return service.unitCheck == nil && isDown(service, on: host) ? "its service is down" : nil
+  }
+
+  private func isDown(_ service: ServiceAddress, on host: SimulatedHost) -> Bool {
+    service.check.map { host.programs.failingChecks.contains($0.probe) } ?? false
+  }
+
+  /// The fence fails closed, so it stays while the guard cannot act.
+  private func cutsOffContainers(_ host: SimulatedHost, from address: IPAddress) -> Bool {
+    let kernel = host.kernel
+    return !host.isGuardImpaired
+      && (kernel.has(address) || kernel.blocksRoutedTraffic(to: address))
+  }
+}

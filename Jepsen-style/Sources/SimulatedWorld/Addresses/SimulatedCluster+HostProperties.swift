@@ -1,0 +1,102 @@
+internal import ClientProtocol
+internal import Determinism
+internal import Faults
+internal import NetworkTypes
+internal import RaftCore
+internal import RaftTypes
+internal import Replica
+internal import SimulatedHosts
+internal import VirtualIP
+
+// Feeds the observers with what status reports, and runs the scenarios that need a quiet cluster.
+extension SimulatedCluster {
+  func scheduleObservation() {
+    schedule(at: now + .milliseconds(250)) { [unowned self] in
+      fleet?.exclusivity.sample([HostFleet.vip] + serviceAddresses.flatMap(\.addresses))
+      fleet?.reachability.sample(nodes.flatMap(statusClaims), at: now)
+      scheduleObservation()
+    }
+  }
+
+  private func statusClaims(of node: SimulatedNode) -> [StatusClaim] {
+    guard let process = node.process, node.pausedUntil == nil, !process.hasStopped,
+      node.host?.isStarting != true
+    else { return [] }
+    var claims: [StatusClaim] = []
+    if process.replica.addressProblem == nil {
+      let kind: StatusClaim.Kind = process.view.holdsAddress ? .serving : .standby
+      claims.append(StatusClaim(kind, HostFleet.vip, host: node.nodeIndex))
+    }
+    guard parameters.services > 0 else { return claims }
+    for address in process.replica.heldServiceAddresses
+    where serviceAddresses.contains(where: { $0.address == address })
+      && process.replica.isServing(address)
+    {
+      claims.append(StatusClaim(.ready, address, host: node.nodeIndex))
+    }
+    for line in process.replica.serviceOverview?.lines ?? [] {
+      let address = line.entry.service.address
+      fleet?.reachability.groups[address] = line.entry.service.addresses
+      if line.condition?.state == .serving, let holder = line.entry.hold?.node {
+        claims.append(StatusClaim(.serving, address, host: self.node(holder).nodeIndex))
+      }
+      for standby in line.condition?.standbys ?? [] {
+        claims.append(StatusClaim(.standby, address, host: self.node(standby).nodeIndex))
+      }
+    }
+    return claims
+  }
+
+  /// Checks that hosts at rest are nearly silent, and that routine work on a unit moves nothing.
+  func checkHostsAtRest() throws(SimulationViolation) {
+    guard let fleet else { return }
+    // A new holder repeats its announcement for some seconds.
+    try run(until: now + .seconds(6))
+    let (claims, frames) = (fleet.hosts.map(\.serviceClaims), fleet.hosts.map(\.kernel.framesSent))
+    let term = leader?.process?.view.term
+    for fault in [HostFault.restartUnit, .reexecuteSystemd] {
+      for host in fleet.hosts { fleet.nemesis.inject(fault, on: host, for: .zero) }
+      try run(until: now + .seconds(3))
+    }
+    guard leader?.process?.view.term == term else { return }
+    guard claims == fleet.hosts.map(\.serviceClaims) else {
+      throw SimulationViolation("needless failover: a restart of the unit or of systemd causes one")
+    }
+    // With 256 addresses, 10 frames a second allow one announcement per address in 51 s.
+    for (host, before) in zip(fleet.hosts, frames)
+    where host.kernel.framesSent - before > 2 * host.kernel.addresses.count {
+      throw SimulationViolation(
+        "harm to the segment: \(nodes[host.index].id) sends \(host.kernel.framesSent - before) "
+          + "frames in 6 s at rest")
+    }
+  }
+
+  /// Cuts the power of a holder for which status names a standby, and expects a takeover.
+  func checkStandbyTakesOver() throws(SimulationViolation) {
+    let lines = leader?.process?.replica.serviceOverview?.lines ?? []
+    let covered = lines.filter { $0.condition?.standbys.isEmpty == false }
+    guard let fleet, let holder = covered.shuffled(&clientRandom).first?.entry.hold?.node else {
+      return
+    }
+    let addresses = covered.filter { $0.entry.hold?.node == holder }.map(\.entry.service.address)
+    note("!!", "status names standbys for \(addresses), so \(holder) loses power")
+    crash(node(holder), .power)
+    node(holder).isPermanentlyDown = true
+    // An election, a sublease, an address lifetime and a stop timeout may follow each other.
+    let end = now + timeout + addressTiming.sublease * 3 + .seconds(5)
+    guard try poll(until: end, for: { addresses.allSatisfy(fleet.isReachable) }) else {
+      traceServiceAddresses()
+      throw SimulationViolation("untrue standby: none takes over \(addresses) from \(holder)")
+    }
+    statistics.standbysTried += 1
+  }
+
+  /// Runs until a condition holds that is too costly to evaluate after every event.
+  func poll(until end: Instant, for condition: () -> Bool) throws(SimulationViolation) -> Bool {
+    while !condition() {
+      guard now < end else { return false }
+      try run(until: now + .milliseconds(100))
+    }
+    return true
+  }
+}

@@ -1,0 +1,81 @@
+import Determinism
+import GuardCore
+import NetworkTypes
+import SimulatedHosts
+
+/// Performs operations on one address, and describes what a guard and a client see afterwards.
+final class HostScriptRunner {
+  enum Step: Sendable {
+    case install(full: Bool = true, balancer: Bool = false, replacing: Bool = false)
+    case uninstall
+    case open(milliseconds: UInt64 = 50_000)
+    case close
+    case add(seconds: UInt32 = 60)
+    case remove, removeLeftovers, restartGuard
+    case sleep(milliseconds: UInt64)
+    case other(KernelChange)
+  }
+
+  private let host: any ScriptedHost
+  private let address: IPAddress
+  private let backend: IPAddress
+  private var network: any HostNetwork
+  private var link: HostObservation.Link?
+
+  init(_ host: any ScriptedHost, _ family: IPAddress.Family) throws {
+    (self.host, network) = (host, try host.startGuard())
+    address = SimulatedSegment.network(host: 100, family).address
+    backend = SimulatedSegment.network(host: 3, family).address
+  }
+
+  func perform(_ step: Step) throws -> String {
+    link = try network.observe().links.first(where: Self.isTested) ?? link
+    let link = try NamespaceLab.require(link)
+    do {
+      switch step {
+      case .install(let full, let balancer, let replacing):
+        let rule = balancer ? VIPHolder.forwarding(to: backend, ports: [8080]) : nil
+        let rules = AddressRules(address, isFullFence: full, forwarding: rule)
+        try network.install([rules], replacing: replacing)
+      case .uninstall: try network.install([], replacing: false)
+      case .open(let milliseconds):
+        let until = network.now() + .milliseconds(milliseconds)
+        return "late: \(try network.openFences([(address, until)]))"
+      case .close: try network.closeFences([address])
+      case .add(let seconds): try network.add(address, to: link, lifetimeSeconds: seconds)
+      case .remove: try network.remove(address, from: link.index)
+      case .removeLeftovers: return "found some: \(try !network.removeLeftovers().isEmpty)"
+      case .restartGuard: network = try host.startGuard()
+      case .sleep(let milliseconds): host.sleep(milliseconds: milliseconds)
+      case .other(let change): try host.apply(change)
+      }
+      return "done"
+    } catch is HostNetworkError {
+      return "failed"
+    }
+  }
+
+  func describe() throws -> String {
+    let observation = try network.observe()
+    let link = observation.links.first(where: Self.isTested)
+    let addresses = observation.addresses.filter {
+      $0.link == link?.index && !$0.network.address.isLinkLocal
+    }
+    let traffic = ServiceTraffic(
+      to: address, port: 80, isUDP: false, on: link?.name ?? "eth0",
+      backends: [.init(backend, port: 8080)])
+    let facts = [
+      ("carrier", link?.hasCarrier == true), ("intact", try network.areRulesIntact()),
+      ("route", try network.route(to: backend) != nil),
+      ("firewall", try link != nil && network.firewallProblem(for: traffic) != nil),
+      ("resolves", try host.resolves(address)), ("accepts", try host.accepts(address)),
+      ("forwards", try host.forwards(address)),
+    ]
+    let listed = addresses.map { "\($0.network)\($0.isManaged ? " managed" : "")" }.sorted()
+    return ([link?.name ?? "no link"] + listed + facts.filter(\.1).map(\.0)).joined(separator: ", ")
+  }
+
+  private static func isTested(_ link: HostObservation.Link) -> Bool {
+    link.name == "eth0" || link.name == "lan0"
+  }
+}
