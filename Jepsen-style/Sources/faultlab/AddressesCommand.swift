@@ -19,6 +19,8 @@ struct AddressesCommand: AsyncParsableCommand {
   struct TestClusterSetupOptions: ParsableArguments {
     @OptionGroup var location: LabCommand.ClusterDirectoryOptions
     @Option(help: "lan or lan-fast.") var profile = "lan-fast"
+    @Option(help: "The feature level of a new lab, for an earlier release in QUOIN_BIN.")
+    var level: UInt8?
 
     func run(watching count: Int, _ scenario: (ServiceAddressTestHarness) async throws -> Void)
       async throws
@@ -29,7 +31,8 @@ struct AddressesCommand: AsyncParsableCommand {
       }
       do {
         let directory = try location.directory()
-        let lab = NamespaceTestCluster(plan, in: directory, try ExecutablePaths.find())
+        let lab = NamespaceTestCluster(
+          plan, in: directory, try ExecutablePaths.find(), level: level)
         try await lab.recreateAndEnter()
         let addresses = try await ServiceAddressTestHarness(lab, watched: count, emit: printLine)
         try await scenario(addresses)

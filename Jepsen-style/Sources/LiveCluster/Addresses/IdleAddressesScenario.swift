@@ -56,10 +56,13 @@ package struct IdleAddressesScenario {
     let leader = try await lab.leadership().leader
     for (index, address) in addresses.enumerated() {
       let holder = onOneNode ? leader : hosts[index % hosts.count]
-      try await lab.client.defineServiceAddress(members: [
+      let members = [
         "address": "\"\(address)\"", "name": "\"web\(index)\"", "failback": #""1s""#,
         "nodes": "\([holder] + hosts.filter { $0 != holder })",
-      ])
+      ]
+      try await lab.wait("\(address) is defined") {
+        (try? await lab.client.defineServiceAddress(members: members)) != nil
+      }
     }
     try await lab.wait("every address is on its preferred node", within: .seconds(300)) {
       try await Task.sleep(for: .seconds(1))

@@ -72,7 +72,15 @@ struct SystemdDeployment: HostDeployment {
       tokens += zip(words, words.dropFirst()).filter { $0.0 == "--join" }.map(\.1)
     }
     let user = ClusterSecuritySetup.user
-    try run("echo \(user.password) | kvctl user add \(user.name) --role root --timeout 30s", on: 1)
+    // On a busy machine, hashing the password can outlast the request.
+    try run(
+      """
+      for attempt in 1 2 3 4 5; do
+        echo \(user.password) | kvctl user add \(user.name) --role root || sleep 3
+        if kvctl user ls | grep -w \(user.name); then exit; fi
+      done
+      false
+      """, on: 1)
     return root(1)
       + (try run("find /var/lib/quoin -name authority.pem", on: 1)).prefix { $0 != "\n" }
   }
