@@ -26,7 +26,11 @@ package final class ProcessGroupReaper: Sendable {
     pipeEnd = ends[1]
   }
 
-  deinit { close(pipeEnd) }
+  deinit {
+    close(pipeEnd)
+    // Releasing the shell kills it, so let it finish first.
+    ConditionPoller.wait(5000) { shell.exitStatus() != nil }
+  }
 
   /// Starts two busy loops for each processor, which run until the result is released.
   func loadProcessors() throws -> [ChildProcess] {
