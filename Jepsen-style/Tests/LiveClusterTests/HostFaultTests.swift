@@ -17,8 +17,9 @@ struct HostFaultTests {
 
   @Test("negative control: a hung guard without a fence is caught with two holders")
   func negativeControl() async throws {
+    // This seed hangs the guard of the VIP's holder.
     try await run(
-      "--faults 1 --seed 1 --only hang-guard --negative-control", exitsWith: 1,
+      "--faults 1 --seed 2 --only hang-guard --negative-control", exitsWith: 1,
       printing: "VIOLATION of Exclusive")
   }
 
