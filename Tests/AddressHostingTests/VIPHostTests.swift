@@ -52,6 +52,20 @@ struct VIPHostTests {
     #expect(reports(&holder) == [.vipProblem("blocked")] && holder.heldTerm == Term(1))
   }
 
+  @Test("without a fence, an unconfirmed release also waits for the address's lifetime")
+  func unfencedRelease() throws {
+    var host = try holder(until: at(300))
+    let hardware = try #require(HardwareAddress("02:00:00:00:00:01"))
+    let status = GuardedAddressStatus(tier: .lifetimeOnly("no nftables"), hardware: hardware)
+    host.handle(.reply(1, .ready([status])), at: at(0))
+    host.handle(.closed(1, reason: "killed"), at: at(10))
+    host.perform(.release, at: at(10))
+    host.tick(at: at(3599))
+    #expect(host.isReleasing)
+    host.tick(at: at(3600))
+    #expect(!host.isReleasing)
+  }
+
   @Test("a hung guard loses the VIP, and the release waits for the last lease that it was sent")
   func hungGuard() throws {
     var host = try holder(until: at(300))

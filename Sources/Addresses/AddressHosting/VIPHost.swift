@@ -30,10 +30,17 @@ package struct VIPHost: HostReconciler, Sendable {
   package var hasStarted: Bool { startDeadline == nil }
 
   package var nextDeadline: Instant {
-    let release = isReleasing ? channel.leaseEnd : nil
+    let release = isReleasing ? kernelExpiry : nil
     return min(
       channel.nextDeadline(after: context.now), startDeadline ?? .distantFuture,
       release ?? .distantFuture)
+  }
+
+  /// When the kernel ends a lease whose release vipguard has not confirmed. Without a fence, the
+  /// address outlasts the lease, and the next leader would not wait for it after a handover.
+  private var kernelExpiry: Instant? {
+    let lifetime = TimeSpan.seconds(UInt64(hello.lifetimeSeconds)) + Limits.lifetimeOverrun
+    return channel.leaseEnd.map { reportedTier == .lifetime ? $0 + lifetime : $0 }
   }
 
   package mutating func takeActions() -> [HostingAction] { context.takeActions() }
@@ -88,7 +95,7 @@ package struct VIPHost: HostReconciler, Sendable {
 
   private mutating func reconcile() {
     let now = context.now
-    if isReleasing, now >= channel.leaseEnd ?? now { isReleasing = false }
+    if isReleasing, now >= kernelExpiry ?? now { isReleasing = false }
     if let deadline = startDeadline {
       guard now >= deadline || channel.readiness(.addressUsable, at: now).status != .unknown else {
         return

@@ -214,6 +214,10 @@ struct HostedAddress: Sendable {
     {
       penalty = (ServiceHealth(.failing, failure), context.now + stopTimeout + Limits.unitPenalty)
     }
+    // The leader can recall the address before the supervisor reports the end of a failed unit.
+    if penalty == nil, let activity = unit?.activity(at: context.now), activity.status == .isFalse {
+      penalty = (ServiceHealth(.unable, activity.reason), context.now + Limits.unitPenalty)
+    }
     unit?.stop(&context)
     guarded?.channel.release(&context)
     guard guarded?.channel.phase ?? .free == .free else { return nil }
