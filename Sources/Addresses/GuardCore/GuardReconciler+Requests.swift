@@ -59,6 +59,12 @@ extension GuardReconciler {
     if let rule, let reason = channels.rejection(of: rule, on: channel) {
       return reject(channel, because: reason)
     }
+    if rule != nil, channel.forwarding == nil, channel.lease == nil, channel.isFenced,
+      !rules.isAbsent, !released.hasFlows(channel.addresses[0])
+    {
+      // If a killed guard's tables were flushed, nothing else leads to its tracked flows.
+      released.insert(channel.addresses[0], on: nil, hasFlows: true, fenceUntil: kernel.now())
+    }
     channel.forwarding = rule
     channel.health.traffic = nil
     channel.health.isRepeatDue = true
