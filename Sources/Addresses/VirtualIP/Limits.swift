@@ -1,5 +1,10 @@
+internal import Determinism
+
 /// Limits on what nodes report about service addresses.
 enum Limits {
+  /// How long a node may take to apply its assignment before it reports that it cannot serve. The
+  /// address is down meanwhile, and status may be wrong for 5 s at most.
+  static let assignmentLag = TimeSpan.seconds(2)
   /// Maximum length of a health remark. It fits vipguard's longest message with some context, and
   /// keeps a report on 256 addresses under 200 KB.
   static let remarkBytes = 700

@@ -60,6 +60,9 @@ package struct ServiceAddressHolder: Hashable, Sendable {
   /// flight.
   private var reportSentAt: Instant?
   private var nextReportAt = Instant(nanoseconds: 0)
+  /// An assignment that the leader has renewed, until this node is seen to have applied it.
+  private var unappliedAssignment: UInt64?
+  private var laggingSince = Instant.distantFuture
   /// When `reconcile` must run even without an event.
   private var reconcileAt = Instant(nanoseconds: 0)
 
@@ -138,8 +141,14 @@ package struct ServiceAddressHolder: Hashable, Sendable {
     report.servesAddresses = servesAddresses
     if level >= .addressConditions { report.appliedIndex = reportedIndex }
     reportedIndex = applied
+    if applied.number >= unappliedAssignment ?? 0 { unappliedAssignment = nil }
+    let isLagging = unappliedAssignment != nil && now >= laggingSince + Limits.assignmentLag
     for (address, found) in health {
-      let current = reportedHealth(found, of: address, leaderLevel: max(level, leaderLevel))
+      var current = reportedHealth(found, of: address, leaderLevel: max(level, leaderLevel))
+      // The node cannot tell which address it fails to claim, and could claim no other either.
+      if isLagging, current.state == .healthy, states[address]?.isHolding != true {
+        (current.state, current.remark) = (.failing, "the node has not caught up with the log")
+      }
       report.health[address] = level >= .addressConditions ? current : current.belowLevel5
     }
     return report
@@ -177,7 +186,8 @@ package struct ServiceAddressHolder: Hashable, Sendable {
       nextReportAt = now + times.interval / 4
       return
     }
-    guard !allowed.isEmpty else { return }
+    guard let newest = allowed.max() else { return }
+    if unappliedAssignment == nil { (unappliedAssignment, laggingSince) = (newest, now) }
     reconcileAt = now
     let until = reportSentAt + times.sublease
     let renewed = SortedMap(allowed.sorted().map { ($0, true) })
