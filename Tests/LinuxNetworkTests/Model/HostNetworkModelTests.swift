@@ -18,9 +18,9 @@ extension KernelTests {
           [
             [.open()], [.install(full: false), .add()], [.install(), .open()],
             [.install(balancer: true)], [.close], [.open()], [.open(milliseconds: 0)],
-            [.open(milliseconds: 1000), .sleep(milliseconds: 1000)],
+            [.open(milliseconds: 1000), .elapse(milliseconds: 1000)],
             [.open(), .install(replacing: true)], [.uninstall], [.remove, .remove],
-            [.add(seconds: 1), .sleep(milliseconds: 2300)],
+            [.add(seconds: 1), .elapse(milliseconds: 2300)],
           ]
         case .firewalls:
           [

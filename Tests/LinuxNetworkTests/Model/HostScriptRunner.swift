@@ -12,7 +12,7 @@ final class HostScriptRunner {
     case close
     case add(seconds: UInt32 = 60)
     case remove, removeLeftovers, restartGuard
-    case sleep(milliseconds: UInt64)
+    case elapse(milliseconds: UInt64)
     case other(KernelChange)
   }
 
@@ -46,7 +46,7 @@ final class HostScriptRunner {
       case .remove: try network.remove(address, from: link.index)
       case .removeLeftovers: return "found some: \(try !network.removeLeftovers().isEmpty)"
       case .restartGuard: network = try host.startGuard()
-      case .sleep(let milliseconds): host.sleep(milliseconds: milliseconds)
+      case .elapse(let milliseconds): host.elapse(milliseconds: milliseconds)
       case .other(let change): try host.apply(change)
       }
       return "done"

@@ -19,7 +19,7 @@ final class ModelHost: ScriptedHost, HostScheduler {
 
   func startGuard() -> any HostNetwork { SimulatedHostNetwork(kernel, on: SimulatedSegment()) }
   func apply(_ change: KernelChange) { kernel.apply(change) }
-  func sleep(milliseconds: UInt64) { now = now + .milliseconds(milliseconds) }
+  func elapse(milliseconds: UInt64) { now = now + .milliseconds(milliseconds) }
   func resolves(_ address: IPAddress) -> Bool { kernel.resolves(address) }
   func accepts(_ address: IPAddress) -> Bool { kernel.accepts(address) && kernel.hasOwnAddresses }
   func forwards(_ address: IPAddress) -> Bool { !kernel.forwardConnection(to: address).isEmpty }

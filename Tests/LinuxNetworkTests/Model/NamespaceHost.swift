@@ -54,7 +54,7 @@ final class NamespaceHost: ScriptedHost {
     }
   }
 
-  func sleep(milliseconds: UInt64) { usleep(UInt32(milliseconds * 1000)) }
+  func elapse(milliseconds: UInt64) { usleep(UInt32(milliseconds * 1000)) }
 
   func resolves(_ address: IPAddress) throws -> Bool { try client.isAnswered(about: address) }
 

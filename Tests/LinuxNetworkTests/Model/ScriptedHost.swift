@@ -6,7 +6,7 @@ import SimulatedHosts
 protocol ScriptedHost: AnyObject {
   func startGuard() throws -> any HostNetwork
   func apply(_ change: KernelChange) throws
-  func sleep(milliseconds: UInt64)
+  func elapse(milliseconds: UInt64)
   /// Whether the client's neighbor request gets a reply.
   func resolves(_ address: IPAddress) throws -> Bool
   /// Whether the host's TCP stack responds to a packet that is sent to its MAC address.

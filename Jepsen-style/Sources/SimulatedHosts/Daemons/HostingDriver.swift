@@ -4,7 +4,7 @@ internal import Determinism
 internal import GuardProtocol
 internal import RaftTypes
 
-/// Runs a production `HostReconciler` in a simulated kvnode, as `HostingRuntime` does in a real one.
+/// Runs a `HostReconciler` in a simulated kvnode, as `HostingRuntime` does in a real one.
 final class HostingDriver<Reconciler: HostReconciler> {
   private struct Link {
     let endpoint: GuardEndpoint

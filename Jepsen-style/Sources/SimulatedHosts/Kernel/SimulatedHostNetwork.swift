@@ -2,7 +2,7 @@ package import Determinism
 package import GuardCore
 package import NetworkTypes
 
-/// One guard process's access to a `SimulatedKernel`. `HostNetworkModelTests` compares it with Linux.
+/// One guard's access to a `SimulatedKernel`. `HostNetworkModelTests` compares it with Linux.
 package final class SimulatedHostNetwork: HostNetwork {
   private let kernel: SimulatedKernel
   private let segment: SimulatedSegment

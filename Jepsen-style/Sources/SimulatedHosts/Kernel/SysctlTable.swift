@@ -1,6 +1,6 @@
 internal import NetworkTypes
 
-/// The sysctls that decide whether a host with one interface answers, forwards and keeps its routes.
+/// The sysctls that decide whether a host with one interface answers, forwards and keeps routes.
 struct SysctlTable {
   enum Setting: Int, CaseIterable {
     case forwardingV4, linkForwardingV4, forwardingV6, acceptRA, disableIPv6

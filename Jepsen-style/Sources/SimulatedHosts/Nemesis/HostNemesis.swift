@@ -112,10 +112,7 @@ package final class HostNemesis {
       // Only a network check can notice a hung service.
       host.definitions.contains { $0.unitCheck != nil } ? enableInUnits(\.isHung, of: host) : nil
     case .slowStops: enableInUnits(\.stopsSlowly, of: host)
-    case .unkillableUnit:
-      changeUnits(of: host) {
-        $0.makeUnkillable(until: host.context.now + Limits.interference, at: host.context.now)
-      }
+    case .unkillableUnit: makeUnitUnkillable(on: host)
     case .loseBackends: loseBackends(of: host)
     }
   }
@@ -172,6 +169,13 @@ package final class HostNemesis {
     guard let systemd = host.systemd else { return nil }
     systemd.update { $0[keyPath: flag] = true }
     return { systemd.update { $0[keyPath: flag] = false } }
+  }
+
+  private func makeUnitUnkillable(on host: SimulatedHost) -> Undo? {
+    guard let systemd = host.systemd else { return nil }
+    let context = host.context
+    systemd.update { $0.makeUnkillable(until: .distantFuture, at: context.now) }
+    return { systemd.update { $0.makeUnkillable(until: context.now, at: context.now) } }
   }
 
   private func loseBackends(of host: SimulatedHost) -> Undo? {

@@ -1,7 +1,7 @@
 internal import Determinism
 package import NetworkTypes
 
-/// Checks *Exclusive*: no two hosts answer or forward for an address, or have processes of the unit.
+/// Checks *Exclusive*: no two hosts answer or forward for an address, or run the unit's processes.
 ///
 /// It looks whenever a host may have begun to, so that no overlap is too short to be seen.
 package final class ExclusivityObserver {
@@ -41,7 +41,12 @@ package final class ExclusivityObserver {
     guard answers || host.kernel.forwards(address) else { return false }
     guard let tamperedAt = host.kernel.rulesTamperedAt else { return true }
     // Other software has removed the fence. Only a guard can end the lease then.
-    if host.isGuardImpaired { return false }
+    // A new guard learns only from kvnode which tracked flows a killed one has left.
+    let isUnknown = !answers && host.kernel.tables.allSatisfy { $0.fences[address] == nil }
+    if host.isGuardImpaired || isUnknown {
+      impairedAt[host.index] = host.context.now
+      return false
+    }
     // A guard that works removes an address on time, but has to notice rules that others load.
     let since =
       answers ? impairedAt[host.index] : max(tamperedAt, impairedAt[host.index] ?? tamperedAt)

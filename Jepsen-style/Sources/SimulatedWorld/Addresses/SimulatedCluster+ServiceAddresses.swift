@@ -42,8 +42,8 @@ extension SimulatedCluster {
     }
   }
 
-  /// A unit's first takeover waits for every node that may run it. Status tells the operator to list
-  /// only the others if one stays down.
+  /// A unit's first takeover waits for every node that may run it. Status tells the operator to
+  /// list only the others if one stays down.
   private func excludeDeadNodesFromFirstTakeover(_ table: ServiceAddressTable) {
     guard let address = managedService?.address, let entry = table.entries[address] else { return }
     let isWaiting =

@@ -39,8 +39,8 @@ extension SimulatedCluster {
 
   func isWitness(_ node: SimulatedNode) -> Bool { node.nodeIndex == parameters.witness }
 
-  /// Whether the leader, and no other node, serves the VIP, and every host could. A witness never holds the VIP, so if the
-  /// leader is a witness, this is true only if no other voter is running.
+  /// Whether only the leader serves the VIP, and every host could. A witness never holds the VIP,
+  /// so if it leads, this is true only if no other voter is running.
   var isAddressSettled: Bool {
     if fencesStayOpen { return true }
     guard let leader else { return false }
