@@ -46,10 +46,11 @@ struct VIPHostTests {
     standby.tick(at: standby.nextDeadline)
     #expect(reports(&standby) == [.vipProblem("no recent response from vipguard")])
     holder.tick(at: at(5000))
-    #expect(reports(&holder).isEmpty)
+    #expect(reports(&holder) == [.vipUnverified("no recent response from vipguard")])
     let blocked = HostCondition(.trafficPasses, .isFalse, "blocked", at: at(5000))
     holder.handle(.reply(1, .condition(blocked)), at: at(5000))
-    #expect(reports(&holder) == [.vipProblem("blocked")] && holder.heldTerm == Term(1))
+    #expect(reports(&holder) == [.vipProblem("blocked"), .vipUnverified(nil)])
+    #expect(holder.heldTerm == Term(1))
   }
 
   @Test("without a fence, an unconfirmed release also waits for the address's lifetime")

@@ -13,6 +13,7 @@ package struct VIPHost: HostReconciler, Sendable {
   private var context: HostingContext
   private var listenerProblem: String?
   private var reportedProblem: String?
+  private var reportedUnverified: String?
   private var reportedTier: FencingTier?
   /// Set until vipguard's first verdict, or the end of the wait for it.
   private var startDeadline: Instant?
@@ -105,6 +106,9 @@ package struct VIPHost: HostReconciler, Sendable {
     let problem = problem(at: now)
     if problem != reportedProblem { context.report(.vipProblem(problem)) }
     reportedProblem = problem
+    let unverified = problem == nil && heldTerm != nil ? unknownReason(at: now) : nil
+    if unverified != reportedUnverified { context.report(.vipUnverified(unverified)) }
+    reportedUnverified = unverified
   }
 
   private mutating func apply(_ change: GuardClient.Change) {
@@ -145,6 +149,12 @@ package struct VIPHost: HostReconciler, Sendable {
     }
     return reason(channel.readiness(.addressUsable, at: now)) ?? listenerProblem
       ?? reason(channel.condition(.trafficPasses, at: now))
+  }
+
+  private func unknownReason(at now: Instant) -> String? {
+    let usable = channel.condition(.addressUsable, at: now)
+    let condition = usable.status == .unknown ? usable : channel.condition(.trafficPasses, at: now)
+    return condition.status == .unknown ? condition.reason : nil
   }
 
   /// Why one of the addresses has no fence. The next leader must then wait longer for all of them.

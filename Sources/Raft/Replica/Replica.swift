@@ -177,6 +177,7 @@ package struct Replica: Sendable {
       state.queue.inputs.append(.chunkStored(position, received: received))
     case .snapshotLoaded(let snapshot, let store): snapshots.loaded(snapshot, store, &state)
     case .address(let event): address.handleHostEvent(event, &fitness, &state)
+    case .addressUnverified(let reason): address.unverifiedReason = reason
     case .addressProblem(let addressProblem): fitness.setAddressProblem(addressProblem)
     case .flows(let opened, let closed): address.flowsChanged(opened: opened, closed: closed)
     case .addressLeasePolicy(let terms): address.leasePolicyChanged(terms, &state)
@@ -535,7 +536,9 @@ extension Replica {
   }
 
   /// Whether this node holds the virtual IP and knows of nothing that keeps clients from it.
-  package var isServingVIP: Bool { address.isHeld && fitness.addressProblem == nil }
+  package var isServingVIP: Bool {
+    address.isHeld && fitness.addressProblem == nil && address.unverifiedReason == nil
+  }
 
   /// Whether this node is the healthy holder of a service address, or of the group that has it.
   package func isServing(_ address: IPAddress) -> Bool {

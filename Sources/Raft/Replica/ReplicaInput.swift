@@ -81,6 +81,8 @@ package enum ReplicaInput: Sendable {
   /// A human-readable reason that this node cannot hold the virtual IP, such as a missing vipguard
   /// helper or a link that is down. Nil clears it.
   case addressProblem(String?)
+  /// Why the host cannot tell whether clients reach the VIP. It affects status, not leadership.
+  case addressUnverified(String?)
   /// Connections to the virtual IP that were opened or closed on this node.
   case flows(opened: [Flow], closed: [Flow])
   /// Reports the host's initial or changed lease policy for the virtual IP. The policy bounds how

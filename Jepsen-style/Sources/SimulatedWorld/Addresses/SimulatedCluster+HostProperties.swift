@@ -23,7 +23,9 @@ extension SimulatedCluster {
       node.host?.isStarting != true
     else { return [] }
     var claims: [StatusClaim] = []
-    if process.replica.addressProblem == nil {
+    if process.view.holdsAddress
+      ? process.replica.isServingVIP : process.replica.addressProblem == nil
+    {
       let kind: StatusClaim.Kind = process.view.holdsAddress ? .serving : .standby
       claims.append(StatusClaim(kind, HostFleet.vip, host: node.nodeIndex))
     }

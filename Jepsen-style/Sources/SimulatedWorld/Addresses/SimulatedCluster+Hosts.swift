@@ -126,6 +126,7 @@ extension SimulatedCluster: HostScheduler, SimulatedHostDelegate {
     case .vip(let event): enqueue(.address(event), to: node)
     case .vipTier(let tier): enqueue(.addressLeasePolicy(leasePolicy(tier)), to: node)
     case .vipProblem(let problem): enqueue(.addressProblem(problem), to: node)
+    case .vipUnverified(let reason): enqueue(.addressUnverified(reason), to: node)
     case .servesVIP(let serves): if !serves { resetVIPConnections(at: index) }
     }
   }

@@ -42,6 +42,8 @@ package enum HostingReport: Hashable, Sendable {
   case vipTier(FencingTier)
   /// Why this host cannot serve the VIP, or nil if it can.
   case vipProblem(String?)
+  /// Why it is unknown whether clients reach the VIP that this host holds, or nil if it is known.
+  case vipUnverified(String?)
   /// Whether to accept connections at the VIP. If false, the open ones are reset.
   case servesVIP(Bool)
 }

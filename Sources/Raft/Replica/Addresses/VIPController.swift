@@ -21,6 +21,7 @@ struct VIPController: Sendable {
   private var probed = Term.zero
   /// The latest release of the virtual IP reported by a previous holder or its vipguard helper.
   private var released: VIPRelease?
+  var unverifiedReason: String?
   private var failures = VIPFailureTracker()
   /// Publishes this node's client connections on the virtual IP to its peers.
   private var flowPublisher: VIPConnectionPublisher
@@ -188,6 +189,9 @@ struct VIPController: Sendable {
   func warning(_ addressProblem: String?, at now: Instant) -> String? {
     guard leasePolicy != nil else { return nil }
     if isHeld, let addressProblem { return "\(NodeStatus.vipBlockedWarning): \(addressProblem)" }
+    if isHeld, let unverifiedReason {
+      return "holds the VIP, but cannot verify that clients reach it: \(unverifiedReason)"
+    }
     return failureReason(at: now).map { "is leader but cannot acquire the VIP: \($0)" }
       ?? addressProblem.map { "cannot hold the VIP: \($0)" }
   }

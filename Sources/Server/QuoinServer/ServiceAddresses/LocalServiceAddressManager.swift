@@ -18,7 +18,8 @@ final class LocalServiceAddressManager: ServiceAddressDriver {
 
   /// Nil if this node is not configured to hold service addresses.
   init?(
-    _ configuration: NodeConfiguration, _ identity: DiskIdentity, _ replica: ReplicaLoop<some Any, some Any>,
+    _ configuration: NodeConfiguration, _ identity: DiskIdentity,
+    _ replica: ReplicaLoop<some Any, some Any>,
     on loop: any EventLoop, log: Logger
   ) {
     let (services, consensus) = (configuration.services, configuration.consensus)
@@ -39,7 +40,7 @@ final class LocalServiceAddressManager: ServiceAddressDriver {
       switch report {
       case .service(let address, let event): replica?.enqueue(.service(address, event))
       case .serviceExpiryMargin(let margin): replica?.enqueue(.serviceExpiryMargin(margin))
-      case .vip, .vipTier, .vipProblem, .servesVIP: break
+      case .vip, .vipTier, .vipProblem, .vipUnverified, .servesVIP: break
       }
     }
   }

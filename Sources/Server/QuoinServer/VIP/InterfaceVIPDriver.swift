@@ -86,6 +86,7 @@ final class InterfaceVIPDriver: VIPDriver {
     case .vip(let event): submit(.address(event))
     case .vipTier(let tier): submit(.addressLeasePolicy(VIPConfiguration.leasePolicy(tier, times)))
     case .vipProblem(let reason): problem.update(reason, log, submit)
+    case .vipUnverified(let reason): submit(.addressUnverified(reason))
     case .servesVIP(true): server.admitToVirtualAddress()
     case .servesVIP(false): server.resetVirtualAddress()
     case .service, .serviceExpiryMargin: break
