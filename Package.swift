@@ -147,8 +147,17 @@ let ioTargets: [Target] = [
   library("Sources/Addresses/LinuxNetwork", ["Determinism", "NetworkTypes"]),
   library(
     "Sources/Addresses/AddressGuard",
-    base + ["NetworkTypes", "GuardProtocol", "LinuxNetwork", "LineOutput", "ChildProcesses"],
+    base + [
+      "NetworkTypes", "GuardProtocol", "GuardCore", "UnitSupervision", "LinuxNetwork", "LineOutput",
+      "ChildProcesses",
+    ],
     external: ["CProcess"]),
+  library(
+    "Sources/Addresses/AddressRuntime",
+    base + [
+      "AddressHosting", "ChildProcesses", "ClientProtocol", "GuardProtocol", "LinuxNetwork",
+      "NetworkTypes", "NodeRuntime", "PeerProtocol",
+    ], external: nio + tls + log + ["CProcess"]),
   library(
     "Sources/Server/PeerSockets", base + ["NetworkTypes", "PeerProtocol"], external: nio + log),
   library(
@@ -173,7 +182,8 @@ let ioTargets: [Target] = [
       "ClientServices", "ClusterBootstrap", "Credentials", "EntryFormat", "EtcdAPI",
       "GuardProtocol", "HTTPAPI", "JSONText", "KeyValueClient", "KeyValueStore", "LinuxNetwork",
       "LoopEnvironment", "NetworkTypes", "NodeConfig", "NodeRuntime", "PeerProtocol", "PeerSockets",
-      "PosixStorage", "RaftCore", "Replica", "VirtualIP", "WriteAheadLog",
+      "PosixStorage", "RaftCore", "Replica", "VirtualIP", "WriteAheadLog", "AddressHosting",
+      "AddressRuntime",
     ], external: nio + tls + concurrency + log + ["CProcess"]),
   library("Sources/Admin/AdminSupport", base + ["ClientProtocol"], external: system),
   library(
@@ -187,7 +197,8 @@ let ioTargets: [Target] = [
     base + [
       "AdminSupport", "GuardProtocol", "JSONText", "Certificates", "ChildProcesses",
       "ClientProtocol", "ClusterBootstrap", "KeyValueClient", "KeyValueStore", "LinuxNetwork",
-      "NetworkTypes", "NodeConfig", "PosixStorage", "Replica", "WriteAheadLog",
+      "NetworkTypes", "NodeConfig", "PosixStorage", "Replica", "WriteAheadLog", "AddressGuard",
+      "UnitSupervision",
     ], external: nio + system + ["CProcess"]),
   library(
     "Sources/Admin/DataTransfer",
@@ -212,7 +223,8 @@ let ioTargets: [Target] = [
       "PosixStorage", "WriteAheadLog",
     ], external: arguments + nio + system + ["CBuildInfo", "CProcess"]),
   executable(
-    "Sources/Commands/vipguard", ["AddressGuard", "NetworkTypes"], external: ["CBuildInfo"]),
+    "Sources/Commands/vipguard", ["AddressGuard", "GuardCore", "NetworkTypes"],
+    external: ["CBuildInfo"]),
 ]
 
 // The fault-injection harness. Nothing in Sources imports it.
@@ -222,11 +234,17 @@ let harnessTargets: [Target] = [
   library("Jepsen-style/Sources/Faults", ["Determinism", "RaftTypes"]),
   library("Jepsen-style/Sources/SmallWorlds", ["Determinism", "RaftTypes", "RaftCore"]),
   library(
+    "Jepsen-style/Sources/SimulatedHosts",
+    base + [
+      "AddressHosting", "ClientProtocol", "GuardCore", "GuardProtocol", "NetworkTypes",
+      "UnitSupervision", "VirtualIP",
+    ]),
+  library(
     "Jepsen-style/Sources/SimulatedWorld",
     base + [
       "ClientProtocol", "EntryFormat", "RaftCore", "WriteAheadLog", "KeyValueStore",
       "ClientServices", "PeerProtocol", "NetworkTypes", "VirtualIP", "Replica", "Faults",
-      "Histories", "Properties",
+      "Histories", "Properties", "AddressHosting", "GuardProtocol", "SimulatedHosts",
     ]),
   library(
     "Jepsen-style/Sources/LiveCluster",
@@ -272,7 +290,14 @@ let testTargets: [Target] = [
   tests("Tests/GuardProtocolTests", base + ["NetworkTypes", "GuardProtocol"]),
   tests("Tests/ChildProcessesTests", ["ChildProcesses"]),
   tests("Tests/LineOutputTests", ["LineOutput"]),
-  tests("Tests/LinuxNetworkTests", ["Determinism", "NetworkTypes", "LinuxNetwork"]),
+  tests(
+    "Tests/LinuxNetworkTests",
+    ["Determinism", "NetworkTypes", "LinuxNetwork", "AddressGuard", "GuardCore", "SimulatedHosts"]),
+  tests("Tests/GuardCoreTests", base + ["NetworkTypes", "GuardProtocol", "GuardCore"]),
+  tests("Tests/UnitSupervisionTests", base + ["NetworkTypes", "GuardProtocol", "UnitSupervision"]),
+  tests(
+    "Tests/AddressHostingTests",
+    base + ["NetworkTypes", "ClientProtocol", "GuardProtocol", "VirtualIP", "AddressHosting"]),
   tests(
     "Tests/vipguardTests",
     base + ["NetworkTypes", "GuardProtocol", "LinuxNetwork", "AddressGuard", "vipguard"],
