@@ -67,6 +67,16 @@ struct VIPHostTests {
     #expect(!host.isReleasing)
   }
 
+  @Test("a pause of kvnode itself is not taken for a hung guard", arguments: [true, false])
+  func ownPause(hasAnswered: Bool) throws {
+    var host = try holder(until: at(300))
+    host.perform(.renew(Term(1), until: at(350)), at: at(50))
+    host.tick(at: at(1000))
+    if hasAnswered { host.handle(.reply(1, .renewed(Term(1), until: at(350))), at: at(1000)) }
+    host.tick(at: at(2000))
+    #expect(reports(&host).contains(.vip(.lost(Term(1), .guardGone))) != hasAnswered)
+  }
+
   @Test("a hung guard loses the VIP, and the release waits for the last lease that it was sent")
   func hungGuard() throws {
     var host = try holder(until: at(300))

@@ -45,6 +45,7 @@ struct GuardClient: Sendable {
   private var failure: String?
   private var failureExpiry = Instant.distantFuture
   private var unansweredSince: Instant?
+  private var hasExtendedWait = false
 
   init(to endpoint: GuardEndpoint, handshake: GuardRequest) {
     (self.endpoint, self.handshake) = (endpoint, handshake)
@@ -117,6 +118,11 @@ struct GuardClient: Sendable {
     }
     if context.now >= failureExpiry { (failure, failureExpiry) = (nil, .distantFuture) }
     guard context.now >= answerDeadline else { return nil }
+    // After a pause of this process, the answer may be waiting in the socket.
+    if !hasExtendedWait, context.now > answerDeadline + Limits.maxTimerDelay {
+      (unansweredSince, hasExtendedWait) = (context.now, true)
+      return nil
+    }
     return close(because: "\(peer) did not respond in time; check whether it is hung", &context)
   }
 
@@ -129,7 +135,7 @@ struct GuardClient: Sendable {
     defer { phase = .free }
     (statuses, conditions, unansweredSince) = (nil, [], nil)
     (failure, failureExpiry) = (reason, .distantFuture)
-    reopenAt = context.now + backoff.next(&context.random)
+    reopenAt = context.now + backoff.next(&context.generator)
     return .closed(during: phase)
   }
 
@@ -171,6 +177,7 @@ struct GuardClient: Sendable {
     switch event {
     case .reply(_, let reply):
       (failure, failureExpiry) = (nil, .distantFuture)
+      hasExtendedWait = false
       if isStoppingUnit { unansweredSince = context.now }
       return receive(reply, &context)
     case .closed(_, let reason): return close(because: reason, &context)

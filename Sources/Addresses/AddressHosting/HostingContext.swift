@@ -4,14 +4,14 @@ internal import NetworkTypes
 /// What the parts of a reconciler share during a step: the time, the actions, and the IDs.
 struct HostingContext: Sendable {
   var now = Instant(nanoseconds: 0)
-  var random: SeededRandom
+  var generator: SeededRandom
   /// The address that new IDs belong to.
   var owner = IPAddress.unspecified(.v4)
   private(set) var owners = SortedMap<UInt32, IPAddress>()
   private var actions: [HostingAction] = []
   private var lastID: UInt32 = 0
 
-  init(seed: UInt64) { random = SeededRandom(seed: seed) }
+  init(seed: UInt64) { generator = SeededRandom(seed: seed) }
 
   mutating func makeID() -> UInt32 {
     repeat { lastID &+= 1 } while owners[lastID] != nil

@@ -4,6 +4,8 @@ enum Limits {
   /// The least time that vipguard gets to answer, even if the lease ends sooner. A request may be
   /// sent just before the end of a lease, and the fence does not depend on the answer.
   static let minAnswerTime = TimeSpan.milliseconds(250)
+  /// A deadline that is noticed later than this shows that kvnode itself was not running.
+  static let maxTimerDelay = TimeSpan.milliseconds(10)
   /// How long a starting node waits for vipguard, which normally answers within milliseconds.
   static let startTimeout = TimeSpan.seconds(2)
   /// How often the hook program and the unit's socket are looked for.

@@ -27,7 +27,7 @@ package struct VIPHost: HostReconciler, Sendable {
     startDeadline = now + Limits.startTimeout
   }
 
-  /// A node waits for this before it campaigns, because its first log entry states its fencing tier.
+  /// A node waits for this before it campaigns, because its first entry states its fencing tier.
   package var hasStarted: Bool { startDeadline == nil }
 
   package var nextDeadline: Instant {

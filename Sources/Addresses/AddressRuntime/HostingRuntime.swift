@@ -4,7 +4,7 @@ package import Logging
 package import NIOCore
 internal import NodeRuntime
 
-/// Runs a `HostReconciler` with real sockets, processes and time. Confined to the node's event loop.
+/// Runs a `HostReconciler` with real sockets, processes and time. Confined to one event loop.
 package final class HostingRuntime<Host: HostReconciler> {
   package private(set) var host: Host
   package var onReport: (HostingReport) -> Void = { _ in }

@@ -2,7 +2,7 @@ internal import ClientProtocol
 internal import Determinism
 internal import NetworkTypes
 
-/// Tracks and checks the backends of one load balancer, configured or registered under a key prefix.
+/// Tracks and checks the backends of a load balancer, configured or registered under a key prefix.
 /// Standbys do so too, so that they forward the same way after a failover.
 struct BackendPool: Sendable {
   private struct Member: Sendable {

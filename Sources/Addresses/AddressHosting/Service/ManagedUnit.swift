@@ -4,7 +4,7 @@ internal import GuardProtocol
 internal import NetworkTypes
 internal import RaftTypes
 
-/// Runs an address's systemd unit through its supervisor, and knows whether it may still be running.
+/// Runs an address's systemd unit through its supervisor, and knows whether it may still run.
 struct ManagedUnit: Sendable {
   let definition: ManagedSystemdUnit
   private var channel: GuardClient
