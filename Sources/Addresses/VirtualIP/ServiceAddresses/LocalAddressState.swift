@@ -36,23 +36,24 @@ struct LocalAddressState: Hashable, Sendable {
   private var lastSentDeadline = Instant(nanoseconds: 0)
   /// The earliest time at which to try again after an attempt to acquire the address was rejected.
   private var retryAt = Instant(nanoseconds: 0)
-  /// The time by which the kernel will have expired the address. Set only if vipguard exited during
-  /// the current assignment. This node then never acquires the address again under the same
-  /// assignment, because vipguard may already have told the peers that the address was released.
-  private var orphanedUntil: Instant?
-  private var hasReportedEnd = false
+  /// Whether vipguard exited during the current assignment. This node then never acquires the
+  /// address again under it, because vipguard may have told the peers that it was released.
+  private var isOrphaned = false
+  /// The assignment that vipguard left behind, until its end is reported. It need not be `number`.
+  private var orphan: UInt64?
+  private var orphanEnd = Instant(nanoseconds: 0)
   /// Ended assignments not yet collected by `takeEnded`.
   private(set) var ended: [UInt64] = []
 
   var isHolding: Bool { if case .holding = phase { true } else { false } }
-  var isIdle: Bool { phase == .free && number == nil && ended.isEmpty }
+  var isIdle: Bool { phase == .free && number == nil && orphan == nil && ended.isEmpty }
 
   /// When `reconcile` must run even without an event.
   func nextDeadline(after now: Instant) -> Instant {
     switch phase {
     case .free:
-      guard number != nil else { return .distantFuture }
-      if let orphanedUntil { return hasReportedEnd ? .distantFuture : orphanedUntil }
+      if orphan != nil { return orphanEnd }
+      guard number != nil, !isOrphaned else { return .distantFuture }
       // Schedule a claim retry only if the lease will still be valid then. Otherwise the leader's
       // next lease renewal triggers the claim.
       return now < retryAt && retryAt < lease ? retryAt : .distantFuture
@@ -67,8 +68,9 @@ struct LocalAddressState: Hashable, Sendable {
     number = wanted
     lease = Instant(nanoseconds: 0)
     retryAt = lease
-    orphanedUntil = nil
-    hasReportedEnd = false
+    isOrphaned = false
+    // A new assignment shows that the leader has ended the old one.
+    if wanted != nil { orphan = nil }
   }
 
   mutating func extendLease(_ assignment: UInt64, until: Instant) {
@@ -92,9 +94,12 @@ struct LocalAddressState: Hashable, Sendable {
   /// Handles vipguard's exit. The kernel expires the address at most `expiryMargin` after the end
   /// of the lease that the leader granted.
   mutating func guardGone(expiryMargin: TimeSpan) {
-    guard phase != .free else { return }
-    phase = .free
-    orphanedUntil = lastSentDeadline + expiryMargin
+    switch phase {
+    case .free: return
+    case .claiming(let assignment), .holding(let assignment), .releasing(let assignment):
+      (phase, orphan, isOrphaned) = (.free, number ?? assignment, true)
+      orphanEnd = lastSentDeadline + expiryMargin
+    }
   }
 
   mutating func released(_ assignment: UInt64) {
@@ -118,14 +123,8 @@ struct LocalAddressState: Hashable, Sendable {
       return .renew(assignment, until: lease)
     case .releasing: return nil
     case .free:
-      guard let number else { return nil }
-      if let orphanedUntil {
-        if now >= orphanedUntil, !hasReportedEnd {
-          hasReportedEnd = true
-          ended.append(number)
-        }
-        return nil
-      }
+      if now >= orphanEnd, let orphan = orphan.take() { ended.append(orphan) }
+      guard let number, !isOrphaned else { return nil }
       guard now < lease, now >= retryAt else { return nil }
       phase = .claiming(number)
       lastSentDeadline = lease
@@ -142,7 +141,7 @@ struct LocalAddressState: Hashable, Sendable {
   private mutating func finish(_ assignment: UInt64) {
     // Do not report the assignment as ended if vipguard exited: the address may still be active on
     // this host, so other nodes must wait for the lease to expire.
-    if orphanedUntil == nil { ended.append(assignment) }
+    if !isOrphaned { ended.append(assignment) }
   }
 
   private static let retryDelay = TimeSpan.milliseconds(100)
