@@ -25,6 +25,17 @@ struct ConditionTests {
     #expect(harness.host.listened == [harness.host.links[0]])
   }
 
+  @Test("an interface is found by its alternative name")
+  func alternativeName() throws {
+    let harness = try GuardHarness(isMultiplexed: true)
+    _ = try harness.change {
+      ($0.links[0].name, $0.links[0].index, $0.own[0].link) = ("ens1", 9, 9)
+    }
+    #expect(!harness.isHealthy)
+    _ = try harness.change { $0.links[0].alternativeNames = ["eth0"] }
+    #expect(harness.isHealthy)
+  }
+
   @Test("the interface is chosen by prefix, then by carrier, and kept while it is valid")
   func choosesLink() throws {
     let harness = try GuardHarness.service()

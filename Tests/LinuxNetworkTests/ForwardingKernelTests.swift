@@ -186,6 +186,26 @@ extension KernelTests {
       }
     }
 
+    @Test("another program's DNAT does not serve an address behind the light fence")
+    func foreignTranslation() async throws {
+      try await NamespaceLab.run(hosts: 2, "10.77.0.100") { lab, vip in
+        let (host, client) = (lab.hosts[0], lab.hosts[1])
+        try host.sh(
+          "nft 'table ip other { chain pre { type nat hook prerouting priority -100; "
+            + "ip daddr \(vip) counter redirect; }; }'")
+        try client.direct(vip, to: host)
+        func translated() throws -> String {
+          _ = try client.canReach(vip)
+          return try host.sh("nft list table ip other")
+        }
+        let before = try translated()
+        try lab.check(!before.contains("packets 0 "), "the rule applies without a fence")
+        let standby = try VIPHolder(standbyFor: vip, on: host)
+        try lab.check(translated() == before, "the fence comes first")
+        withExtendedLifetime(standby) {}
+      }
+    }
+
     @Test(
       "bridged traffic to another holder passes a closed fence with a balancer",
       arguments: addresses)

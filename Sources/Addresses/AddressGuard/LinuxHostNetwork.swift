@@ -17,6 +17,9 @@ package final class LinuxHostNetwork: HostNetwork {
   /// This host's MAC addresses at the last observation. Frames from them are not conflicts.
   private var ownHardware: Set<HardwareAddress> = []
 
+  /// This host's own addresses at the last observation.
+  private var ownSubnets: [IPNetwork] = []
+
   package init() throws {
     let socket = NFTablesSocket()
     do throws(NetworkError) {
@@ -61,9 +64,11 @@ package final class LinuxHostNetwork: HostNetwork {
   package func observe() throws(HostNetworkError) -> HostObservation {
     do {
       let links = try addresses.links().map {
-        Link(
+        var link = Link(
           index: $0.index, name: $0.name, hardware: $0.hardwareAddress,
           hasCarrier: $0.isUp && $0.hasCarrier)
+        link.alternativeNames = $0.alternativeNames
+        return link
       }
       ownHardware = Set(links.compactMap(\.hardware))
       let entries = try addresses.all().compactMap { entry in
@@ -71,6 +76,7 @@ package final class LinuxHostNetwork: HostNetwork {
           HostObservation.Address($0, link: entry.interface, isManaged: entry.isOurs)
         }
       }
+      ownSubnets = entries.filter { !$0.isManaged }.map(\.network)
       return HostObservation(links: links, addresses: entries)
     } catch { throw HostNetworkError(error) }
   }
@@ -80,7 +86,11 @@ package final class LinuxHostNetwork: HostNetwork {
   }
 
   package func route(to address: IPAddress) throws(HostNetworkError) -> Int32? {
-    do { return try addresses.outputInterface(to: address) } catch { throw HostNetworkError(error) }
+    // With policy routing, a subnet's route may apply only to packets from that subnet.
+    let source = ownSubnets.filter { $0.contains(address) }.max { $0.length < $1.length }?.address
+    do { return try addresses.outputInterface(to: address, from: source) } catch {
+      throw HostNetworkError(error)
+    }
   }
 
   package func areRulesIntact() throws(HostNetworkError) -> Bool {

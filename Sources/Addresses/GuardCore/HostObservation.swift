@@ -6,6 +6,7 @@ package struct HostObservation: Hashable, Sendable {
     /// Survives a rename, and changes when the interface is recreated.
     package var index: Int32
     package var name: String
+    package var alternativeNames: [String] = []
     /// Nil if the link is not Ethernet.
     package var hardware: HardwareAddress?
     /// Whether the link is both enabled and connected.

@@ -68,7 +68,11 @@ struct HostSnapshot {
   }
 
   private func link(named name: String, present: Int32?) throws(HostNetworkError) -> Link {
-    if let link = links.values.first(where: { $0.name == name }) { return link }
+    if let link = links.values.first(where: {
+      $0.name == name || $0.alternativeNames.contains(name)
+    }) {
+      return link
+    }
     if let present, let renamed = links[present] { return renamed }
     let names = links.values.prefix(Limits.listedInterfaces).map(\.name).joined(separator: ", ")
     throw HostNetworkError(

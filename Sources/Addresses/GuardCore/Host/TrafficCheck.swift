@@ -40,10 +40,12 @@ struct TrafficCheck {
     guard let rule = channel.forwarding, !rule.targets.isEmpty, let first = channel.placements.first
     else { return nil }
     for target in rule.targets where try queries.route(to: target.address) != nil {
+      // A backend that gets no new connections may be blocked on purpose.
+      let active = rule.targets.indices.filter { rule.buckets.contains(UInt8($0)) }
       return try firewallProblem(
         ServiceTraffic(
           to: first.address, port: rule.port, isUDP: rule.isUDP, on: first.link.name,
-          backends: rule.targets))
+          backends: active.isEmpty ? rule.targets : active.map { rule.targets[$0] }))
     }
     return "this host has no route to any backend of \(first.address); see ip route"
   }

@@ -32,8 +32,10 @@ package final class InterfaceAddresses {
   }
 
   /// The interface by which a packet to `address` would leave, or nil if there is no route.
-  package func outputInterface(to address: IPAddress) throws(NetworkError) -> Int32? {
-    let attribute = try route(to: address)?.attributes(after: 12)[payload: 4]  // RTA_OIF
+  package func outputInterface(to address: IPAddress, from source: IPAddress? = nil)
+    throws(NetworkError) -> Int32?
+  {
+    let attribute = try route(to: address, from: source)?.attributes(after: 12)[payload: 4]  // RTA_OIF
     return attribute.flatMap { ByteOrder.host($0, at: 0) }
   }
 
@@ -79,9 +81,11 @@ package final class InterfaceAddresses {
     }
   }
 
-  private func route(to address: IPAddress) throws(NetworkError) -> NetlinkReply? {
+  private func route(to address: IPAddress, from source: IPAddress? = nil) throws(NetworkError)
+    -> NetlinkReply?
+  {
     do {
-      return try socket.get(RTNetlinkMessages.route(to: address), "look up a route")
+      return try socket.get(RTNetlinkMessages.route(to: address, from: source), "look up a route")
     } catch .refused(_, ENETUNREACH), .refused(_, EHOSTUNREACH), .refused(_, EINVAL), .notPermitted
     {
       // The last three are the results of `unreachable`, `blackhole` and `prohibit` routes.

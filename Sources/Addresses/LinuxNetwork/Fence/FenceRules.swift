@@ -105,6 +105,11 @@ struct FenceRules {
       addCheck(
         to: "prerouting", family.loadDestination, family, Self.full,
         ifClosed: [.go(to: "closed_in")], in: &batch)
+      // The light fence needs this too. A packet from the address's own segment comes from a stale
+      // neighbor entry, and another program's DNAT, such as Docker's, would serve it.
+      batch.addRule(
+        to: "prerouting", family.loadDestination, [.member(of: family.set(Self.fenced))],
+        [.loadReturnRoute, .compare(.unequal, [0, 0, 0, 0]), .go(to: "closed_in")])
       addCheck(
         to: "postrouting", family.loadSource, family, Self.full,
         ifClosed: [.go(to: "closed_out")], in: &batch)

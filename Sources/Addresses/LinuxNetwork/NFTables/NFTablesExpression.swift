@@ -146,6 +146,10 @@ struct NFTablesExpression: Sendable {
   /// Counts matching packets, for operators who list the ruleset.
   static let count = NFTablesExpression("counter", [])
 
+  /// `fib daddr . iif oif`: loads zero unless the packet would be routed back where it came from.
+  static let loadReturnRoute = NFTablesExpression(
+    "fib", [(1, .bytes(register)), (2, number(1)), (3, number(2 | 8))])
+
   static let drop = verdict(0, to: nil)  // NF_DROP
   static let accept = verdict(1, to: nil)  // NF_ACCEPT
   static let leaveChain = verdict(-5, to: nil)  // NFT_RETURN

@@ -7,6 +7,7 @@ package struct LinkState: Equatable {
 
   package let index: Int32
   package let name: String
+  package let alternativeNames: [String]
   package let isUp: Bool
   package let hasCarrier: Bool
   /// Nil if the link is not Ethernet.
@@ -26,6 +27,10 @@ package struct LinkState: Equatable {
     let ethernet: UInt16 = 1  // ARPHRD_ETHER
     let attributes = reply.attributes(after: 16)
     name = attributes[text: 3] ?? ""  // IFLA_IFNAME
+    // IFLA_ALT_IFNAME in IFLA_PROP_LIST.
+    alternativeNames = NetlinkReply.attributes(in: attributes[payload: 52] ?? []).compactMap {
+      [$0][text: 53]
+    }
     hardwareAddress =
       hardwareType == ethernet
       ? attributes.first { $0.type == 1 }  // IFLA_ADDRESS

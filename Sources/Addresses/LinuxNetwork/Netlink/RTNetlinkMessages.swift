@@ -56,12 +56,15 @@ enum RTNetlinkMessages {
   }
 
   /// Builds an RTM_GETROUTE request that looks up the route to the address.
-  static func route(to address: IPAddress) -> NetlinkMessage {
+  static func route(to address: IPAddress, from source: IPAddress? = nil) -> NetlinkMessage {
     // struct rtmsg: family, destination and source lengths, five further bytes, u32 flags.
     let length = UInt8(address.family.byteCount * 8)
-    let header = [code(of: address.family), length] + [UInt8](repeating: 0, count: 10)
+    let header =
+      [code(of: address.family), length, source == nil ? 0 : length]
+      + [UInt8](repeating: 0, count: 9)
     var message = NetlinkMessage(26, [], header: header)
     message.attribute(1, address.bytes)  // RTA_DST
+    if let source { message.attribute(2, source.bytes) }  // RTA_SRC
     return message
   }
 
