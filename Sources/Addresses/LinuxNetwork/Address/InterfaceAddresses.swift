@@ -35,7 +35,8 @@ package final class InterfaceAddresses {
   package func outputInterface(to address: IPAddress, from source: IPAddress? = nil)
     throws(NetworkError) -> Int32?
   {
-    let attribute = try route(to: address, from: source)?.attributes(after: 12)[payload: 4]  // RTA_OIF
+    // Attribute 4 is RTA_OIF.
+    let attribute = try route(to: address, from: source)?.attributes(after: 12)[payload: 4]
     return attribute.flatMap { ByteOrder.host($0, at: 0) }
   }
 
