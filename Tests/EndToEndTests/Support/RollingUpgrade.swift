@@ -107,6 +107,7 @@ struct RollingUpgrade {
       _ = try await eventually("the release stops or is rejected") { () -> Bool? in
         process.poll() == .exit(1)
           || TestDirectory.text(errors).contains("on \(FeatureLevel.newest)")
+          || TestDirectory.text(errors).contains("at feature \(FeatureLevel.newest), which")
           ? true : nil
       }
       let alone = cluster.client(at: cluster.endpoint(1), deadline: .seconds(1))

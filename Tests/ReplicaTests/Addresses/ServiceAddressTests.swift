@@ -105,7 +105,8 @@ struct ServiceAddressTests {
     let holder = try #require(cluster.holders(first).first)
     let entry = cluster.replicas[holder].replica.store.services.entries[first]
     let number = try #require(entry?.hold?.number)
-    // The holder's guard is gone, so no release is ever reported.
+    // The holder's guard is gone, and the margin keeps it from reporting a release in time.
+    cluster.replicas.step(holder, .serviceExpiryMargin(.seconds(20)))
     cluster.replicas.step(holder, .service(first, .guardGone))
     cluster.change(.recall(first, number))
     #expect(cluster.waitUntil(.seconds(3)) { $0.holders(self.first).isEmpty })
