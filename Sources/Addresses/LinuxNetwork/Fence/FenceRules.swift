@@ -18,7 +18,7 @@ struct FenceRules {
   /// The sets of all addresses, and of those with the full fence.
   static let fenced = "fenced"
   static let full = "full"
-  private static let open = "open"
+  static let open = "open"
 
   /// Matches every packet as installed, but none after nft(8) has listed and reloaded the rule.
   ///

@@ -87,6 +87,11 @@ struct NFTablesBatch {
     append(8, [], .emptyChain(chain)) { $0.attribute(2, chain) }
   }
 
+  /// NFT_MSG_DELSETELEM without elements: empties the set.
+  mutating func flush(set: String) {
+    append(14, []) { $0.attribute(2, set) }
+  }
+
   mutating func addRule(to chain: String, _ parts: [NFTablesExpression]..., comment: String? = nil)
   {
     append(6, [.create, .append], .addRule(chain: chain)) {
@@ -155,7 +160,7 @@ struct NFTablesBatch {
 
   /// Flushes an expiring set and adds the keys. Adding alone would not restart their timeouts.
   mutating func refill(_ set: String, with keys: [[UInt8]], milliseconds: UInt64) {
-    append(14, []) { $0.attribute(2, set) }
+    flush(set: set)
     appendElements(12, count: keys.count, set: set) { index, element in
       element.nest(1) { $0.attribute(1, keys[index]) }
       element.attribute(4, ByteOrder.network(milliseconds))

@@ -48,6 +48,7 @@ package final class LeftoverRemover {
       forwarded.formUnion(try members(of: FenceRules.full, owner, resources.tables))
       tables += resources.tables
     }
+    for table in tables { try closeFences(in: table) }
     try deleteFlows(of: forwarded, attempts: mayBlock ? Limits.cleanAttempts : 1)
     // An earlier release's fence is in the netdev family, and must outlast its load balancer.
     for table in tables.filter({ $0.family != .netdev }) + tables.filter({ $0.family == .netdev }) {
@@ -58,6 +59,21 @@ package final class LeftoverRemover {
     }
     defer { unreported = [] }
     return unreported.sorted()
+  }
+
+  /// A guard that has just died still has open fences. Its load balancers would create new flows
+  /// after the scan, and those would keep forwarding once the tables are gone.
+  private func closeFences(in table: NFTable) throws(NetworkError) {
+    let open = IPAddress.Family.both.map { $0.set(FenceRules.open) }
+    for set in table.family == .netdev ? ["live"] : table.family == .inet ? open : [] {
+      var batch = NFTablesBatch(table)
+      batch.flush(set: set)
+      do {
+        try socket.opened().request(batch.messages, "close the fences of \(table)")
+      } catch .refused(_, ENOENT) {
+        // Without the set, no fence is open.
+      }
+    }
   }
 
   /// Lists resources before guards, so that a guard that starts in between loses nothing.
