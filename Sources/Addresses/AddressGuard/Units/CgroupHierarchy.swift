@@ -8,20 +8,21 @@ struct CgroupHierarchy {
 
   /// Finds the hierarchy by looking for systemd itself in it. In a wrong directory, every unit
   /// would appear to have no processes.
-  static func find() -> CgroupHierarchy? {
+  static func find() throws(SystemError) -> CgroupHierarchy? {
     let scope = "/init.scope"
-    for path in cgroups(of: 1) where path.hasSuffix(scope) {
+    for path in try cgroups(of: 1) where path.hasSuffix(scope) {
       for mount in ["/sys/fs/cgroup", "/sys/fs/cgroup/unified", "/sys/fs/cgroup/systemd"] {
         let hierarchy = CgroupHierarchy(mount: mount, root: String(path.dropLast(scope.count)))
-        if (try? hierarchy.processes(in: path))?.contains(1) == true { return hierarchy }
+        if try hierarchy.processes(in: path).contains(1) { return hierarchy }
       }
     }
     return nil
   }
 
   /// The cgroups in which systemd tracks a process. Empty if it has exited.
-  static func cgroups(of process: Int32) -> [String] {
-    let lines = ((try? UnitFileAccess.read("/proc/\(process)/cgroup")) ?? "").split(separator: "\n")
+  static func cgroups(of process: Int32, procfs: String = "/proc") throws(SystemError) -> [String] {
+    let lines = (try UnitFileAccess.read("\(procfs)/\(process)/cgroup") ?? "").split(
+      separator: "\n")
     return lines.compactMap { line in
       let fields = line.split(separator: ":", maxSplits: 2, omittingEmptySubsequences: false)
       guard fields.count == 3, ["", "name=systemd"].contains(fields[1]) else { return nil }
@@ -42,7 +43,7 @@ struct CgroupHierarchy {
     throw SystemError(message: "\(cgroup) has more than \(Limits.cgroupsPerUnit) cgroups")
   }
 
-  func kill(_ cgroup: String) {
+  func kill(_ cgroup: String) throws(SystemError) {
     // cgroup.kill (Linux 5.14) also catches processes that are forking.
     let file = open(mount + cgroup + "/cgroup.kill", O_WRONLY | O_CLOEXEC)
     if file >= 0 {
@@ -50,7 +51,7 @@ struct CgroupHierarchy {
       if write(file, "1", 1) == 1 { return }
     }
     // A process of another PID namespace is listed as 0, which would mean our process group.
-    for process in (try? processes(in: cgroup)) ?? [] where process > 1 {
+    for process in try processes(in: cgroup) where process > 1 {
       Glibc.kill(process, SIGKILL)
     }
   }

@@ -15,6 +15,7 @@ final class LinuxUnitHost: UnitHost {
   private var reload: SystemctlCommand?
   private var nextReload = Instant(nanoseconds: 0)
   private var lastError: String?
+  private var hasLoggedKillError = false
 
   init(_ unit: String) { (self.unit, inspector) = (unit, UnitInspector(unit)) }
 
@@ -69,7 +70,12 @@ final class LinuxUnitHost: UnitHost {
   }
 
   func kill(_ unit: UnitStatus) {
-    if let cgroup = unit.cgroup { inspector.hierarchy?.kill(cgroup) }
+    guard let cgroup = unit.cgroup else { return }
+    do throws(SystemError) { try inspector.hierarchy?.kill(cgroup) } catch {
+      // The supervisor repeats the kill until it sees that the cgroup is empty.
+      if !hasLoggedKillError { log("cannot kill the processes of \(unit.name): \(error)") }
+      hasLoggedKillError = true
+    }
   }
 
   func log(_ line: String) { logLine(line) }
@@ -86,7 +92,7 @@ final class LinuxUnitHost: UnitHost {
       }
       // A reload in progress could miss a change, and would still remove the marker.
       if reload == nil { try UnitDropIns(unit).reconcile(restricting: inspection.restrictedNames) }
-      snapshot.needsReload = UnitFileAccess.exists(SystemdUnitPaths.reloadMarker(of: unit))
+      snapshot.needsReload = try UnitFileAccess.exists(SystemdUnitPaths.reloadMarker(of: unit))
       if snapshot.needsReload, reload == nil, BootClock.now() >= nextReload {
         reload = try SystemctlCommand(["daemon-reload"], timeout: Limits.reloadTimeout)
       }
@@ -103,7 +109,8 @@ final class LinuxUnitHost: UnitHost {
     (reload, nextReload) = (nil, BootClock.now() + Limits.reloadInterval)
   }
 
-  /// Tests the locks of dpkg and rpm without taking them.
+  /// Tests the locks of dpkg and rpm without taking them. A lock that cannot be tested counts as
+  /// free, because only a known upgrade justifies delaying a failover.
   private static var isPackageManagerRunning: Bool {
     ["/var/lib/dpkg/lock-frontend", "/var/lib/rpm/.rpm.lock"].contains { path in
       let file = open(path, O_RDONLY | O_CLOEXEC)

@@ -36,12 +36,13 @@ package struct UnitDropIns: Sendable {
   }
 
   /// The units that have a drop-in for this unit's permit, in ascending order.
-  package func restrictedNames() -> [String] {
-    let names = Self.directories.flatMap { directory in
-      ((try? UnitFileAccess.subdirectories(of: directory)) ?? []).filter { $0.hasSuffix(".d") }
-        .map { String($0.dropLast(2)) }.filter {
-          UnitFileAccess.exists(link(of: $0, in: directory))
-        }
+  package func restrictedNames() throws(SystemError) -> [String] {
+    var names: [String] = []
+    for directory in Self.directories {
+      for entry in try UnitFileAccess.subdirectories(of: directory) where entry.hasSuffix(".d") {
+        let name = String(entry.dropLast(2))
+        if try UnitFileAccess.exists(link(of: name, in: directory)) { names.append(name) }
+      }
     }
     return Set(names).sorted()
   }
@@ -49,7 +50,7 @@ package struct UnitDropIns: Sendable {
   /// Makes exactly these units depend on the permit. Each gets a symbolic link to the managed
   /// unit's drop-in, so that deleting that one file frees them all.
   package func restrict(_ names: [String]) throws(SystemError) {
-    let present = restrictedNames()
+    let present = try restrictedNames()
     for name in names where !present.contains(name) {
       let isLinked = Self.directories.contains { directory in
         mkdir("\(directory)/\(name).d", 0o755)
@@ -58,7 +59,8 @@ package struct UnitDropIns: Sendable {
       guard isLinked else { throw SystemError("cannot create a drop-in for \(name)") }
     }
     for name in present where !names.contains(name) {
-      for path in Self.directories.map({ link(of: name, in: $0) }).filter(UnitFileAccess.exists) {
+      for path in Self.directories.map({ link(of: name, in: $0) }) {
+        guard try UnitFileAccess.exists(path) else { continue }
         try UnitFileAccess.remove(path)
         rmdir(UnitFileAccess.parent(of: path))
       }
@@ -67,13 +69,14 @@ package struct UnitDropIns: Sendable {
 
   /// Repairs the drop-ins, and leaves the reload marker if that changed anything.
   func reconcile(restricting names: [String]) throws(SystemError) {
-    guard UnitFileAccess.exists(permitDropIn) else {
+    guard try UnitFileAccess.exists(permitDropIn) else {
       throw SystemError(message: "\(permitDropIn) is missing; run kvctl setup --unit \(unit)")
     }
+    // An unreadable file is rewritten, like a wrong one.
     let hasSupervisorFile = Self.directories.contains {
       (try? UnitFileAccess.read("\($0)/\(supervisorFile)")) == supervisorText
     }
-    guard !hasSupervisorFile || restrictedNames() != names else { return }
+    if hasSupervisorFile, try restrictedNames() == names { return }
     try UnitFileAccess.write("", to: SystemdUnitPaths.reloadMarker(of: unit))
     if !hasSupervisorFile {
       do {

@@ -11,8 +11,8 @@ enum UnitFileAccess {
       close(file)
     }
     // A removed cgroup yields ENODEV. A threaded one yields EOPNOTSUPP, and its parent lists its
-    // processes.
-    if [ENOENT, ENODEV, EOPNOTSUPP].contains(code) { return nil }
+    // processes. A process that exits during the read yields ESRCH.
+    if [ENOENT, ENODEV, EOPNOTSUPP, ESRCH].contains(code) { return nil }
     guard code == 0 else { throw SystemError("cannot read \(path)", code: code) }
     return String(decoding: bytes, as: UTF8.self)
   }
@@ -45,9 +45,12 @@ enum UnitFileAccess {
   }
 
   /// True also for a dangling symbolic link.
-  static func exists(_ path: String) -> Bool {
+  static func exists(_ path: String) throws(SystemError) -> Bool {
     var status = stat()
-    return lstat(path, &status) == 0
+    if lstat(path, &status) == 0 { return true }
+    let code = errno
+    if code == ENOENT || code == ENOTDIR { return false }
+    throw SystemError("cannot look up \(path)", code: code)
   }
 
   static func subdirectories(of path: String) throws(SystemError) -> [String] {
@@ -57,13 +60,17 @@ enum UnitFileAccess {
     }
     defer { closedir(directory) }
     var names: [String] = []
+    // Only errno distinguishes a failure of readdir from the end of the directory.
+    errno = 0
     while let entry = readdir(directory) {
+      defer { errno = 0 }
       // A symbolic link may lead to a directory, and some file systems report no type.
       guard entry.pointee.d_type != DT_REG, let start = entry.pointer(to: \.d_name.0) else {
         continue
       }
       names.append(String(cString: start))
     }
+    guard errno == 0 else { throw SystemError("cannot list \(path)") }
     return names.filter { $0 != "." && $0 != ".." }
   }
 

@@ -9,28 +9,29 @@ package final class UnitInspector {
     package let restrictedNames: [String]
   }
 
-  let hierarchy = CgroupHierarchy.find()
+  private(set) var hierarchy: CgroupHierarchy?
   private(set) var command: SystemctlCommand?
   private let unit: String
   private var names: [String] = []
-  private var former: [String]
+  private var former: [String] = []
   private var rounds = 0
   /// A complete graph that waits for the list of jobs.
   private var graph: UnitGraph?
   /// Kept after the unit stops, because it would escape again.
   private var escape: String?
 
-  package init(_ unit: String) {
-    self.unit = unit
-    // systemd forgets an inactive member that no loaded unit refers to. The drop-ins do not.
-    former = UnitDropIns(unit).restrictedNames()
-    setNames([])
-  }
+  package init(_ unit: String) { self.unit = unit }
 
   /// Starts or continues an inspection without blocking. Returns nil until it is complete.
   package func advance() throws(SystemError) -> Inspection? {
     guard let running = command.take() else {
       (rounds, graph) = (0, nil)
+      if hierarchy == nil { hierarchy = try CgroupHierarchy.find() }
+      if names.isEmpty {
+        // systemd forgets an inactive member that no loaded unit refers to. The drop-ins do not.
+        former = try UnitDropIns(unit).restrictedNames()
+        setNames([])
+      }
       command = try SystemctlCommand(UnitGraph.query(names))
       return nil
     }
@@ -38,7 +39,7 @@ package final class UnitInspector {
       command = running
       return nil
     }
-    if let graph { return finish(graph, jobs: output) }
+    if let graph { return try finish(graph, jobs: output) }
     rounds += 1
     guard rounds <= Limits.inspectionRounds,
       let found = UnitGraph(names: names, output: output, former: former)
@@ -51,7 +52,7 @@ package final class UnitInspector {
       graph = found
       command = try SystemctlCommand(["list-jobs", "--full", "--no-legend"])
     } else {
-      return finish(found, jobs: "")
+      return try finish(found, jobs: "")
     }
     return nil
   }
@@ -61,12 +62,12 @@ package final class UnitInspector {
     names = [unit] + others.prefix(UnitSupervision.Limits.units)
   }
 
-  private func finish(_ graph: UnitGraph, jobs: String) -> Inspection {
+  private func finish(_ graph: UnitGraph, jobs: String) throws(SystemError) -> Inspection {
     former = graph.restrictedNames
     var snapshot = graph.snapshot(jobs: jobs, cgroupRoot: hierarchy?.root ?? "")
     for (index, status) in snapshot.units.enumerated() where status.state == .active {
       guard let main = status.mainProcess, let own = status.cgroup,
-        let other = CgroupHierarchy.cgroups(of: main).first(where: {
+        let other = try CgroupHierarchy.cgroups(of: main).first(where: {
           $0.hasSuffix(".scope") && !$0.hasSuffix("/init.scope") && !$0.hasPrefix(own)
         })
       else { continue }

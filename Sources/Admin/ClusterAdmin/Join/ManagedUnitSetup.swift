@@ -79,7 +79,10 @@ struct ManagedUnitSetup {
     // kvnode stops these units on taking control of them, so a rollback must start them again.
     for status in inspection.snapshot.units { try await transaction.recordRunning(status.name) }
     let dropIns = UnitDropIns(unit)
-    let former = dropIns.restrictedNames()
+    let former: [String]
+    do throws(SystemError) { former = try dropIns.restrictedNames() } catch {
+      throw CommandFailure(error.description)
+    }
     try await transaction.changeUnitFiles { () throws(CommandFailure) in
       for (name, text) in files {
         try transaction.write(Self.notice + text + "\n", to: "\(Self.systemd)/\(name)")
