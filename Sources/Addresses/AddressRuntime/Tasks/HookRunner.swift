@@ -42,11 +42,11 @@ struct HookRunner {
     completion: @escaping (String?) -> Void
   ) {
     let done = loop.makeSucceededVoidFuture()
-    let recorded = action == .claim ? record(claim, isHeld: true) : done
+    let recorded = action == .claim ? record(claim) : done
     recorded.assumeIsolated().flatMap { execute(action, claim) }.flatMap { failure in
       // A failed release hook is not retried after a restart, when another node may hold the
       // address.
-      (action == .release ? record(claim, isHeld: false) : done).map { failure }
+      (action == .release ? deleteRecord(of: claim) : done).map { failure }
     }.whenSuccess(completion)
   }
 
@@ -76,14 +76,22 @@ struct HookRunner {
     return result.futureResult
   }
 
-  private func record(_ claim: AssignmentHook, isHeld: Bool) -> EventLoopFuture<Void> {
+  private func deleteRecord(of claim: AssignmentHook) -> EventLoopFuture<Void> {
+    let path = "\(directory)/\(claim.address)"
+    return NIOThreadPool.singleton.runIfActive(eventLoop: loop) {
+      if unlink(path) != 0, errno != ENOENT { throw IOError(errnoCode: errno, reason: "unlink") }
+    }.recover {
+      log.warning(
+        "cannot delete \(path): \($0); delete it, or kvnode's next start repeats the release hook")
+    }
+  }
+
+  private func record(_ claim: AssignmentHook) -> EventLoopFuture<Void> {
     NIOThreadPool.singleton.runIfActive(eventLoop: loop) {
       let file = URL(filePath: "\(directory)/\(claim.address)")
-      guard isHeld else { return try? FileManager.default.removeItem(at: file) }
       try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
       try JSONEncoder().encode(claim).write(to: file, options: .atomic)
-      return ()
-    }.map { (_: Void?) in }.recover {
+    }.recover {
       log.warning("cannot record the claim of \(claim.address) in \(directory): \($0)")
     }
   }

@@ -1,0 +1,41 @@
+import Logging
+import NIOCore
+import NIOPosix
+import Synchronization
+import Testing
+
+@testable import AddressHosting
+@testable import AddressRuntime
+
+@Suite("The records of claim hooks")
+struct HookRunnerTests {
+  private final class Log: Sendable { let lines = Mutex<[String]>([]) }
+
+  private struct Recorder: LogHandler {
+    let output = Log()
+    var metadata = Logger.Metadata()
+    var logLevel = Logger.Level.warning
+
+    subscript(metadataKey key: String) -> Logger.Metadata.Value? {
+      get { metadata[key] }
+      set { metadata[key] = newValue }
+    }
+
+    func log(event: LogEvent) { output.lines.withLock { $0.append("\(event.message)") } }
+  }
+
+  @Test("a failed deletion is reported, and a missing record is not", arguments: [true, false])
+  func deletion(fails: Bool) async throws {
+    let (recorder, loop) = (Recorder(), MultiThreadedEventLoopGroup.singleton.next())
+    let runner = HookRunner(
+      programs: nil, directory: "/" + String(repeating: "x", count: fails ? 300 : 30), loop: loop,
+      log: Logger(label: "test") { _ in recorder })
+    let claim = AssignmentHook(
+      hook: "notify", address: "10.0.0.80", service: "db", fencingToken: 7, timeoutMilliseconds: 1)
+    let done = loop.makePromise(of: Void.self)
+    loop.execute { runner.run(.release, claim) { _ in done.succeed() } }
+    try await done.futureResult.get()
+    let lines = recorder.output.lines.withLock { $0 }
+    #expect(lines.map { $0.hasPrefix("cannot delete") } == (fails ? [true] : []))
+  }
+}
