@@ -10,6 +10,24 @@ import VirtualIP
 
 @Suite("A service address on its host")
 struct ServiceAddressHostTests {
+  @Test("a conflict in a group names the address, or the candidates if vipguard does not")
+  func groupConflict() throws {
+    let member = try #require(IPAddress("10.0.0.81"))
+    let other = try #require(HardwareAddress(bytes: [2, 0, 0, 0, 0, 9]))
+    let holder = try ScriptedHost { $0.options.group = [member] }
+    holder.hold()
+    holder.reply(.conflict(member, other))
+    #expect(holder.health?.remark.contains("address 10.0.0.81;") == true)
+    let host = try ScriptedHost { $0.options.group = [member] }
+    host.perform(.claim(7, until: host.now + .seconds(1)))
+    host.reply(.conflict(member, other))
+    host.reply(.refused(Term(7), .conflict(other)))
+    #expect(host.health?.remark.contains("address 10.0.0.81;") == true)
+    host.wait(.seconds(6))
+    host.reply(.detected(other))
+    #expect(host.health?.remark.contains("address 10.0.0.80 or 10.0.0.81;") == true)
+  }
+
   @Test("health is unknown until the first check, also after the check is changed")
   func unchecked() throws {
     let host = try ScriptedHost { $0.check = HealthCheck(.program("primary")) }

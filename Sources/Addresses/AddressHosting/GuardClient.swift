@@ -34,7 +34,7 @@ struct GuardClient: Sendable {
   private(set) var confirmedUntil = Instant(nanoseconds: 0)
   private(set) var announcedAt: Instant?
   private(set) var conflicts: UInt64 = 0
-  private(set) var lastConflict: (host: HardwareAddress, at: Instant)?
+  private(set) var lastConflict: (address: IPAddress, host: HardwareAddress, at: Instant)?
 
   private let endpoint: GuardEndpoint
   private var id: UInt32?
@@ -215,7 +215,7 @@ struct GuardClient: Sendable {
     case .announced(_, let at): announcedAt = at
     case .conflict(let address, let host):
       conflicts += 1
-      lastConflict = (host, context.now)
+      lastConflict = (address, host, context.now)
       context.log(.error, "another host, \(host), claims \(address): remove it from that host")
     case .claimed, .renewed, .refused, .lost, .released, .carrier: break
     }

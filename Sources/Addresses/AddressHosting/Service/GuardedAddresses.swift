@@ -8,6 +8,9 @@ internal import NetworkTypes
 struct GuardedAddresses: Sendable {
   var channel: GuardClient
   var conflicts = AddressConflictDetector()
+  private let addresses: [IPAddress]
+  /// The address whose conflict rejected a claim. The result of a detection names none.
+  private var rejectedAddress: IPAddress?
   /// Why this host may never hold the addresses. The channel then stays closed.
   private var violation: String?
   private var forwarding: PortForwardingRule?
@@ -21,6 +24,7 @@ struct GuardedAddresses: Sendable {
         .init(address: $0, interface: $0 == service.address ? service.interface : nil)
       }, lifetimeSeconds: settings.lifetimeSeconds, port: settings.port)
     channel = GuardClient(to: .vipguard, handshake: .serve(hello))
+    addresses = service.addresses
     violation = service.addresses.first { !settings.allows($0) }.map {
       "\($0) is outside this host's addresses.networks; allow its network on this host "
         + "(kvctl setup --networks)"
@@ -37,7 +41,8 @@ struct GuardedAddresses: Sendable {
     case .clear: return usable
     case .probing:
       return HostCondition(kind, .unknown, "checking that no other host uses the address", at: now)
-    case .conflict(let host): return HostCondition(kind, .isFalse, Self.describe(host), at: now)
+    case .conflict(let host):
+      return HostCondition(kind, .isFalse, describe(host, using: rejectedAddress), at: now)
     }
   }
 
@@ -53,11 +58,13 @@ struct GuardedAddresses: Sendable {
     guard traffic.status == .isTrue, channel.term != nil, let conflict = channel.lastConflict,
       now < conflict.at + Limits.conflictMemory
     else { return traffic }
-    return HostCondition(.trafficPasses, .isTrue, Self.describe(conflict.host), at: now)
+    return HostCondition(
+      .trafficPasses, .isTrue, describe(conflict.host, using: conflict.address), at: now)
   }
 
-  private static func describe(_ host: HardwareAddress) -> String {
-    "another host, \(host), uses the address; remove it from that host"
+  private func describe(_ host: HardwareAddress, using address: IPAddress?) -> String {
+    let names = (address.map { [$0] } ?? addresses).map { "\($0)" }.joined(separator: " or ")
+    return "another host, \(host), uses the address \(names); remove it from that host"
   }
 
   func nextDeadline(after now: Instant) -> Instant {
@@ -89,8 +96,12 @@ struct GuardedAddresses: Sendable {
     -> GuardClient.Change?
   {
     let change = channel.handle(event, &context)
-    if case .detected(let host) = change { conflicts.detected(host, at: context.now) }
+    if case .detected(let host) = change {
+      rejectedAddress = nil
+      conflicts.detected(host, at: context.now)
+    }
     if case .rejected(_, .conflict(let host)) = change {
+      rejectedAddress = channel.lastConflict?.address
       conflicts.recordConflict(host, at: context.now)
     }
     if case .ready = change, channel.statuses?.contains(where: { $0.tier != .fence }) == true,
