@@ -76,6 +76,55 @@ struct ManagedUnitTests {
     #expect(host.health?.state == .healthy)
   }
 
+  private func hostWithFailingCheck() throws -> ScriptedHost {
+    let host = try ScriptedHost.withUnit {
+      $0.check = HealthCheck(.tcp($0.address, port: 5432))
+      $0.options.startGrace = .seconds(2)
+    }
+    host.checkResult = "refused"
+    return host
+  }
+
+  @Test("a unit that keeps failing its check is restarted, with a backoff that a pass resets")
+  func restart() throws {
+    let host = try hostWithFailingCheck()
+    for (number, delay) in zip(UInt64(1)..., [UInt64(30), 60, 120, 240, 480, 600, 600, 30]) {
+      host.hold(number, for: .seconds(3600))
+      if number == 8 {
+        host.wait(.seconds(10))
+        host.checkResult = .some(nil)
+        host.wait(.seconds(700))
+        host.checkResult = "hung"
+      }
+      host.wait(.seconds(delay))
+      #expect(!host.requests.contains(.release(Term(number))))
+      host.wait(.seconds(5))
+      host.reply(.released(Term(number)))
+      #expect(host.events.isEmpty, "the unit has not stopped yet")
+      host.reply(.released(Term(number)), from: ScriptedHost.unit)
+      try #require(host.events == [.refused(number)] && host.health?.state == .failing)
+    }
+  }
+
+  @Test("a check that has never passed is reported as such, until it is changed")
+  func neverPassed() throws {
+    let host = try hostWithFailingCheck()
+    var isReported: Bool { host.health?.remark.contains("never passed") == true }
+    host.hold()
+    host.wait(.seconds(1))
+    #expect(!isReported)
+    host.wait(.seconds(3))
+    #expect(isReported)
+    host.release()
+    #expect(isReported)
+    host.hold(8)
+    host.wait(.seconds(1))
+    #expect(isReported && host.health?.state == .unknown)
+    host.entry.service.check = HealthCheck(.tcp(host.entry.service.address, port: 5433))
+    host.update()
+    #expect(!isReported)
+  }
+
   @Test(
     "a stopping node sends the release notice only for a stopped unit", arguments: [true, false])
   func shutdown(hasSurvivors: Bool) throws {

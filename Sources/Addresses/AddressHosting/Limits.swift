@@ -16,6 +16,11 @@ enum Limits {
   /// How long a host stays ineligible after its unit has failed. Only another start can show that
   /// the unit works again.
   static let unitPenalty = TimeSpan.seconds(10)
+  /// How long a unit fails its check before its holder restarts it. It exceeds `unitPenalty`, so
+  /// that a standby takes over first if one can.
+  static let firstRestartDelay = TimeSpan.seconds(30)
+  /// The delay doubles up to this, so that a slow recovery gets time to finish.
+  static let maxRestartDelay = TimeSpan.seconds(600)
   /// Claims are retried every 100 ms, so this many late or stale ones are not a passing delay.
   static let maxTransientRejections = 10
   /// How long an address conflict stays in a holder's status. It exceeds the usual interval between

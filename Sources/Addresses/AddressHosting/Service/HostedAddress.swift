@@ -175,6 +175,11 @@ struct HostedAddress: Sendable {
       apply(change, &context)
     }
     reconcileUnit(&context)
+    // A unit starts once per lease, so a restart ends the hold, and the address is claimed again.
+    if let failure = check.takeDueRestart(at: now), hold?.end == nil {
+      context.log(.error, "releasing \(address) to restart its unit: \(failure)")
+      giveUp()
+    }
     if isNodeStopping { shutDown(&context) }
     let end = finishHold(&context)
     if hold == nil { replaceOutdatedParts(&context) }

@@ -6,12 +6,32 @@ internal import Determinism
 /// A managed unit runs only on the holder, so its network check does too, and starts afresh with
 /// the unit. Every other check runs on every node.
 struct ServiceCheck: Sendable {
+  /// What the runs of a unit have shown since this process learned the check's definition.
+  private struct History: Sendable {
+    var check: HealthCheck?
+    var hasPassed = false
+    var hasFailed = false
+    var restartDelay = Limits.firstRestartDelay
+  }
+
+  private var history = History()
+  private var restartAt: Instant?
   private var monitor: HealthMonitor?
   private var followsUnit = false
 
   /// Nil while no check runs.
-  var health: ServiceHealth? { monitor?.health }
-  var nextDeadline: Instant { monitor?.nextDeadline ?? .distantFuture }
+  var health: ServiceHealth? {
+    guard var health = monitor?.health else { return nil }
+    // A host cannot tell a wrong check from a broken unit, so it does not delay the failover.
+    if history.hasFailed, !history.hasPassed {
+      health.remark += "; the check has never passed on this host: verify --check and --start-grace"
+    }
+    return health
+  }
+
+  var nextDeadline: Instant {
+    min(monitor?.nextDeadline ?? .distantFuture, restartAt ?? .distantFuture)
+  }
 
   /// Why the unit fails its check. No check can show that it has recovered once it is stopped.
   var unitFailure: String? { followsUnit && health?.state == .failing ? health?.remark : nil }
@@ -22,6 +42,7 @@ struct ServiceCheck: Sendable {
   ) {
     followsUnit = service?.options.unit != nil
     if case .program = service?.check?.probe { followsUnit = false }
+    if service?.check != history.check { history = History(check: service?.check) }
     let wanted = followsUnit && !unitRuns ? nil : service?.check
     if wanted != monitor?.check {
       monitor?.cancel(&context)
@@ -31,6 +52,22 @@ struct ServiceCheck: Sendable {
       }
     }
     monitor?.reconcile(&context)
+    if health?.state == .healthy {
+      (history.hasPassed, history.restartDelay) = (true, Limits.firstRestartDelay)
+    }
+    if unitFailure == nil {
+      restartAt = nil
+    } else if restartAt == nil {
+      (history.hasFailed, restartAt) = (true, context.now + history.restartDelay)
+    }
+  }
+
+  /// Returns the unit's failure once it has lasted long enough for a restart.
+  mutating func takeDueRestart(at now: Instant) -> String? {
+    guard let due = restartAt, now >= due else { return nil }
+    restartAt = nil
+    history.restartDelay = min(history.restartDelay * 2, Limits.maxRestartDelay)
+    return unitFailure
   }
 
   mutating func handle(_ event: HostingEvent, _ context: inout HostingContext) {
