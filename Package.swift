@@ -356,7 +356,7 @@ let testTargets: [Target] = [
     base + [
       "ClientProtocol", "RaftCore", "NetworkTypes", "VirtualIP", "GuardProtocol", "Replica",
       "HTTPAPI", "QuoinServer", "Certificates", "KeyValueClient", "NodeConfig", "NodeRuntime",
-      "ClusterBootstrap",
+      "ClusterBootstrap", "AddressHosting", "AddressRuntime",
     ], external: nio + log),
   tests(
     "Tests/ConformanceTests", ["Certificates", "EtcdAPI", "HTTPAPI", "JSONText", "QuoinServer"],

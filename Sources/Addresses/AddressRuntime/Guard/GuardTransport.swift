@@ -6,7 +6,8 @@ internal import PeerProtocol
 /// Carries channels to vipguard and the units' supervisors, over one socket for each process.
 ///
 /// A vipguard keeps running while kvnode is upgraded. If it only speaks protocol version 1, each
-/// channel continues as a `LegacyGuardChannel`.
+/// channel continues as a `LegacyGuardChannel`. Each supervisor's version is detected separately,
+/// and again for every new process.
 final class GuardTransport {
   private final class Link {
     let socket: VIPGuardConnection
@@ -22,17 +23,24 @@ final class GuardTransport {
   var noticeRecipients = ReleaseNoticeRecipients()
 
   private let guardSocket: String
+  private let unitSocket: (String) -> String
   private let loop: any EventLoop
   private var links: [GuardEndpoint: Link] = [:]
   private var channels: [UInt32: Link] = [:]
   private var legacyChannels: [UInt32: LegacyGuardChannel] = [:]
+  /// How many supervisors of a unit in a row have read a version 2 handshake and exited without a
+  /// reply, as that of release 0.2.0 does.
+  private var ignoredHandshakes: [GuardEndpoint: Int] = [:]
 
-  init(guardSocket: String, on loop: any EventLoop) {
-    (self.guardSocket, self.loop) = (guardSocket, loop)
+  init(
+    guardSocket: String, unitSocket: @escaping (String) -> String = SystemdUnitPaths.path,
+    on loop: any EventLoop
+  ) {
+    (self.guardSocket, self.unitSocket, self.loop) = (guardSocket, unitSocket, loop)
   }
 
   func open(_ channel: UInt32, _ endpoint: GuardEndpoint, _ handshake: GuardRequest) {
-    if endpoint == .vipguard, isGuardLegacy { return openLegacy(channel, endpoint, handshake) }
+    if isLegacy(endpoint) { return openLegacy(channel, endpoint, handshake) }
     if case .unit(let name) = endpoint, links[endpoint] != nil {
       return onEvent(.closed(channel, reason: "another address manages \(name)"))
     }
@@ -86,7 +94,7 @@ final class GuardTransport {
     -> VIPGuardConnection
   {
     let path =
-      if case .unit(let name) = endpoint { SystemdUnitPaths.path(of: name) } else { guardSocket }
+      if case .unit(let name) = endpoint { unitSocket(name) } else { guardSocket }
     return try VIPGuardConnection(to: path, on: loop) { [weak self] in
       self?.noticeRecipients.sockets() ?? []
     }
@@ -99,14 +107,15 @@ final class GuardTransport {
     socket.onPacket = { [weak self] in self?.receive($0, from: endpoint) }
     socket.onClose = { [weak self] reason in
       guard let self else { return }
-      // The supervisor of release 0.2.0 exits without a reply.
-      let isLegacy = links[endpoint]?.socket.hasReplied == false && isGuardLegacy
-      end(endpoint, because: reason, isLegacy: isLegacy)
+      let wasIgnored = endpoint != .vipguard && links[endpoint]?.socket.wasIgnored == true
+      if wasIgnored { ignoredHandshakes[endpoint, default: 0] += 1 }
+      end(endpoint, because: reason, isLegacy: isLegacy(endpoint))
     }
     return Link(socket)
   }
 
   private func receive(_ packet: GuardPacket<GuardReply>, from endpoint: GuardEndpoint) {
+    ignoredHandshakes[endpoint] = nil
     switch packet {
     case .multiplexed(let envelopes):
       for envelope in envelopes { onEvent(.reply(envelope.channel, envelope.message)) }
@@ -140,14 +149,24 @@ final class GuardTransport {
 
   // MARK: Protocol version 1
 
-  private var isGuardLegacy: Bool { legacyChannels.values.contains { $0.endpoint == .vipguard } }
+  private func isLegacy(_ endpoint: GuardEndpoint) -> Bool {
+    guard endpoint == .vipguard else {
+      return ignoredHandshakes[endpoint, default: 0] >= Limits.ignoredHandshakes
+    }
+    return legacyChannels.values.contains { $0.endpoint == .vipguard }
+  }
 
   private func openLegacy(_ channel: UInt32, _ endpoint: GuardEndpoint, _ handshake: GuardRequest) {
     do throws(VIPGuardConnection.ConnectionError) {
       let handshake = try LegacyGuardChannel.namingInterfaces(in: handshake)
       let socket = try makeSocket(to: endpoint)
-      socket.onClose = { [weak self] in self?.reportClosed(channel, endpoint, $0) }
+      socket.onClose = { [weak self, weak socket] in
+        // If version 1 is ignored too, the version was not the cause.
+        if socket?.wasIgnored == true { self?.ignoredHandshakes[endpoint] = nil }
+        self?.reportClosed(channel, endpoint, $0)
+      }
       legacyChannels[channel] = LegacyGuardChannel(socket, to: endpoint, on: loop) { [weak self] in
+        self?.ignoredHandshakes[endpoint] = nil
         self?.onEvent(.reply(channel, $0))
       }
       send(handshake, on: channel)

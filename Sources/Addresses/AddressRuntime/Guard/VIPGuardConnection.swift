@@ -22,6 +22,9 @@ package final class VIPGuardConnection {
   private var hasSent = false
   /// Whether `onPacket` has returned at least once.
   private(set) var hasReplied = false
+  /// Whether the peer read the handshake and closed without a reply. Closing with it unread, as
+  /// systemd does while an earlier supervisor is still exiting, causes a reset instead.
+  private(set) var wasIgnored = false
   var onPacket: (GuardPacket<GuardReply>) -> Void = { _ in }
   /// Called once, with the reason for the disconnect.
   var onClose: (String) -> Void = { _ in }
@@ -186,6 +189,7 @@ package final class VIPGuardConnection {
     }
 
     func channelInactive(context: ChannelHandlerContext) {
+      if !link.isClosed { link.wasIgnored = link.hasSent && !link.hasReplied }
       link.end("vipguard closed the connection")
     }
 
