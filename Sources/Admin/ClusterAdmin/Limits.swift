@@ -1,5 +1,8 @@
 /// Size limits and timeouts of the ClusterAdmin module.
 enum Limits {
+  /// The wait for a new address's first check result: the 4 s conflict probe, plus a margin.
+  static let firstCheckWait = Duration.seconds(6)
+
   /// The maximum number of snapshot bytes copied to an output stream per write.
   static let copiedBytes = 1 << 20
   /// How long `setup` waits for a new member to catch up. Catching up continues after the timeout.

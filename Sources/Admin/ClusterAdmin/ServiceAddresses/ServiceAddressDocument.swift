@@ -114,6 +114,23 @@ package struct ServiceAddressDocument: Equatable {
     return copy
   }
 
+  /// Waits for fresh health reports, which every node sends several times a second. A node reports
+  /// a missing check program only after it has probed a new address for conflicts.
+  private func freshHealth(of address: String, in cluster: KeyValueClient) async throws
+    -> ServiceAddressList
+  {
+    let hasProgram = self["check"]?.hasPrefix("program:") == true
+    let deadline = ContinuousClock.now + (hasProgram ? Limits.firstCheckWait : .zero)
+    while true {
+      try await Task.sleep(for: .milliseconds(400))
+      let list = try await cluster.serviceAddresses()
+      let hasResult = list.nodes.flatMap(\.health).contains {
+        $0.address == address && [.healthy, .failing, .unable].contains($0.state)
+      }
+      if hasResult || list.nodes.isEmpty || ContinuousClock.now >= deadline { return list }
+    }
+  }
+
   /// Stores the definition in the cluster.
   /// - Returns: warnings about nodes that cannot hold the address yet.
   package func store(in cluster: KeyValueClient) async throws -> [String] {
@@ -126,10 +143,8 @@ package struct ServiceAddressDocument: Equatable {
       member ls
       """
     }
-    // Wait for fresh health reports, which every node sends several times a second.
-    try await Task.sleep(for: .milliseconds(400))
-    let list = try await cluster.serviceAddresses()
     let address = try Self.address(self["address"] ?? "")
+    let list = try await freshHealth(of: address, in: cluster)
     let problems = list.nodes.filter { named.isEmpty || named.contains("\($0.id.number)") }
       .compactMap { node in
         node.health.first { $0.address == address && [.failing, .unable].contains($0.state) }
