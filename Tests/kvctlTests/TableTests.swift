@@ -80,6 +80,17 @@ struct TableTests {
     #expect((lines + ServiceAddressList.history(of: [address]).lines).allSatisfy { $0.count < 80 })
   }
 
+  @Test("a condition names its state once, and downtime has a unit")
+  func conditionAndDowntime() {
+    var address = ServiceAddressList.Address()
+    (address.holder, address.since) = (NodeID(1), LogTime(milliseconds: 0))
+    address.condition = ServiceAddressCondition(.down, "is down on its holder, node 1")
+    address.downtime = .milliseconds(1800)
+    let list = ServiceAddressList(addresses: [address], nodes: [])
+    #expect(list.summary(of: address) == "down on its holder, node 1")
+    #expect(ServiceAddressList.history(of: [address]).lines[1].hasSuffix(" 1800ms"))
+  }
+
   @Test("balancer ls wraps a long list of backends")
   func backends() {
     let backends = (101...120).map { "192.168.100.\($0):8080=2" }

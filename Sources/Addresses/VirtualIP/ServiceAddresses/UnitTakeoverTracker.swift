@@ -91,9 +91,7 @@ struct UnitTakeoverTracker: Hashable, Sendable {
     let unit = record.unit?.name ?? "its unit"
     let waits: [Wait] = cluster.members.compactMap { node in
       if let survivors = record.survivors[node], now < survivors.until {
-        return Wait(
-          node: node,
-          reason: "waiting for \(unit) to stop on node \(node.number) (\(survivors.remark))")
+        return .confirmation(from: node, of: unit, survivors.remark)
       }
       guard let first = record.first else {
         // The node may have reported survivors to the previous leader.

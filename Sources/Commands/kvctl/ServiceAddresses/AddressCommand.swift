@@ -118,7 +118,8 @@ struct AddressHistoryCommand: AsyncParsableCommand {
     discussion: """
       Timestamps come from the Raft log. GAP is the time in milliseconds for which the address was \
       unassigned, excluding failure detection. DOWN is the time without service: from the last \
-      evidence that the previous holder served, to this assignment. It is - if unknown.
+      evidence that the previous holder served, to this assignment. It omits the time a health \
+      check takes to fail and a unit's start-up, and is - if unknown.
 
       Examples:
         kvctl address history 10.0.0.50

@@ -54,10 +54,13 @@ extension ServiceAddressList {
   func summary(of address: Address) -> String {
     let condition = condition(of: address)
     let standbys = condition.standbys.map { "\($0.number)" }.joined(separator: ",")
-    return [
-      condition.state.rawValue, condition.problem, standbys.isEmpty ? "" : "standby \(standbys)",
-    ]
-    .filter { !$0.isEmpty }.joined(separator: "; ")
+    let state = condition.state.rawValue
+    let restated = ["is down ", "is in an unknown state "].first(where: condition.problem.hasPrefix)
+    let parts =
+      restated.map { ["\(state) \(condition.problem.dropFirst($0.count))"] }
+      ?? [state, condition.problem]
+    return (parts + [standbys.isEmpty ? "" : "standby \(standbys)"])
+      .filter { !$0.isEmpty }.joined(separator: "; ")
   }
 
   private static func firstCells(of address: Address) -> [String] {
@@ -91,7 +94,7 @@ extension ServiceAddressList {
         table.add([
           address.address, "\(node.number)", from.utc, until?.utc ?? "now",
           until.map { age(from: from, to: $0) } ?? "current", gap ?? "", reason?.rawValue ?? "",
-          downtime.map { "\($0.milliseconds)" } ?? "-",
+          downtime.map { "\($0.milliseconds)ms" } ?? "-",
         ])
         last = until
       }

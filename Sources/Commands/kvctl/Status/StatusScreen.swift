@@ -122,7 +122,8 @@ struct StatusScreen {
     let cluster = "   cluster \(status.cluster)"
     guard let vip = status.vip else {
       let hasWitness = status.nodes.contains { $0.details?.isWitness == true }
-      return "address  none configured" + (hasWitness ? " on this node" : "") + cluster
+      return "address  none configured" + (hasWitness ? " on this node" : "")
+        + " as the cluster VIP" + cluster
     }
     let holder = vip.holder.map { "held by \($0)" } ?? Terminal.styled("held by nobody", .red)
     return "address  \(vip.address) \(holder)" + cluster
