@@ -55,6 +55,38 @@ extension KernelTests {
       #expect(counts == [0, 1])
     }
 
+    @Test(
+      "a chain that accepts only a few ports is reported, and the command repairs it",
+      arguments: [
+        ("forward", "tcp dport 8080 accept;", FirewallLab.Server.routedBackend),
+        ("forward", "tcp dport 22 accept; tcp sport 22 accept;", .routedBackend),
+        ("output", "tcp dport { 53, 443, 7379, 7380 } accept;", .host),
+        ("output", "tcp dport 8080 accept;", .localBackend),
+        ("input", "tcp sport { 53, 443 } accept;", .host),
+      ])
+    func fewPorts(hook: String, rules: String, server: FirewallLab.Server) async throws {
+      let messages = try await FirewallLab.run { lab in
+        try lab.reset(adding: "table inet other { \(Self.dropping(hook, rules)) }")
+        return try lab.repair(lab.traffic(to: server))
+      }
+      #expect(messages.count == 1)
+    }
+
+    @Test("stateless rules that admit a usual range of client ports are not reported")
+    func statelessRules() async throws {
+      let ranges = ["1024-65535", "32768-60999", "49152-65535", "61000-65535", "665-1023"]
+      let messages = try await FirewallLab.run { lab in
+        try (["sport 8080"] + ranges.map { "dport \($0)" }).flatMap { replies in
+          let rules = "tcp dport 8080 accept; tcp \(replies) accept; udp sport 123 accept;"
+          try lab.reset(adding: "table inet other { \(Self.dropping("forward", rules)) }")
+          return try [false, true].compactMap {
+            try lab.problem(lab.traffic(to: .routedBackend, isUDP: $0))
+          }
+        }
+      }
+      #expect(messages == [])
+    }
+
     @Test("a standby follows rules, sets and routes while Quoin's tables change")
     func changes() async throws {
       let results = try await FirewallLab.run { lab in

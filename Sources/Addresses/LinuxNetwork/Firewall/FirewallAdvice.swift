@@ -11,7 +11,8 @@ struct FirewallAdvice {
   private var port: UInt16 { backend?.port ?? traffic.port }
 
   var message: String {
-    let packets = backend == nil ? "packets for port \(port)" : "forwarded packets"
+    let requests = backend == nil ? "packets for port \(port)" : "forwarded packets"
+    let packets = drop.packet.phase == .reply ? "replies from port \(port)" : requests
     let cause =
       "the firewall drops \(packets) in table \(table.family) \(Self.printable(table.name)), "
       + "chain \(Self.printable(drop.chain))"

@@ -35,7 +35,7 @@ package final class FirewallInspector {
   package init(_ socket: NFTablesSocket) { monitor = FirewallMonitor(socket) }
 
   /// The cause and the command to run, if the service or one of its backends is certain to be
-  /// blocked for every client. Throws EINPROGRESS for up to two seconds, until the first result.
+  /// blocked for usual clients. Throws EINPROGRESS for up to two seconds, until the first result.
   package func problem(for traffic: ServiceTraffic) throws(NetworkError) -> String? {
     try problem(for: traffic, at: BootClock.now())
   }

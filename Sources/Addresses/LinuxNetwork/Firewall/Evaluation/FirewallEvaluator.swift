@@ -24,9 +24,29 @@ struct FirewallEvaluator {
     (self.ruleset, self.packet) = (ruleset, packet)
   }
 
-  /// The first point at which the connection that starts with `first` is certain to fail.
+  /// One port from each range that TCP clients use: Linux's, IANA's within and above Linux's, the
+  /// lower ports of NAT gateways, and the reserved ports of NFS clients.
+  private static let clientPorts: [UInt16] = [40_009, 55_001, 64_007, 20_011, 1021]
+
+  /// Where the connection that starts with `first` fails, if it does from every usual client port.
   static func drop(of first: HypotheticalPacket, in ruleset: FirewallRuleset) -> Drop? {
+    // UDP clients such as NTP and DHCP use fixed ports, so no sample represents them.
+    if first.isUDP { return drop(of: first, from: nil, in: ruleset) }
+    // With an unknown port, any rule that accepts a destination port might accept the replies.
+    var result: Drop?
+    for port in clientPorts {
+      guard let found = drop(of: first, from: port, in: ruleset) else { return nil }
+      result = result ?? found
+    }
+    return result
+  }
+
+  /// The first point at which the connection is certain to fail.
+  private static func drop(
+    of first: HypotheticalPacket, from clientPort: UInt16?, in ruleset: FirewallRuleset
+  ) -> Drop? {
     var packet = first
+    packet.clientPort = clientPort
     // A UDP service such as syslog works without replies.
     for phase in first.isUDP ? [.first] : HypotheticalPacket.Phase.allCases {
       packet.phase = phase

@@ -29,6 +29,8 @@ struct HypotheticalPacket {
   let clientInterface: Interface
   let service: Endpoint
   let backend: Endpoint?
+  /// Nil if unknown.
+  var clientPort: UInt16?
   var phase = Phase.first
   var hook = FirewallRuleset.Hook.prerouting
   var priority: Int32 = 0
@@ -128,8 +130,12 @@ struct HypotheticalPacket {
       let flags: UInt8 = phase == .first ? 0x02 : phase == .reply ? 0x12 : 0x10
       return PartialBits(.byte(flags), known: .byte(0x37))
     }
-    guard let server else { return .unknown }
-    let shift = 8 * (offset - (phase == .reply ? 0 : 2))
-    return PartialBits(server.port << shift, known: .port(.max) << shift)
+    func bits(of port: UInt128?, isSource: Bool) -> PartialBits {
+      let shift = 8 * (offset - (isSource ? 0 : 2))
+      return port.map { PartialBits($0 << shift, known: .port(.max) << shift) } ?? .unknown
+    }
+    let server = bits(of: server?.port, isSource: phase == .reply)
+    let client = bits(of: clientPort.map(UInt128.port), isSource: phase != .reply)
+    return PartialBits(server.value | client.value, known: server.known | client.known)
   }
 }
