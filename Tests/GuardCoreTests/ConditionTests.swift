@@ -129,6 +129,18 @@ struct ConditionTests {
     #expect(try harness.claim(1, for: .seconds(1)) == [.refused(Term(1), rejection)])
   }
 
+  @Test("a blocked backend is reported only if it gets new connections", arguments: [false, true])
+  func blockedBackend(isActive: Bool) throws {
+    let harness = try GuardHarness.service(backend: "10.77.0.40")
+    let blocked = PortForwardingRule.Target(try GuardFixtures.ip("10.77.0.41"), port: 8080)
+    let rule = PortForwardingRule(
+      port: 80, isUDP: false, seed: 1, targets: try GuardFixtures.balancer().targets + [blocked],
+      buckets: (0..<PortForwardingRule.bucketCount).map { isActive ? UInt8($0 % 2) : 0 })
+    _ = try harness.open(.forward(rule))
+    _ = try harness.change { $0.blockedBackend = blocked }
+    #expect(harness.isHealthy == !isActive)
+  }
+
   @Test("a standby checks its load balancer's routes, sysctls and firewall")
   func balancer() throws {
     let harness = try GuardHarness.service(backend: "10.5.0.4")

@@ -24,6 +24,7 @@ final class FakeHostNetwork: HostNetwork {
   var managed: [IPAddress: (link: Int32, until: Instant)] = [:]
   var sysctls = ["net/ipv4/conf/eth0/forwarding": 1, "net/ipv6/conf/eth0/disable_ipv6": 0]
   var hasRoutes = true
+  var blockedBackend: PortForwardingRule.Target?
   var blockedPort: UInt16?
   private(set) var rules: [IPAddress: AddressRules] = [:]
   private(set) var fences: [IPAddress: Instant] = [:]
@@ -106,6 +107,7 @@ final class FakeHostNetwork: HostNetwork {
 
   func firewallProblem(for traffic: ServiceTraffic) throws(HostNetworkError) -> String? {
     try count(.firewall)
+    if traffic.backends.contains(where: { $0 == blockedBackend }) { return "a backend is blocked" }
     return traffic.port == blockedPort ? "a firewall drops port \(traffic.port)" : nil
   }
 
