@@ -65,6 +65,7 @@ public struct ByteReader: Sendable {
   /// UTF-8.
   public mutating func readText(limit: Int) throws(BinaryDecodingError) -> String {
     let bytes = try readSized(limit: limit)
+    guard !bytes.isEmpty else { return "" }
     guard let text = String(validating: bytes, as: UTF8.self) else {
       throw .inconsistent("text is not UTF-8")
     }

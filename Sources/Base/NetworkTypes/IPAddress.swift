@@ -23,7 +23,7 @@ public struct IPAddress: Hashable, Comparable, Sendable {
   public let bytes: [UInt8]
 
   /// Returns nil unless `bytes` has 4 or 16 elements.
-  public init?(bytes: some Sequence<UInt8>) {
+  @inlinable public init?(bytes: some Sequence<UInt8>) {
     let bytes = Array(bytes)
     switch bytes.count {
     case Family.v4.byteCount: self.init(.v4, bytes)
@@ -32,7 +32,7 @@ public struct IPAddress: Hashable, Comparable, Sendable {
     }
   }
 
-  init(_ family: Family, _ bytes: [UInt8]) {
+  @usableFromInline init(_ family: Family, _ bytes: [UInt8]) {
     self.family = family
     self.bytes = bytes
   }

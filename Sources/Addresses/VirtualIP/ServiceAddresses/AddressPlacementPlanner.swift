@@ -135,6 +135,10 @@ struct AddressPlacementPlanner {
       let isHealthy = state(of: holder, for: service.address) == .healthy
       return best(for: service).map { ($0, isHealthy ? .asked : .unhealthy) }
     }
+    // No node ranks before the preferred one, and ranking is most of a pass's cost at rest.
+    if service.nodes.first == holder, occupancy[holder]?.count(named: service.name) == 1 {
+      return nil
+    }
     guard let timeout = service.failback, let next = best(for: service), next != holder,
       let since = candidates.first(where: { $0.node == next })?.healthySince[service.address],
       now >= since + timeout, isBetter(next, than: holder, for: service)
