@@ -61,6 +61,23 @@ package final class HostNemesis {
     return true
   }
 
+  /// Gives each host one fault that outlasts the status lag. Among random faults, another one
+  /// usually corrects a wrong status before the observer may report it.
+  /// - Returns: how long the faults last.
+  package func injectLastingFaults() -> TimeSpan {
+    let faults: [HostFault] = [
+      .dropForwarded, .disableForwarding, .ignoreARP, .disableIPv6, .recreateLink, .loseCarrier,
+      .removeOwnAddresses, .hangGuard, .hangSupervisor, .hangUnit, .loseBackends,
+    ]
+    let duration = Limits.statusLag + .seconds(1)
+    for host in hosts {
+      guard let fault = pick(faults) else { continue }
+      host.context.note("\(fault) begins")
+      inject(fault, on: host, for: duration)
+    }
+    return duration
+  }
+
   package func stop() {
     while let interference = active.popLast() { interference.undo() }
     for host in hosts { host.stallsClaims = false }

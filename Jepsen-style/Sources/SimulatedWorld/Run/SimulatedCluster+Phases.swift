@@ -77,6 +77,7 @@ extension SimulatedCluster {
     try requireServiceAddressesSettled(of: &quorum)
     try checkHostsAtRest()
     try checkStandbyTakesOver()
+    if let span = fleet?.nemesis.injectLastingFaults() { try run(until: now + span) }
   }
 
   private func requireServiceAddressesSettled(of quorum: inout [SimulatedNode])
