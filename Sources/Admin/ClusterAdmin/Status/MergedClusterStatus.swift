@@ -56,8 +56,10 @@ package struct MergedClusterStatus {
 
 extension MergedClusterStatus {
   /// Queries all endpoints concurrently, each within `timeout`.
+  /// - Parameter retriesSlowNodes: whether to try once more, for longer, if none returns its status
+  ///   although one is running. Logging in hashes a password, which is slow on a busy host.
   package static func gather(
-    _ endpoints: [Endpoint], timeout: Duration, dialer: Dialer
+    _ endpoints: [Endpoint], timeout: Duration, retriesSlowNodes: Bool = true, dialer: Dialer
   ) async throws(CommandFailure) -> MergedClusterStatus {
     // Request the cluster IDs concurrently with the statuses, so that an unresponsive host costs
     // one timeout instead of two.
@@ -94,23 +96,37 @@ extension MergedClusterStatus {
         throw CommandFailure(
           error.message, status: CommandFailure.Status(error), cause: error.cause)
       }
-      let queried = endpoints.map(\.description).joined(separator: ", ")
-      let advice =
-        if InstalledNode.find() != nil {
-          "see systemctl status \(SystemdController.unit),"
-        } else if InstalledNode.isPackaged {
-          "run kvctl setup or kvctl login URL,"
-        } else {
-          "start the cluster (kvctl cluster up)"
+      for (endpoint, identity) in zip(endpoints, identities)
+      where (try? await identity.get()) != nil {
+        guard retriesSlowNodes else {
+          throw CommandFailure(
+            "the node at \(endpoint) is running, but did not return its status in time; check "
+              + "its load", status: .unavailable)
         }
-      throw CommandFailure(
-        "no node responds at \(queried): \(advice) or pass --endpoints", status: .unavailable)
+        return try await gather(
+          endpoints, timeout: timeout * 3, retriesSlowNodes: false, dialer: dialer)
+      }
+      throw noResponse(from: endpoints)
     }
     if let response = await view.queryNonWitness(timeout, dialer: dialer) {
       view = MergedClusterStatus(responses + [response]) ?? view
     }
     view.warnings = warnings
     return view
+  }
+
+  private static func noResponse(from endpoints: [Endpoint]) -> CommandFailure {
+    let queried = endpoints.map(\.description).joined(separator: ", ")
+    let advice =
+      if InstalledNode.find() != nil {
+        "see systemctl status \(SystemdController.unit),"
+      } else if InstalledNode.isPackaged {
+        "run kvctl setup or kvctl login URL,"
+      } else {
+        "start the cluster (kvctl cluster up)"
+      }
+    return CommandFailure(
+      "no node responds at \(queried): \(advice) or pass --endpoints", status: .unavailable)
   }
 
   /// Throws if the endpoints belong to different clusters. Endpoints whose status request failed
