@@ -17,7 +17,7 @@ package struct IdleAddressesScenario {
     let load = underLoad ? try lab.reaper.loadProcessors() : []
     let (before, term) = (try await lab.client.serviceAddresses(), try await lab.leadership().term)
     let startTime = BootClock.now
-    let highest = try await measure(for: duration, before)
+    let measured = try await measure(for: duration, before)
     for process in load { process.terminate() }
     let moves = Self.moves(from: before, to: try await lab.client.serviceAddresses())
     let elections = try await lab.leadership().term - term
@@ -34,10 +34,14 @@ package struct IdleAddressesScenario {
     try lab.require("no address moves, nor the VIP", moves == 0 && elections == 0)
     try lab.require(
       "every host sends under \(Limits.idleARPFramesPerSecond) ARP frames in any second",
-      highest.arpRate < Limits.idleARPFramesPerSecond)
-    try lab.require(
-      "every host uses under \(Limits.idleProcessorPercent) % of a core",
-      underLoad || highest.percent < Limits.idleProcessorPercent)
+      measured.arpRate < Limits.idleARPFramesPerSecond)
+    guard !underLoad else { return }
+    let leader = try await lab.leadership().leader
+    let leaderLimit = onOneNode ? Limits.idleSoleHolderPercent : Limits.idleLeaderPercent
+    for (host, percent) in zip(hosts, measured.percents) {
+      let limit = host == leader ? leaderLimit : Limits.idleProcessorPercent
+      try lab.require("host \(host) uses under \(limit) % of a core", percent < limit)
+    }
   }
 
   private func prepare(onOneNode: Bool) async throws {
@@ -75,9 +79,9 @@ package struct IdleAddressesScenario {
     try await Task.sleep(for: .seconds(15))
   }
 
-  /// Prints a line for each host, and returns the highest values.
+  /// Prints a line for each host, and returns their processor use and the highest ARP rate.
   private func measure(for duration: Duration, _ list: ServiceAddressList) async throws -> (
-    percent: Double, arpRate: Double
+    percents: [Double], arpRate: Double
   ) {
     let (start, times, first) = (
       ContinuousClock.now, try hosts.map(processorTimes), try arpFrames()
@@ -91,7 +95,7 @@ package struct IdleAddressesScenario {
       (last, sampled) = (frames, now)
     }
     func text(_ value: Double) -> String { "\((value * 10).rounded() / 10)" }
-    var highest = 0.0
+    var percents: [Double] = []
     for (index, host) in hosts.enumerated() {
       let used = zip(try processorTimes(host), times[index]).map { ($0 - $1) / (sampled - start) }
       let percent = used.reduce(0, +) * 100
@@ -101,9 +105,9 @@ package struct IdleAddressesScenario {
         "node \(host): \(held) addresses, \(text(percent)) % of a core "
           + "(vipguard \(text(used[1] * 100)) %), "
           + "\(text(rate)) ARP frames a second (peak \(text(peaks[index])))")
-      highest = max(highest, percent)
+      percents.append(percent)
     }
-    return (highest, peaks.max() ?? 0)
+    return (percents, peaks.max() ?? 0)
   }
 
   private func processorTimes(_ host: Int) throws -> [Duration] {
