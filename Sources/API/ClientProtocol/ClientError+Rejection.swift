@@ -45,6 +45,7 @@ extension ClientError {
         )
       case .serviceNotFound: (.notFound, "no such service address; see `kvctl address ls`")
       case .serviceConflict: (.badRequest, Self.serviceConflict)
+      case .serviceOutdated: (.compareFailed, Self.serviceOutdated)
       case .tooManyServices(let limit):
         (.badRequest, "the limit of \(limit) service addresses is reached: remove one first")
       case .notSignedIn:
@@ -76,16 +77,21 @@ extension ClientError {
     case .compacted, .futureRevision, .duplicateKey, .sessionExpired, .tooManySessions,
       .answerTooLong, .leaseNotFound, .malformed, .lockLost, .leaseExists, .tooManyLeases,
       .notANumber, .numberTooLarge, .keyReused, .settled, .tooManyOperations, .serviceNotFound,
-      .tooManyServices, .serviceConflict, .notSignedIn, .signInAgain, .forbidden, .rights,
+      .tooManyServices, .serviceConflict, .serviceOutdated, .notSignedIn, .signInAgain, .forbidden,
+      .rights,
       .comparesTooMuch:
       .notApplied
     }
   }
 
   private static let serviceConflict =
-    "a grouped address or a systemd unit can belong to only one service address. The group, "
-    + "unit and stop timeout cannot be changed; remove the service address (`kvctl address "
-    + "rm`) and add it again"
+    "a grouped address, a source address or a systemd unit can belong to only one service "
+    + "address. The unit cannot be changed, nor the group and stop timeout below feature level 5; "
+    + "remove the service address (`kvctl address rm`) and add it again"
+
+  private static let serviceOutdated =
+    "the service address was changed concurrently, or one of its addresses is still being "
+    + "released; try again"
 }
 
 extension StoreRejection {
@@ -96,7 +102,7 @@ extension StoreRejection {
     case .compacted, .futureRevision, .duplicateKey, .sessionExpired, .staleSequence,
       .answerForgotten, .answerTooLong, .leaseNotFound, .malformed, .lockLost, .leaseExists,
       .notANumber, .numberTooLarge, .keyReused, .settled, .serviceNotFound, .tooManyServices,
-      .serviceConflict,
+      .serviceConflict, .serviceOutdated,
       .notSignedIn, .signInAgain, .forbidden, .rights, .comparesTooMuch:
       false
     }

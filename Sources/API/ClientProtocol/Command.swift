@@ -278,6 +278,9 @@ public enum StoreRejection: Error, Hashable, Sendable {
   /// A grouped IP address or the systemd unit already belongs to another service address, or the
   /// request tried to change the group or unit of an existing service address.
   case serviceConflict
+  /// The definition has changed since it was read, or it needs an address whose release another
+  /// holder has yet to confirm. Read it again and retry.
+  case serviceOutdated
   /// Authentication is required, but the request is anonymous.
   case notSignedIn
   /// The user was removed or the password has changed.

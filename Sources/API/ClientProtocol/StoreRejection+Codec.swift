@@ -28,6 +28,7 @@ extension StoreRejection {
     static let serviceNotFound: UInt8 = 32
     static let tooManyServices: UInt8 = 33
     static let serviceConflict: UInt8 = 34
+    static let serviceOutdated: UInt8 = 35
   }
 
   // Every rejection is encoded as a code and one number, which is 0 if unused.
@@ -57,6 +58,7 @@ extension StoreRejection {
     case .forbidden(let privilege): (WireTag.forbidden, UInt64(privilege.rawValue))
     case .rights(let error): (WireTag.authChangeRejected, UInt64(error.rawValue))
     case .serviceNotFound: (WireTag.serviceNotFound, 0)
+    case .serviceOutdated: (WireTag.serviceOutdated, 0)
     case .serviceConflict: (WireTag.serviceConflict, 0)
     case .tooManyServices(let limit): (WireTag.tooManyServices, limit)
     }
@@ -103,6 +105,7 @@ extension StoreRejection {
       }
       self = .rights(error)
     case WireTag.serviceNotFound: self = .serviceNotFound
+    case WireTag.serviceOutdated: self = .serviceOutdated
     case WireTag.serviceConflict: self = .serviceConflict
     case WireTag.tooManyServices: self = .tooManyServices(limit: number)
     default: throw .unknown("refusal", value: UInt64(code))

@@ -2,29 +2,43 @@
 /// belongs to a backend.
 package struct PortForwardingRule: Hashable, Sendable {
   /// A backend server.
-  package struct Target: Hashable, Sendable {
+  package struct Target: Hashable, Sendable, CustomStringConvertible {
     package let address: IPAddress
     package let port: UInt16
 
     package init(_ address: IPAddress, port: UInt16) { (self.address, self.port) = (address, port) }
+
+    package var description: String { "\(HostPort(host: "\(address)", port: port))" }
   }
 
   /// The number of hash buckets that are divided among the backends. There are enough buckets to
   /// match the backends' weights within a few percent, and few enough that the bucket table fits in
   /// one netlink message.
   package static let bucketCount = 1024
+  /// The most rules that one address may have. Each delays a takeover by a few milliseconds.
+  package static let maxPerAddress = 16
 
   package let port: UInt16
   package let isUDP: Bool
   package let seed: UInt32
   /// All backends, including those that get no new connections but may still have established ones.
   package let targets: [Target]
-  /// Maps each of the `bucketCount` hash buckets to an index in `targets`. Empty if no backend is
-  /// available.
+  /// Maps each of the `bucketCount` hash buckets to an index in `targets`. If it is empty, new
+  /// connections are rejected.
   package let buckets: [UInt8]
+  /// Whether only the MAC address is rewritten, so that backends reply directly to the clients.
+  package var isDirect = false
+  /// Whether the hash leaves out the client's port.
+  package var hasClientAffinity = false
+  /// The source address of translated packets, if it is not the service address.
+  package var source: IPAddress?
+  /// The targets that UDP flows must leave, as they leave a backend that is no target at all.
+  package var evicted: [Target] = []
 
   package init(port: UInt16, isUDP: Bool, seed: UInt32, targets: [Target], buckets: [UInt8]) {
     (self.port, self.isUDP, self.seed) = (port, isUDP, seed)
     (self.targets, self.buckets) = (targets, buckets)
   }
+
+  package var listener: ListenerPort { ListenerPort(port, isUDP: isUDP) }
 }

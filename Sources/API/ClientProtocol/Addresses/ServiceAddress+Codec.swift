@@ -28,6 +28,17 @@ extension ServiceAddress: BinaryCoded {
   /// fields.
   private static let hasOptions: UInt8 = 0x80
 
+  /// A hash of the whole definition (FNV-1a), for compare-and-swap. Never `absentVersion`.
+  package var version: UInt64 {
+    var writer = ByteWriter()
+    write(to: &writer)
+    return max(
+      1, writer.bytes.reduce(0xcbf2_9ce4_8422_2325) { ($0 ^ UInt64($1)) &* 0x100_0000_01b3 })
+  }
+
+  /// The version of an address that is not defined, or is being removed.
+  package static let absentVersion: UInt64 = 0
+
   package var needsLevel4: Bool { options != ServiceAddressOptions() }
 
   public func write(to writer: inout ByteWriter) {
@@ -133,7 +144,8 @@ extension AddressAssignment {
     writer.write(linger.nanoseconds)
     writer.write(since.milliseconds)
     reason.write(downtime: downtime, to: &writer)
-    writer.write(isRecalled)
+    writer.write(UInt8((isRecalled ? 1 : 0) | (retired == nil ? 0 : 2)))
+    retired?.write(to: &writer)
   }
 
   init(from reader: inout ByteReader) throws(BinaryDecodingError) {
@@ -147,7 +159,10 @@ extension AddressAssignment {
       number: number, node: node, life: incarnation, linger: linger, since: since,
       reason: reason)
     self.downtime = downtime
-    isRecalled = try reader.readBool()
+    let flags = try reader.readUInt8()
+    guard flags <= 3 else { throw .unknown("flag", value: UInt64(flags)) }
+    isRecalled = flags & 1 != 0
+    if flags & 2 != 0 { retired = try RetiredSettings(from: &reader) }
   }
 }
 

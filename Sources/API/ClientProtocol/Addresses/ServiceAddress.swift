@@ -52,8 +52,10 @@ public struct ServiceAddress: Hashable, Sendable {
   public var apart: String?
   package var options = ServiceAddressOptions()
 
-  /// The primary address, followed by the grouped addresses that fail over with it.
-  package var addresses: [IPAddress] { [address] + options.group }
+  /// The primary address, followed by the group and the source address, which fail over with it.
+  package var addresses: [IPAddress] {
+    [address] + options.group + (options.source.map { [$0] } ?? [])
+  }
 
   /// Whether `nodes` lets the node hold the address.
   package func allows(_ node: NodeID) -> Bool { nodes.isEmpty || nodes.contains(node) }
@@ -115,6 +117,7 @@ public struct AddressAssignment: Hashable, Sendable {
   /// The time from the last evidence that an earlier holder served the address to this assignment.
   /// Nil if the leader had no evidence, and below feature level 5.
   package var downtime: TimeSpan?
+  package var retired: RetiredSettings?
 
   public init(
     number: UInt64, node: NodeID, life incarnation: UInt64, linger: TimeSpan, since: LogTime,
@@ -180,6 +183,11 @@ public struct ServiceAddressEntry: Hashable, Sendable {
   init(_ service: ServiceAddress, past: [PastAddressAssignment]) {
     self.service = service
     self.past = past
+  }
+
+  /// How long the unit may outlive the holder's lease.
+  package var stopTimeout: TimeSpan {
+    .seconds(UInt64(max(service.options.unit?.stopSeconds ?? 0, hold?.retired?.stopSeconds ?? 0)))
   }
 
   /// Ends the current assignment, if any.

@@ -22,6 +22,12 @@ public enum ServiceAddressOperation: Hashable, Sendable {
   /// its replacement. The operation has no effect unless `over` matches the address's current
   /// assignment. Only the leader proposes this operation.
   case pass(IPAddress, over: UInt64?, next: Assignment?)
+  /// Like `define`, but it may also change the group, the source address and the stop timeout. If
+  /// `ifVersion` is given, it must match the current definition. Requires feature level 5.
+  indirect case redefine(ServiceAddress, ifVersion: UInt64?)
+  /// Records that the holder has applied the definition with this log index. Only the leader
+  /// proposes this. Requires feature level 5.
+  case confirm(IPAddress, LogIndex)
 
   /// The new holder of an address. The fields match those of `AddressAssignment`.
   public struct Assignment: Hashable, Sendable {
@@ -49,18 +55,25 @@ extension ServiceAddressOperation {
     static let drain: UInt8 = 4
     static let revoke: UInt8 = 5
     static let reassign: UInt8 = 6
+    static let redefine: UInt8 = 7
+    static let confirm: UInt8 = 8
   }
 
   var needsLevel5: Bool {
     switch self {
-    case .define(let service): service.options.startGrace != nil
+    case .define(let service): service.options.needsLevel5
+    case .redefine, .confirm: true
     case .pass(_, _, let next): next?.downtime != nil
     case .remove, .move, .drain, .recall: false
     }
   }
 
   var encodedSize: Int {
-    if case .define(let service) = self { 1 + service.encodedSize } else { 64 }
+    switch self {
+    case .define(let service): 1 + service.encodedSize
+    case .redefine(let service, _): 10 + service.encodedSize
+    case .remove, .move, .drain, .recall, .pass, .confirm: 64
+    }
   }
 
   func write(to writer: inout ByteWriter) {
@@ -68,6 +81,14 @@ extension ServiceAddressOperation {
     case .define(let service):
       writer.write(WireTag.define)
       service.write(to: &writer)
+    case .redefine(let service, let version):
+      writer.write(WireTag.redefine)
+      service.write(to: &writer)
+      writer.write(optional: version) { $0.write($1) }
+    case .confirm(let address, let index):
+      writer.write(WireTag.confirm)
+      address.write(to: &writer)
+      writer.write(index.number)
     case .remove(let address):
       writer.write(WireTag.remove)
       address.write(to: &writer)
@@ -100,6 +121,12 @@ extension ServiceAddressOperation {
     let code = try reader.readUInt8()
     switch code {
     case WireTag.define: self = .define(try ServiceAddress(from: &reader))
+    case WireTag.redefine:
+      let service = try ServiceAddress(from: &reader)
+      self = .redefine(service, ifVersion: try reader.readBool() ? try reader.readUInt64() : nil)
+    case WireTag.confirm:
+      let address = try IPAddress(from: &reader)
+      self = .confirm(address, LogIndex(try reader.readUInt64()))
     case WireTag.remove: self = .remove(try IPAddress(from: &reader))
     case WireTag.move:
       let address = try IPAddress(from: &reader)

@@ -17,7 +17,15 @@ package struct ServiceAddressOptions: Hashable, Sendable {
   /// Additional IP addresses that a node acquires and releases together with the primary service
   /// address.
   package var group: [IPAddress] = []
-  package var balancer: LoadBalancerConfig?
+  /// Each has a different `listener`. More than one requires feature level 5.
+  package var balancers: [LoadBalancerConfig] = []
+  package var balancer: LoadBalancerConfig? {  // TRANSITIONAL
+    get { balancers.first }
+    set { balancers = newValue.map { [$0] } ?? [] }
+  }
+  /// A floating address on the backends' network, which the load balancers use as their source. It
+  /// counts toward `maxGroupedAddresses`. Requires feature level 5.
+  package var source: IPAddress?
   /// How long after its start a unit may fail its network check, unless it has passed once. If nil,
   /// `defaultStartGrace` applies. Requires feature level 5.
   package var startGrace: TimeSpan?
@@ -51,60 +59,28 @@ package struct ManagedSystemdUnit: Hashable, Sendable {
   }
 }
 
-/// Settings for load balancing one port of a service address across backends. The kernel of the
-/// node that holds the address forwards the traffic.
-package struct LoadBalancerConfig: Hashable, Sendable {
-  /// A backend server. Its text form is `10.0.0.5:8080`, or `10.0.0.5:8080=3` with a weight.
-  package struct Backend: Hashable, Sendable, CustomStringConvertible {
-    package let address: IPAddress
-    package let port: UInt16
-    /// A weight of 0 drains the backend: it keeps its connections and gets no new ones.
-    package var weight: UInt8 = 1
-
-    package init?(_ text: some StringProtocol) {
-      let parts = text.split(separator: "=", omittingEmptySubsequences: false)
-      guard parts.count <= 2, let hostPort = HostPort(Substring(parts[0])),
-        let address = IPAddress(hostPort.host), let weight = parts.count == 2 ? UInt8(parts[1]) : 1,
-        weight <= Limits.backendWeight
-      else { return nil }
-      (self.address, port, self.weight) = (address, hostPort.port, weight)
-    }
-
-    package var endpoint: String { "\(HostPort(host: "\(address)", port: port))" }
-    package var description: String { endpoint + (weight == 1 ? "" : "=\(weight)") }
-  }
-
-  package let port: UInt16
-  package let isUDP: Bool
-  /// The seed of the hash that assigns connections to backends. Identical on every node.
-  package let seed: UInt32
-  package var backends: [Backend] = []
-  /// A key prefix for backend discovery: the value of each key under it is parsed as an additional
-  /// backend.
-  package var prefix: String?
-  /// The backend health check: `tcp`, or the path for an HTTP check. If nil, backends are not
-  /// checked.
-  package var check: String?
-
-  package static var maxBackends: Int { Limits.backends }
-
-  package init(on address: IPAddress, port: UInt16, isUDP: Bool) {
-    self.init(port: port, isUDP: isUDP, seed: Checksum.crc32c(Array(address.bytes)))
-  }
-
-  fileprivate init(port: UInt16, isUDP: Bool, seed: UInt32) {
-    (self.port, self.isUDP, self.seed) = (port, isUDP, seed)
-  }
-}
-
 extension ServiceAddressOptions {
   /// A flag bit in the first byte, which is set if `startGrace` follows.
   private static let hasStartGrace: UInt8 = 0x80
+  /// A flag bit that is set if the load balancers have the format of feature level 5.
+  private static let hasBalancerList: UInt8 = 0x40
 
-  var encodedSize: Int { 256 + 32 * (balancer?.backends.count ?? 0) }
+  private var needsBalancerList: Bool {
+    source != nil || balancers.count > 1 || balancers.contains(where: \.needsLevel5)
+  }
+
+  package var needsLevel5: Bool { startGrace != nil || needsBalancerList }
+
+  var encodedSize: Int {
+    max(256, balancers.reduce(0) { $0 + 256 + 32 * $1.backends.count })
+  }
 
   func write(to writer: inout ByteWriter) {
-    writer.write((hookFailureCounts ? 1 : 0) | (startGrace == nil ? 0 : Self.hasStartGrace))
+    let isList = needsBalancerList
+    var flags: UInt8 = hookFailureCounts ? 1 : 0
+    if startGrace != nil { flags |= Self.hasStartGrace }
+    if isList { flags |= Self.hasBalancerList }
+    writer.write(flags)
     if let startGrace { writer.write(startGrace.nanoseconds) }
     for span in [hookTimeout, verifyInterval] {
       writer.write(optional: span) { $0.write($1.nanoseconds) }
@@ -115,21 +91,19 @@ extension ServiceAddressOptions {
     }
     writer.write(UInt32(group.count))
     for address in group { address.write(to: &writer) }
-    writer.write(optional: balancer) { writer, balancer in
-      writer.write(balancer.port)
-      writer.write(balancer.isUDP)
-      writer.write(balancer.seed)
-      writer.write(UInt32(balancer.backends.count))
-      for backend in balancer.backends { writer.write(text: "\(backend)") }
-      for text in [balancer.prefix, balancer.check] {
-        writer.write(optional: text) { $0.write(text: $1) }
-      }
+    guard isList else {
+      return writer.write(optional: balancers.first) { $1.write(to: &$0, atLevel5: false) }
     }
+    writer.write(optional: source) { $1.write(to: &$0) }
+    writer.write(UInt32(balancers.count))
+    for balancer in balancers { balancer.write(to: &writer, atLevel5: true) }
   }
 
   init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let flags = try reader.readUInt8()
-    guard flags & ~Self.hasStartGrace <= 1 else { throw .unknown("flag", value: UInt64(flags)) }
+    guard flags & ~(Self.hasStartGrace | Self.hasBalancerList) <= 1 else {
+      throw .unknown("flag", value: UInt64(flags))
+    }
     hookFailureCounts = flags & 1 != 0
     if flags & Self.hasStartGrace != 0 {
       startGrace = TimeSpan(nanoseconds: try reader.readUInt64())
@@ -142,16 +116,20 @@ extension ServiceAddressOptions {
     for _ in 0..<(try reader.readCount(limit: Limits.groupedAddresses)) {
       group.append(try IPAddress(from: &reader))
     }
-    guard try reader.readBool() else { return }
-    var decoded = LoadBalancerConfig(
-      port: try reader.readUInt16(), isUDP: try reader.readBool(), seed: try reader.readUInt32())
-    for _ in 0..<(try reader.readCount(limit: Limits.backends)) {
-      guard let backend = LoadBalancerConfig.Backend(try reader.readText(limit: Limits.name)) else {
-        throw .inconsistent("a backend is not a valid address and port")
+    guard flags & Self.hasBalancerList != 0 else {
+      if try reader.readBool() {
+        balancers = [try LoadBalancerConfig(from: &reader, atLevel5: false)]
       }
-      decoded.backends.append(backend)
+      return
     }
-    (decoded.prefix, decoded.check) = (try reader.readOptionalText(), try reader.readOptionalText())
-    balancer = decoded
+    source = try reader.readBool() ? try IPAddress(from: &reader) : nil
+    for _ in 0..<(try reader.readCount(limit: PortForwardingRule.maxPerAddress)) {
+      balancers.append(try LoadBalancerConfig(from: &reader, atLevel5: true))
+    }
+    // A needless flag would pass the feature level check here, while older nodes reject it.
+    guard needsBalancerList else { throw .unknown("flag", value: UInt64(flags)) }
+    guard source == nil || group.count < Limits.groupedAddresses else {
+      throw .tooLong(length: group.count + 1, limit: Limits.groupedAddresses)
+    }
   }
 }

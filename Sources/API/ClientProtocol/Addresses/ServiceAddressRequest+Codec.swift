@@ -16,6 +16,7 @@ extension ServiceAddressRequest {
       guard let index = report.appliedIndex else { return }
       writer.write(index.number)
       writer.write(report.servesAddresses)
+      for health in report.health.values { writer.write(health.isReconfiguring) }
     }
   }
 
@@ -32,6 +33,9 @@ extension ServiceAddressRequest {
       if code == 3 {
         report.appliedIndex = LogIndex(try reader.readUInt64())
         report.servesAddresses = try reader.readBool()
+        for address in report.health.keys where try reader.readBool() {
+          report.health[address]?.isReconfiguring = true
+        }
       }
       self = .report(report)
     default: throw .unknown("address request", value: UInt64(code))
@@ -49,7 +53,9 @@ extension ServiceAddressResponse {
       for line in overview.lines {
         line.entry.write(to: &writer)
         writer.write(line.mayFail)
-        if hasConditions { writer.write(optional: line.condition) { $1.write(to: &$0) } }
+        guard hasConditions else { continue }
+        writer.write(optional: line.condition) { $1.write(to: &$0) }
+        line.balancers.write(to: &writer)
       }
       writer.write(UInt32(overview.candidates.count))
       for candidate in overview.candidates {
@@ -76,6 +82,7 @@ extension ServiceAddressResponse {
         if code == 3, try reader.readBool() {
           line.condition = try ServiceAddressCondition(from: &reader)
         }
+        if code == 3 { line.balancers = try [BalancerStatus](from: &reader) }
         lines.append(line)
       }
       var candidates: [ServiceAddressOverview.Candidate] = []

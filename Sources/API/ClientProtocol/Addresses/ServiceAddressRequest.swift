@@ -47,6 +47,8 @@ public struct ServiceHealth: Hashable, Sendable {
   /// Whether processes of the address's unit may run on the node outside a lease, so that no node
   /// may start the unit.
   package var blocksTakeover = false
+  /// Whether the holder may still use an earlier group or stop timeout. Sent only in reports.
+  package var isReconfiguring = false
 
   public init(_ state: State, _ remark: String = "") {
     self.state = state
@@ -108,6 +110,9 @@ public struct ServiceAddressOverview: Hashable, Sendable {
     public let mayFail: UInt64
     /// Not sent between nodes below feature level 5.
     package var condition: ServiceAddressCondition?
+    /// The holder's recent status of each load balancer. Empty if there is none, which is always so
+    /// below feature level 5.
+    package var balancers: [BalancerStatus] = []
 
     public init(entry: ServiceAddressEntry, mayFail: UInt64) {
       self.entry = entry

@@ -134,7 +134,8 @@ extension GRPCStatus {
     case .compacted, .futureRevision, .sessionExpired, .staleSequence, .answerForgotten,
       .tooManySessions, .leaseNotFound, .lockLost, .leaseExists,
       .notANumber, .numberTooLarge, .keyReused, .settled, .tooManyOperations,
-      .serviceNotFound, .tooManyServices, .serviceConflict, .notSignedIn, .signInAgain, .forbidden,
+      .serviceNotFound, .tooManyServices, .serviceConflict, .serviceOutdated, .notSignedIn,
+      .signInAgain, .forbidden,
       .comparesTooMuch:
       self.init(ClientError(rejection))
     case .rights(let error): self.init(error)

@@ -22,7 +22,17 @@ public struct ServiceAddressTable: Sendable {
   ) -> CommandResult.Outcome {
     defer { rehash() }
     switch operation {
-    case .define(let service): return define(service)
+    case .define(let service): return define(service, retiringAt: nil)
+    case .redefine(let service, let expected):
+      let version =
+        entries[service.address].flatMap { $0.isLeaving ? nil : $0.service.version }
+        ?? ServiceAddress.absentVersion
+      guard expected ?? version == version else { return .refused(.serviceOutdated) }
+      return define(service, retiringAt: index)
+    case .confirm(let address, let confirmed):
+      _ = entries.update(address) {
+        if $0.hold?.retired?.index == confirmed { $0.hold?.retired = nil }
+      }
     case .remove(let address):
       guard let entry = entries[address] else { return .refused(.serviceNotFound) }
       if entry.hold == nil {
@@ -54,23 +64,40 @@ public struct ServiceAddressTable: Sendable {
     return .serviceChanged
   }
 
-  private mutating func define(_ service: ServiceAddress) -> CommandResult.Outcome {
+  /// - Parameter index: nil forbids changing the addresses or the stop timeout.
+  private mutating func define(_ service: ServiceAddress, retiringAt index: LogIndex?)
+    -> CommandResult.Outcome
+  {
     guard entries[service.address] != nil || entries.count < Limits.services else {
       return .refused(.tooManyServices(limit: UInt64(Limits.services)))
     }
     var entry = entries[service.address] ?? ServiceAddressEntry(service)
-    // Reject the new definition if it shares an IP address or systemd unit with another service
-    // address. Also reject a change to an existing definition's address group or unit. Either could
-    // leave the same address or unit active on two hosts at once.
+    // An address or unit that is shared or replaced could be active on two hosts at once.
     let (old, new) = (entry.service.options, service.options)
     let hasConflict = entries.contains { address, other in
       let sharesUnit = new.unit != nil && other.service.options.unit?.name == new.unit?.name
       return address != service.address
         && (sharesUnit || other.service.addresses.contains(where: service.addresses.contains))
     }
-    guard !hasConflict, old.group == new.group, old.unit ?? new.unit == new.unit else {
+    guard !hasConflict, (old.unit ?? new.unit)?.name == new.unit?.name else {
       return .refused(.serviceConflict)
     }
+    if entry.service.addresses != service.addresses || old.unit ?? new.unit != new.unit {
+      guard let index else { return .refused(.serviceConflict) }
+      var retired = RetiredSettings(at: index)
+      retired.addresses = ((entry.hold?.retired?.addresses ?? []) + entry.service.addresses)
+        .filter { !service.addresses.contains($0) }
+      retired.stopSeconds = max(entry.hold?.retired?.stopSeconds ?? 0, old.unit?.stopSeconds ?? 0)
+      guard retired.addresses.count <= RetiredSettings.maxAddresses else {
+        return .refused(.serviceOutdated)
+      }
+      entry.hold?.retired = retired
+    }
+    let isReserved = entries.contains { address, other in
+      address != service.address
+        && other.hold?.retired?.addresses.contains(where: service.addresses.contains) == true
+    }
+    guard !isReserved else { return .refused(.serviceOutdated) }
     entry.service = service
     entry.isLeaving = false
     entries[service.address] = entry
