@@ -26,6 +26,26 @@ struct HelpExampleTests {
     }
   }
 
+  @Test("every command accepts -o json, unless it neither lists nor creates anything")
+  func jsonOutput() throws {
+    let ownFormat = ["txn", "export", "dump", "debug", "completion", "top", "lock", "elect"]
+    let changesOnly = [
+      "lease keep", "lease revoke", "member trim", "node drain", "node undrain", "cluster down",
+      "cluster secure", "address rm", "address move", "balancer rm", "balancer drain",
+      "balancer undrain", "auth enable", "auth disable", "logout", "user rm", "user passwd",
+      "user grant", "user revoke", "role rm", "role permit", "role forbid", "context use",
+      "context unset", "context remove", "recover apply", "recover address", "recover dismiss",
+      "site switch", "site promote",
+    ]
+    let exempt = (ownFormat + changesOnly).map(Self.words)
+    for command in Self.leaves(of: Kvctl.self) {
+      let example = try #require(Self.examples(in: command.configuration.discussion).first)
+      let words = Self.words(of: example).dropFirst()
+      if exempt.contains(where: { words.starts(with: $0) }) { continue }
+      #expect(throws: Never.self, "\(example)") { try Kvctl.parsed(["-o", "json"] + words) }
+    }
+  }
+
   @Test("fit in 80 columns, because a wrapped one cannot be pasted")
   func width() {
     for command in Self.leaves(of: Kvctl.self) {

@@ -9,8 +9,8 @@ internal import RaftTypes
 package struct KeyRangeReverter {
   private let client: KeyValueClient
   private let isDryRun: Bool
-  private var restored = 0
-  private var deleted = 0
+  package private(set) var restored = 0
+  package private(set) var deleted = 0
   private var leased = 0
   /// The number of keys skipped for exceeding `SizeLimits`. In release 0.2.0, the etcd lock and
   /// election APIs could create such keys.

@@ -2,6 +2,7 @@ internal import ArgumentParser
 internal import Certificates
 internal import ClusterAdmin
 internal import FoundationEssentials
+internal import JSONText
 internal import RaftTypes
 
 struct CACommand: AsyncParsableCommand {
@@ -19,6 +20,7 @@ struct CACommand: AsyncParsableCommand {
         """)
 
     @OptionGroup var dataDirectory: DataDirectoryOptions
+    @OptionGroup var output: OutputOptions
 
     func run() throws {
       let directory = try LocalNode.withCA(in: dataDirectory.memberDirectory).certificateDirectory
@@ -26,14 +28,24 @@ struct CACommand: AsyncParsableCommand {
         try directory.rotation() == nil
         ? [] : ["a rotation is in progress; to complete it, run kvctl ca rotate --finish"]
       let active = try directory.ca().map(CACertificate.init)
-      let lines = try directory.trustedCAs().flatMap { ca in
-        let end = LogTime(milliseconds: UInt64(max(0, ca.expiry.timeIntervalSince1970)) * 1000)
-        return [
+      let trusted = try directory.trustedCAs().map {
+        (ca: $0, end: LogTime(milliseconds: UInt64(max(0, $0.expiry.timeIntervalSince1970)) * 1000))
+      }
+      let lines = try trusted.flatMap { ca, end in
+        [
           try ca.fingerprint,
           "  \(ca == active ? "in use" : "trusted"), expires on \(end.utc.prefix(10))",
         ]
       }
-      try Printer.print(lines + pending + ["clients need \(directory.caFile)"])
+      try output.print(lines + pending + ["clients need \(directory.caFile)"]) { json in
+        try json.member("cas", each: trusted) {
+          $0.member("fingerprint", try $1.ca.fingerprint)
+          $0.member("in_use", $1.ca == active)
+          $0.member("expires_ms", $1.end.milliseconds)
+        }
+        json.member("rotating", !pending.isEmpty)
+        json.member("ca_file", directory.caFile)
+      }
     }
   }
 
@@ -51,6 +63,7 @@ struct CACommand: AsyncParsableCommand {
     @Argument(help: "File to create, or - for standard output.") var file: String
     @Flag(help: "Replace the file if it exists.") var force = false
     @OptionGroup var dataDirectory: DataDirectoryOptions
+    @OptionGroup var output: OutputOptions
 
     func run() throws {
       let ca = try CARotation(
@@ -58,7 +71,9 @@ struct CACommand: AsyncParsableCommand {
       )
       .current()
       guard file != "-" else {
-        return try Printer.print(ca.exportText.split(separator: "\n").map(String.init))
+        return try output.print(ca.exportText.split(separator: "\n").map(String.init)) {
+          $0.member("pem", try ca.exportText)
+        }
       }
       guard FileKind.of(file) == .missing || force && FileKind.of(file) == .regular else {
         throw CommandFailure(
@@ -66,7 +81,9 @@ struct CACommand: AsyncParsableCommand {
           status: .usage)
       }
       try SecretFile.write(ca.exportText, to: file, isSecret: true)
-      try Printer.print("wrote \(file); it grants full control of the cluster")
+      try output.print(["wrote \(file); it grants full control of the cluster"]) {
+        $0.member("file", file)
+      }
     }
   }
 
@@ -95,6 +112,7 @@ struct CACommand: AsyncParsableCommand {
     @Flag(help: "Stop trusting the old CA immediately.") var compromised = false
     @Flag(help: "Do not ask for confirmation.") var yes = false
     @OptionGroup var dataDirectory: DataDirectoryOptions
+    @OptionGroup var output: OutputOptions
 
     func validate() throws {
       guard token == nil || compromised && !finish else {
@@ -110,12 +128,16 @@ struct CACommand: AsyncParsableCommand {
       if finish { return try await complete(rotation) }
       guard compromised else {
         let next = try await rotation.begin(abandoning: yes)
-        return try Printer.print([
+        return try output.print([
           "all members trust a second CA: \(try next.fingerprint)",
           "distribute \(rotation.certificateDirectory.caFile) (both CAs) to every client, then run "
             + "on this machine:",
           "  " + finishCommand,
-        ])
+        ]) {
+          $0.member("state", "started")
+          $0.member("fingerprint", try next.fingerprint)
+          $0.member("ca_file", rotation.certificateDirectory.caFile)
+        }
       }
       guard let text = token else { return try await replace(rotation, then: finishCommand) }
       guard let token = JoinToken(text) else {
@@ -123,7 +145,7 @@ struct CACommand: AsyncParsableCommand {
           "the token is invalid; copy and paste the entire token", status: .usage)
       }
       try await rotation.adoptReplacement(token)
-      try Printer.print("this machine trusts only the new CA")
+      try output.print(["this machine trusts only the new CA"]) { $0.member("state", "adopted") }
     }
 
     private func replace(_ rotation: CARotation, then finish: String) async throws {
@@ -141,10 +163,18 @@ struct CACommand: AsyncParsableCommand {
           "  kvctl ca rotate --compromised \(token.text)",
         ]
       }
-      try Printer.print(
+      try output.print(
         ["this machine trusts only the new CA"] + commands + [
           "then run on this machine:", "  " + finish,
-        ])
+        ]
+      ) { json in
+        json.member("state", "started")
+        json.member("tokens", each: tokens) { json, item in
+          let (node, token) = item
+          json.member("node", node.number)
+          json.member("token", token.text)
+        }
+      }
     }
 
     private func complete(_ rotation: CARotation) async throws {
@@ -155,15 +185,19 @@ struct CACommand: AsyncParsableCommand {
       var lines = [
         "the old CA is no longer trusted; replace your off-site copy of it (kvctl ca export)"
       ]
+      var file: String?
       if pending.isCompromised {
-        let file = try await rotation.finishCompromised()
+        file = try await rotation.finishCompromised()
         lines +=
           file.map { ["root has a new password, in \($0); all login tokens are invalid"] } ?? []
         lines.append("check kvctl user ls and kvctl member ls for unknown users and members")
       } else {
         try await rotation.finish(pending.next)
       }
-      try Printer.print(lines)
+      try output.print(lines) {
+        $0.member("state", "finished")
+        if let file { $0.member("password_file", file) }
+      }
     }
   }
 }

@@ -1,5 +1,6 @@
 internal import ArgumentParser
 internal import ClusterAdmin
+internal import JSONText
 
 struct ContextCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
@@ -15,15 +16,24 @@ struct ContextCommand: ParsableCommand {
           kvctl context ls
         """, aliases: ["list"])
 
+    @OptionGroup var output: OutputOptions
+
     func run() throws {
-      var table = Table([("CURRENT", .left), ("NAME", .left), ("ENDPOINTS", .left)])
-      for name in SavedClusterContext.names {
-        let urls = (try? SavedClusterContext(named: name).urls) ?? []
-        table.add([
-          name == SavedClusterContext.current ? "*" : "", name, urls.joined(separator: ","),
-        ])
+      let current = SavedClusterContext.current
+      let contexts = SavedClusterContext.names.map {
+        (name: $0, urls: (try? SavedClusterContext(named: $0).urls) ?? [])
       }
-      try Printer.print(table.lines)
+      var table = Table([("CURRENT", .left), ("NAME", .left), ("ENDPOINTS", .left)])
+      for (name, urls) in contexts {
+        table.add([name == current ? "*" : "", name, urls.joined(separator: ",")])
+      }
+      try output.print(table.lines) { json in
+        json.member("contexts", each: contexts) {
+          $0.member("name", $1.name)
+          $0.member("current", $1.name == current)
+          $0.member("endpoints", $1.urls)
+        }
+      }
     }
   }
 

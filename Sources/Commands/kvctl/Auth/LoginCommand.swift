@@ -1,6 +1,7 @@
 internal import ArgumentParser
 internal import ClusterAdmin
 internal import Glibc
+internal import JSONText
 internal import KeyValueClient
 internal import NetworkTypes
 
@@ -33,6 +34,7 @@ struct LoginCommand: AsyncParsableCommand {
       valueName: "hex"))
   var fingerprint: String?
   @OptionGroup var connection: ConnectionOptions
+  @OptionGroup var output: OutputOptions
 
   private var addressIndex: Int? {
     if let index = words.firstIndex(where: { $0.contains("://") }) { return index }
@@ -91,8 +93,13 @@ struct LoginCommand: AsyncParsableCommand {
     configuration.credentials = .password(user: name, password: password)
     let token = try await KeyValueClient(configuration).signIn(user: name, password: password)
     try LoginTokenFile.save(token, for: endpoints)
+    try context?.save()
+    try output.print {
+      $0.member("user", name)
+      $0.member("endpoints", endpoints.map(\.description))
+      if let context { $0.member("context", context.name) }
+    }
     guard let context else { return }
-    try context.save()
     Terminal.write("logged in as \(name); the current context is \(context.name)\n", to: .error)
   }
 

@@ -2,6 +2,7 @@ internal import ArgumentParser
 internal import BinaryCodec
 internal import ClientProtocol
 internal import ClusterAdmin
+internal import JSONText
 internal import KeyValueClient
 
 struct RoleCommand: AsyncParsableCommand {
@@ -64,9 +65,11 @@ struct RoleCommand: AsyncParsableCommand {
 
     @Argument(help: "Role name.") var name: String
     @OptionGroup var connection: ConnectionOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
       try await connection.client(dialer: Dialer()).addRole(name)
+      try output.print { $0.member("name", name) }
     }
   }
 

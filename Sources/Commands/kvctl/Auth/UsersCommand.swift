@@ -1,5 +1,6 @@
 internal import ArgumentParser
 internal import ClusterAdmin
+internal import JSONText
 internal import KeyValueClient
 
 struct UsersCommand: AsyncParsableCommand {
@@ -61,11 +62,16 @@ struct UsersCommand: AsyncParsableCommand {
     var passwordFile: String?
     @Flag(help: "Authenticate this user by client certificate (mTLS) only.") var noPassword = false
     @OptionGroup var connection: ConnectionOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
       let client = try connection.client(dialer: Dialer())
       let password = noPassword ? nil : try CredentialResolver.newPassword(of: name, passwordFile)
       try await client.addUser(name, password: password, roles: role)
+      try output.print {
+        $0.member("name", name)
+        $0.member("roles", role)
+      }
     }
   }
 

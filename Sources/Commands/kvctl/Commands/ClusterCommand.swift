@@ -1,6 +1,7 @@
 internal import ArgumentParser
 internal import ClusterAdmin
 internal import ClusterBootstrap
+internal import JSONText
 
 struct ClusterCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
@@ -28,11 +29,16 @@ struct ClusterCommand: AsyncParsableCommand {
         Directory to write the secret to. Give it to each node as the setting cluster.secret.
         """, valueName: "dir"))
     var directory: String
+    @OptionGroup var output: OutputOptions
 
     func run() throws {
       let secret = ClusterSecretDirectory(directory)
-      let state = try secret.create() ? "created" : "kept"
-      try Printer.print("\(state) the secret; the root password is in \(secret.passwordFile)")
+      let isNew = try secret.create()
+      let state = isNew ? "created" : "kept"
+      try output.print(["\(state) the secret; the root password is in \(secret.passwordFile)"]) {
+        $0.member("created", isNew)
+        $0.member("password_file", secret.passwordFile)
+      }
     }
   }
 

@@ -2,6 +2,7 @@ internal import ArgumentParser
 internal import Certificates
 internal import ClusterBootstrap
 internal import FoundationEssentials
+internal import JSONText
 internal import KeyValueClient
 internal import NodeConfig
 
@@ -35,6 +36,7 @@ struct ClusterInitCommand: AsyncParsableCommand {
   var machines: UInt64 = 3
   @Flag(help: "Enable TLS. Implied by --machine.")
   var secure = false
+  @OptionGroup var output: OutputOptions
 
   func validate() throws {
     guard machine == nil || layout.isDefault else {
@@ -58,28 +60,26 @@ struct ClusterInitCommand: AsyncParsableCommand {
       directory: directory, nodes: files, ca: isSecure ? try .generate() : nil,
       authentication: machine == nil ? .disabled : .generatedPassword)
     try creation.run()
-    var printer = Printer()
-    try printer.line("created a \(creation.nodes.count)-node cluster in \(directory)")
-    for line in RootPassword(in: directory).hint { try printer.line(line) }
-    if machine == nil {
-      try printer.line("start it:  kvctl cluster up --data \(dataDirectory.data)")
-    } else {
-      for line in try joinInstructions(files[0], in: directory) { try printer.line(line) }
+    let certificates = CertificateDirectory(in: "\(directory)/n1")
+    let tokens = try (1..<(machine == nil ? 1 : machines)).map { number in
+      try certificates.makeToken(for: number + 1, at: "\(files[0].client)", Date()).text
     }
-    try printer.flush()
+    let created = ["created a \(creation.nodes.count)-node cluster in \(directory)"]
+    let next =
+      machine == nil
+      ? ["start it:  kvctl cluster up --data \(dataDirectory.data)"]
+      : joinInstructions(tokens, in: directory)
+    try output.print(created + RootPassword(in: directory).hint + next) {
+      $0.members(of: files, in: directory)
+      $0.member("tokens", tokens)
+    }
   }
 
-  private func joinInstructions(_ first: BasicNodeConfiguration, in directory: String) throws
-    -> [String]
-  {
-    let certificates = CertificateDirectory(in: "\(directory)/n1")
-    let tokens = try (1..<machines).map { number in
-      try certificates.makeToken(for: number + 1, at: "\(first.client)", Date())
-    }
+  private func joinInstructions(_ tokens: [String], in directory: String) -> [String] {
     let start = ["start it:  kvnode --config \(directory)/n1/\(BasicNodeConfiguration.name)"]
     guard !tokens.isEmpty else { return start }
     return start + ["", "then, within an hour, run one of these on each other machine:", ""]
-      + tokens.map { "  kvnode join \($0.text)" }
+      + tokens.map { "  kvnode join \($0)" }
       + ["", "each token can be used once; to create more, run kvctl member token"]
   }
 }

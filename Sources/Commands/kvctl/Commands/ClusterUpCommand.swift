@@ -3,6 +3,7 @@ internal import CProcess
 internal import Certificates
 internal import ClusterAdmin
 internal import ClusterBootstrap
+internal import JSONText
 internal import KeyValueClient
 internal import NodeConfig
 
@@ -41,6 +42,7 @@ struct ClusterUpCommand: AsyncParsableCommand {
     help: ArgumentHelp(
       "Path to the kvnode binary. Default: next to kvctl, then in PATH.", valueName: "path"))
   var kvnode: String?
+  @OptionGroup var output: OutputOptions
 
   func validate() throws {
     guard node == nil || !fresh else {
@@ -119,11 +121,20 @@ struct ClusterUpCommand: AsyncParsableCommand {
     try rejectRunning(node)
     try await launcher.start([node])
     let hasLeader = try await launcher.waitUntilJoined(node)
-    try Printer.print(
-      hasLeader
-        ? "node \(node.file.id) is running again at \(node.file.client)"
-        : "node \(node.file.id) is running at \(node.file.client) but has no leader; start "
-          + "the other nodes")
+    try report(
+      [node],
+      [
+        hasLeader
+          ? "node \(node.file.id) is running again at \(node.file.client)"
+          : "node \(node.file.id) is running at \(node.file.client) but has no leader; start "
+            + "the other nodes"
+      ])
+  }
+
+  private func report(_ nodes: [LocalCluster.Node], _ lines: [String]) throws {
+    try output.print(lines) {
+      $0.members(of: nodes.map(\.file), in: try Paths.absolute(dataDirectory.data))
+    }
   }
 
   private func rejectRunning(_ node: LocalCluster.Node) throws(CommandFailure) {
@@ -140,16 +151,16 @@ struct ClusterUpCommand: AsyncParsableCommand {
     try await launcher.start([node])
     try await launcher.waitUntilResponding(node)
     let file = node.file
-    try Printer.print([
-      "node \(file.id) is waiting with an empty data directory at \(file.client)", "",
-      "  an existing member is resynchronized automatically; add a new member with",
-      "  kvctl member add \(file.id) --peer \(file.peer) --client \(file.client)", "",
-    ])
+    try report(
+      [node],
+      [
+        "node \(file.id) is waiting with an empty data directory at \(file.client)", "",
+        "  an existing member is resynchronized automatically; add a new member with",
+        "  kvctl member add \(file.id) --peer \(file.peer) --client \(file.client)", "",
+      ])
   }
 
-  private func printQuickStart(_ cluster: LocalCluster, _ hint: [String], dialer: Dialer)
-    throws(OutputError)
-  {
+  private func printQuickStart(_ cluster: LocalCluster, _ hint: [String], dialer: Dialer) throws {
     let entry = cluster.endpoints[0]
     let data =
       dataDirectory.data == DataDirectoryOptions.defaultData ? "" : " --data \(dataDirectory.data)"
@@ -160,7 +171,8 @@ struct ClusterUpCommand: AsyncParsableCommand {
     let user = hint.isEmpty ? "" : " -u root"
     let curl =
       dialer.isEncrypted ? "curl\(user) --cacert \(ca) https://" : "curl http://"
-    try Printer.print(
+    try report(
+      cluster.nodes,
       [
         "the cluster is ready at \(entry)", "",
       ] + hint + [

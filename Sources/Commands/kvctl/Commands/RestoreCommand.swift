@@ -4,7 +4,9 @@ internal import ClientProtocol
 internal import ClusterAdmin
 internal import ClusterBootstrap
 internal import DataTransfer
+internal import JSONText
 internal import KeyValueStore
+internal import RaftTypes
 
 struct RestoreCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
@@ -44,6 +46,7 @@ struct RestoreCommand: AsyncParsableCommand {
   @Flag(help: "With --prefix: print the changes without applying them.")
   var dryRun = false
   @OptionGroup var connection: ConnectionOptions
+  @OptionGroup var output: OutputOptions
 
   func validate() throws {
     guard file == nil || prefix == nil else {
@@ -65,6 +68,7 @@ struct RestoreCommand: AsyncParsableCommand {
     guard let destination else { return try await verifyOrRestoreKeys(dialer: Dialer()) }
     let (target, summary) = try await write(to: destination)
     _ = try target.finish()
+    if output.format == .json { return try destination.report([summary]) }
     let name = destination.path == nil ? "FILE" : destination.name
     try destination.report([
       summary,
@@ -74,14 +78,18 @@ struct RestoreCommand: AsyncParsableCommand {
 
   private func verifyOrRestoreKeys(dialer: Dialer) async throws {
     let store = try await completeState().store
-    var lines = [summary(of: store)]
+    var reverter: KeyRangeReverter?
     if let prefix {
-      lines.append(try await restoreKeys(.prefix(prefix.bytes), from: store, dialer: dialer))
-    } else {
-      lines.append(
-        "nothing was changed; use --file to save this state, or --prefix to restore keys")
+      reverter = try await restoreKeys(.prefix(prefix.bytes), from: store, dialer: dialer)
     }
-    if !dryRun { try Printer.print(lines) }
+    guard !dryRun else { return }
+    let result =
+      reverter?.summary
+      ?? "nothing was changed; use --file to save this state, or --prefix to restore keys"
+    try output.print([summary(of: store), result]) {
+      describe(store, in: &$0)
+      reverter?.writeCounts(to: &$0)
+    }
   }
 
   /// Writes the restored state to a staging file. This is a separate function so that the state's
@@ -92,7 +100,17 @@ struct RestoreCommand: AsyncParsableCommand {
     let target = try StagedSnapshotFile(
       destination, holding: state.store.view(), state.descriptor, monitor: TerminalProgressMonitor()
     )
-    return (target, summary(of: state.store))
+    guard output.format == .json else { return (target, summary(of: state.store)) }
+    let document = JSONWriter.object { describe(state.store, in: &$0) }
+    return (target, String(decoding: document, as: UTF8.self))
+  }
+
+  private func describe(_ store: Store, in json: inout JSONWriter) {
+    json.member("keys", UInt64(store.statistics.keys))
+    json.member("revision", store.revision.number)
+    json.name("state_hash")
+    json.value(hexadecimal: store.stateHash)
+    json.member("time_ms", store.appliedTime.milliseconds)
   }
 
   private func summary(of store: Store) -> String {
@@ -108,18 +126,18 @@ struct RestoreCommand: AsyncParsableCommand {
   }
 
   private func restoreKeys(_ range: KeyRange, from store: Store, dialer: Dialer) async throws
-    -> String
+    -> KeyRangeReverter
   {
     var query = RangeQuery(range: range, limit: 1000)
     var page: ArraySlice<KeyValue> = []
     var reverter = KeyRangeReverter(try connection.client(dialer: dialer), isDryRun: dryRun)
-    try await reverter.run(range) {
+    try await reverter.run(range, as: output.format) {
       if page.isEmpty {
         page = try store.read(query).items[...]
         query.after = page.last?.key
       }
       return page.popFirst()
     }
-    return reverter.summary
+    return reverter
   }
 }

@@ -2,6 +2,7 @@ internal import ArgumentParser
 internal import ClientProtocol
 internal import ClusterAdmin
 internal import DataTransfer
+internal import JSONText
 internal import KeyValueClient
 
 struct RevertCommand: AsyncParsableCommand {
@@ -31,6 +32,7 @@ struct RevertCommand: AsyncParsableCommand {
   @Flag(help: "Print the changes (put or delete, a tab, the key) without applying them.")
   var dryRun = false
   @OptionGroup var connection: ConnectionOptions
+  @OptionGroup var output: OutputOptions
 
   func validate() throws {
     guard (at == nil) != (revision == nil) else {
@@ -48,8 +50,11 @@ struct RevertCommand: AsyncParsableCommand {
     let range = KeyRange.prefix(prefix.bytes)
     var before = client.range(RangeQuery(range: range, revision: past)).makeAsyncIterator()
     var reverter = KeyRangeReverter(client, isDryRun: dryRun)
-    try await reverter.run(range) { try await before.next() }
+    try await reverter.run(range, as: output.format) { try await before.next() }
     guard !dryRun else { return }
-    try Printer.print("\(reverter.summary), as of revision \(past.number)")
+    try output.print(["\(reverter.summary), as of revision \(past.number)"]) {
+      $0.member("revision", past.number)
+      reverter.writeCounts(to: &$0)
+    }
   }
 }

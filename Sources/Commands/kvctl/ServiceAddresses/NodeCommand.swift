@@ -1,5 +1,6 @@
 internal import ArgumentParser
 internal import ClusterAdmin
+internal import JSONText
 internal import KeyValueClient
 
 struct NodeCommand: AsyncParsableCommand {
@@ -73,13 +74,13 @@ struct EndpointsCommand: AsyncParsableCommand {
   @Argument(help: "Service name.") var name: String
   @Flag(help: "Keep running and print the addresses after each change.") var watch = false
   @OptionGroup var connection: ConnectionOptions
+  @OptionGroup var output: OutputOptions
 
   func run() async throws {
     let client = try connection.client(dialer: Dialer())
-    var printer = Printer()
     guard watch else {
-      for address in try await addresses(client) { try printer.line(address) }
-      return try printer.flush()
+      let found = try await addresses(client)
+      return try output.print(found) { $0.member("addresses", found) }
     }
     var lastPrinted: [String]?
     while true {
@@ -87,8 +88,7 @@ struct EndpointsCommand: AsyncParsableCommand {
       // is then still the newest information available.
       if let found = try? await addresses(client), found != lastPrinted {
         lastPrinted = found
-        try printer.line(found.joined(separator: " "))
-        try printer.flush()
+        try output.print([found.joined(separator: " ")]) { $0.member("addresses", found) }
       }
       try await Task.sleep(for: .milliseconds(250))
     }

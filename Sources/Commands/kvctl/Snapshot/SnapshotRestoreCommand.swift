@@ -1,6 +1,7 @@
 internal import ArgumentParser
 internal import ClusterAdmin
 internal import ClusterBootstrap
+internal import JSONText
 internal import KeyValueClient
 internal import KeyValueStore
 internal import RaftTypes
@@ -61,6 +62,7 @@ struct SnapshotRestoreCommand: AsyncParsableCommand {
       """,
       valueName: "host:port"))
   var vip: String?
+  @OptionGroup var output: OutputOptions
 
   func validate() throws {
     guard epoch == nil || !newCluster else {
@@ -84,30 +86,35 @@ struct SnapshotRestoreCommand: AsyncParsableCommand {
     let plan = try RestorePlan(
       source.descriptor, list, id, as: newCluster ? .new : .later(epoch: epoch))
     let restorer = try SnapshotRestorer(source, plan, id)
-    var printer = Printer()
+    var lines: [String] = []
     if let node = node?.number {
       try restorer.make(data, node: node)
-      try printer.line(
+      lines.append(
         "restored data directory \(data) for node \(node) (cluster \(plan.descriptor.cluster))")
       let others = list.members.map(\.id).filter { $0 != node }
       if restoreId == nil, let other = others.first {
-        try printer.line(
+        lines.append(
           "next       on the machines of nodes "
             + "\(others.map(String.init).joined(separator: ", ")), run this once each, within a "
             + "day:")
-        try printer.line("           \(command(for: other, id, list))")
+        lines.append("           \(command(for: other, id, list))")
       }
     } else {
       try restorer.makeAll(in: data, list, virtualAddress: vip.flatMap { Endpoint($0) })
       let nodes = list.members.map { "n\($0.id)" }.joined(separator: ", ")
-      try printer.line(
+      lines.append(
         "restored data directories \(nodes) in \(data) (cluster \(plan.descriptor.cluster))")
-      try printer.line(
+      lines.append(
         "next       run kvctl cluster up --data \(data), or copy each directory to its machine")
     }
-    try printer.line(
+    lines.append(
       "revision   new writes continue after revision \(restorer.state.revision.number)")
-    try printer.flush()
+    try output.print(lines) {
+      $0.member("directory", data)
+      $0.member("cluster", "\(plan.descriptor.cluster)")
+      $0.member("restore_id", id.text)
+      $0.member("revision", restorer.state.revision.number)
+    }
     // Warn about running members only when restoring the first member. When the others are
     // restored, the first one may already be running and would be mistaken for a member of the
     // original cluster.
