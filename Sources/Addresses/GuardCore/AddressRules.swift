@@ -1,15 +1,21 @@
 package import NetworkTypes
 
-/// The nftables rules that one address needs: a fence, and optionally a load balancer.
+/// The nftables rules that one address needs: a fence, and its load balancers.
 package struct AddressRules: Hashable, Sendable {
   package var address: IPAddress
   /// Whether a closed fence drops all of the address's traffic. Otherwise it drops only what this
   /// host would answer or send as the address, and routes its containers' traffic to the holder.
   package var isFullFence: Bool
   /// Requires the full fence.
-  package var forwarding: PortForwardingRule?
+  package var forwarding: [PortForwardingRule]
+  /// The address's interface, if a rule is in direct mode.
+  package var link: HostObservation.Link?
 
-  package init(_ address: IPAddress, isFullFence: Bool, forwarding: PortForwardingRule? = nil) {
-    (self.address, self.isFullFence, self.forwarding) = (address, isFullFence, forwarding)
+  package init(
+    _ address: IPAddress, isFullFence: Bool, forwarding: [PortForwardingRule] = [],
+    link: HostObservation.Link? = nil
+  ) {
+    (self.address, self.isFullFence) = (address, isFullFence)
+    (self.forwarding, self.link) = (forwarding, link)
   }
 }

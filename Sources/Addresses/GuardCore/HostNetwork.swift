@@ -49,6 +49,20 @@ package protocol HostNetwork: AnyObject {
   /// - Returns: a description of each thing removed.
   func removeLeftovers() throws(HostNetworkError) -> [String]
 
+  // MARK: Load balancers
+
+  /// One bounded step of a pass over the connections of all installed balancers. It also deletes
+  /// the UDP flows to evicted or removed backends. After an error, the next call begins a new pass.
+  /// - Returns: nil until the pass is complete.
+  func scanFlows() throws(HostNetworkError) -> [FlowScan]?
+  /// Makes the connections continue on their backends. The address's rules are installed, and its
+  /// fence is still closed. A flow that the kernel already has is not an error.
+  func restoreFlows(_ flows: [FlowOverride], of address: IPAddress) throws(HostNetworkError)
+  /// Why direct mode cannot reach the backend, or nil if it can. Calling it regularly keeps the
+  /// backend's MAC address resolved.
+  func directProblem(of backend: PortForwardingRule.Target, on link: Link) throws(HostNetworkError)
+    -> String?
+
   // MARK: The network segment
 
   /// Sets the addresses for which `HostNetworkEvent.claimed` is reported.

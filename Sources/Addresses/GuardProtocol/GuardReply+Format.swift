@@ -6,7 +6,7 @@ internal import RaftTypes
 extension GuardReply {
   private enum WireTag: UInt8 {
     case ready = 1, unusable, claimed, refused, released, lost, announced, conflict, carrier,
-      detected, renewed, condition
+      detected, renewed, condition, backends, flows, flowCopyProblem, updated
   }
 
   package var bytes: [UInt8] {
@@ -35,6 +35,14 @@ extension GuardReply {
       writer.write(condition.status.rawValue)
       writer.write(message: condition.reason)
       writer.write(condition.observedAt.nanoseconds)
+    case .backends(let backends, let at):
+      precondition(backends.count <= Limits.targets, "GuardReply: \(backends.count) backends")
+      writer.write(UInt32(backends.count))
+      for backend in backends { backend.write(to: &writer) }
+      writer.write(at.nanoseconds)
+    case .flows(let chunk): writer.write(flowChunk: chunk)
+    case .flowCopyProblem(let reason), .updated(let reason):
+      writer.write(optional: reason) { $0.write(message: $1) }
     case .carrier(let hasCarrier): writer.write(hasCarrier)
     case .conflict(let address, let hardware):
       address.write(to: &writer)
@@ -57,6 +65,10 @@ extension GuardReply {
     case .detected: .detected
     case .renewed: .renewed
     case .condition: .condition
+    case .backends: .backends
+    case .flows: .flows
+    case .flowCopyProblem: .flowCopyProblem
+    case .updated: .updated
     }
   }
 
@@ -86,6 +98,15 @@ extension GuardReply {
     case .renewed:
       self = .renewed(try reader.readTerm(), until: Instant(nanoseconds: try reader.readUInt64()))
     case .condition: self = .condition(try HostCondition(from: &reader))
+    case .backends:
+      var backends: [BackendObservation] = []
+      for _ in 0..<(try reader.readCount(limit: Limits.targets)) {
+        backends.append(try BackendObservation(from: &reader))
+      }
+      self = .backends(backends, at: Instant(nanoseconds: try reader.readUInt64()))
+    case .flows: self = .flows(Array(try reader.readSized(limit: FlowOverride.chunkBytes)))
+    case .flowCopyProblem: self = .flowCopyProblem(try reader.readOptionalMessage())
+    case .updated: self = .updated(rejection: try reader.readOptionalMessage())
     case .carrier: self = .carrier(try reader.readBool())
     case .detected: self = .detected(try reader.readBool() ? try reader.readHardwareAddress() : nil)
     case .conflict:

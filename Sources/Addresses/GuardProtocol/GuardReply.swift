@@ -30,6 +30,15 @@ package enum GuardReply: Hashable, Sendable {
   case renewed(Term, until: Instant)
   /// Sent after the handshake, on every change, and every `HostCondition.reportInterval`.
   case condition(HostCondition)
+  /// The backends of one rule: on change, and after each scan on a holder. The time is when the
+  /// scan began.
+  case backends([BackendObservation], at: Instant)
+  /// A chunk of the holder's flow copy, for kvnode to relay to the standbys in order.
+  case flows([UInt8])
+  /// Why the flow copy is incomplete, or nil if it no longer is. Sent on change.
+  case flowCopyProblem(String?)
+  /// The result of one `update`. A rejected update has changed nothing.
+  case updated(rejection: String?)
 }
 
 package struct GuardedAddressStatus: Hashable, Sendable {

@@ -8,7 +8,7 @@ internal import RaftTypes
 extension GuardRequest {
   private enum WireTag: UInt8 {
     case hello = 1, probe, claim, renew, release, announce, tickle, releaseNotice, serve, detect,
-      forward, close
+      forward, close, forwardList, flows, update
   }
 
   package var bytes: [UInt8] {
@@ -16,9 +16,12 @@ extension GuardRequest {
     writer.write(Limits.version)
     writer.write(kind.rawValue)
     switch self {
-    case .hello(let hello), .serve(let hello): hello.write(to: &writer)
+    case .hello(let hello), .serve(let hello), .update(let hello): hello.write(to: &writer)
     case .probe, .detect, .close: break
-    case .forward(let forwarding): writer.write(optional: forwarding) { $1.write(to: &$0) }
+    case .forward(let rules) where kind == .forward:
+      writer.write(optional: rules.first) { $1.writeVersion1(to: &$0) }
+    case .forward(let rules): rules.write(to: &writer)
+    case .flows(let chunk): writer.write(flowChunk: chunk)
     case .claim(let term, let until), .renew(let term, let until):
       writer.write(term.number)
       writer.write(until.nanoseconds)
@@ -42,7 +45,9 @@ extension GuardRequest {
     case .probe: .probe
     case .detect: .detect
     case .close: .close
-    case .forward: .forward
+    case .forward(let rules): rules.inVersion1 == rules ? .forward : .forwardList
+    case .flows: .flows
+    case .update: .update
     case .claim: .claim
     case .renew: .renew
     case .release: .release
@@ -67,7 +72,12 @@ extension GuardRequest {
     case .detect: self = .detect
     case .close: self = .close
     case .forward:
-      self = .forward(try reader.readBool() ? try PortForwardingRule(from: &reader) : nil)
+      self = .forward(try reader.readBool() ? [try PortForwardingRule(version1From: &reader)] : [])
+    case .forwardList:
+      self = .forward(try [PortForwardingRule](from: &reader))
+      guard self.kind == kind else { throw .inconsistent("a plain rule in the list encoding") }
+    case .flows: self = .flows(Array(try reader.readSized(limit: FlowOverride.chunkBytes)))
+    case .update: self = .update(try GuardHello(from: &reader))
     case .claim:
       self = .claim(try reader.readTerm(), until: Instant(nanoseconds: try reader.readUInt64()))
     case .renew:
@@ -125,35 +135,5 @@ extension GuardHello {
     }
     self.init(
       cluster: cluster, node: node, addresses: addresses, lifetimeSeconds: lifetime, port: port)
-  }
-}
-
-extension PortForwardingRule {
-  func write(to writer: inout ByteWriter) {
-    writer.write(port)
-    writer.write(isUDP)
-    writer.write(seed)
-    writer.write(UInt32(targets.count))
-    for target in targets {
-      target.address.write(to: &writer)
-      writer.write(target.port)
-    }
-    writer.write(sized: buckets)
-  }
-
-  init(from reader: inout ByteReader) throws(BinaryDecodingError) {
-    let (port, isUDP) = (try reader.readUInt16(), try reader.readBool())
-    let seed = try reader.readUInt32()
-    var targets: [Target] = []
-    for _ in 0..<(try reader.readCount(limit: Limits.targets)) {
-      targets.append(Target(try IPAddress(from: &reader), port: try reader.readUInt16()))
-    }
-    let buckets = Array(try reader.readSized(limit: Self.bucketCount))
-    guard [0, Self.bucketCount].contains(buckets.count), buckets.allSatisfy({ $0 < targets.count })
-    else {
-      throw .inconsistent(
-        "the load balancer's table has the wrong size, or a bucket without a backend")
-    }
-    self.init(port: port, isUDP: isUDP, seed: seed, targets: targets, buckets: buckets)
   }
 }

@@ -36,10 +36,15 @@ package enum GuardRequest: Hashable, Sendable {
   case tickle([Flow])
   /// Run RFC 5227 conflict detection. The reply is `detected`, unless a claim arrives first.
   case detect
-  /// Install load-balancer forwarding for a port of the first address in the handshake, or remove
-  /// it if nil. Forwarded traffic is still subject to the nftables fence. The reply is the
-  /// condition `trafficPasses`, observed with the new rule.
-  case forward(PortForwardingRule?)
+  /// Replace all load balancers of the first address in the handshake, also on a standby. Forwarded
+  /// traffic is still subject to the nftables fence. The replies are `backends` and the condition
+  /// `trafficPasses`, observed with the new rules.
+  case forward([PortForwardingRule])
+  /// A chunk from the holder's `GuardReply.flows`. There is no reply.
+  case flows([UInt8])
+  /// Change the group, or a unit's stop timeout, without ending the lease. The first address stays.
+  /// The reply is `updated`.
+  case update(GuardHello)
   /// End the channel: release its addresses, and send its release notice if they were held.
   case close
 }
@@ -50,7 +55,7 @@ extension GuardRequest {
     switch self {
     case .hello(let hello), .serve(let hello): hello
     case .probe, .claim, .renew, .release, .announce, .releaseNotice, .tickle, .detect, .forward,
-      .close:
+      .flows, .update, .close:
       nil
     }
   }

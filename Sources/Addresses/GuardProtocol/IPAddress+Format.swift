@@ -41,6 +41,11 @@ extension Flow {
 }
 
 extension ByteWriter {
+  mutating func write(flowChunk: [UInt8]) {
+    precondition(flowChunk.count <= FlowOverride.chunkBytes, "a chunk of \(flowChunk.count) bytes")
+    write(sized: flowChunk)
+  }
+
   /// Writes human-readable text, truncated to the reader's limit.
   mutating func write(message: String) {
     var bytes = Array(message.utf8.prefix(Limits.textBytes))
@@ -53,6 +58,10 @@ extension ByteReader {
   mutating func expectVersion() throws(BinaryDecodingError) {
     let version = try readUInt8()
     guard version == Limits.version else { throw .unknown("version", value: UInt64(version)) }
+  }
+
+  mutating func readOptionalMessage() throws(BinaryDecodingError) -> String? {
+    try readBool() ? try readText(limit: Limits.textBytes) : nil
   }
 
   mutating func readTerm() throws(BinaryDecodingError) -> Term { Term(try readUInt64()) }

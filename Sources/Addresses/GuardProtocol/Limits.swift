@@ -29,6 +29,9 @@ package enum Limits {
   /// expire an address 0.36 s late. The minimum is 2 because on a slow machine a one-second
   /// lifetime could expire between renewals.
   package static let lifetimeSeconds: ClosedRange<UInt8> = 2...60
-  /// Maximum number of backends per load balancer. Each backend needs its own nftables rule.
-  static let targets = 64
+  /// The most targets of a load balancer: 64 backends and a fallback. The rules of an address fit
+  /// in one packet.
+  static let targets = 65
+  /// What the vipguard of release 0.2.0 accepts.
+  static let version1Targets = 64
 }

@@ -43,6 +43,24 @@ final class LegacyGuardChannel {
   }
 
   func send(_ request: GuardRequest) {
+    switch request {
+    case .flows: break
+    case .update: end(lacking: "change a held address")
+    case .forward(let rules):
+      guard let plain = rules.inVersion1 else { return end(lacking: "run these load balancers") }
+      transmit(.forward(plain))
+    case .hello, .serve, .probe, .claim, .renew, .release, .announce, .releaseNotice, .tickle,
+      .detect, .close:
+      transmit(request)
+    }
+  }
+
+  private func end(lacking ability: String) {
+    onReply(
+      .unusable("vipguard is older than kvnode and cannot \(ability); restart or upgrade vipguard"))
+  }
+
+  private func transmit(_ request: GuardRequest) {
     let isNotice = if case .releaseNotice = request { true } else { false }
     socket.send(.single(request), withPeerSockets: isNotice)
     if case .renew(let term, let until) = request { onReply(.renewed(term, until: until)) }
