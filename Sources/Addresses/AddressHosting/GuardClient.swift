@@ -25,7 +25,10 @@ struct GuardClient: Sendable {
     case closed(during: Phase)
   }
 
-  let handshake: GuardRequest
+  private(set) var handshake: GuardRequest
+  /// A change of the handshake that awaits its reply.
+  private(set) var pendingUpdate: GuardHello?
+  private(set) var updateRejection: (reason: String, retryAt: Instant)?
   private(set) var phase = Phase.free
   /// Nil until the handshake is accepted.
   private(set) var statuses: [GuardedAddressStatus]?
@@ -93,7 +96,8 @@ struct GuardClient: Sendable {
 
   func nextDeadline(after now: Instant) -> Instant {
     guard id != nil else { return reopenAt }
-    return conditions.reduce(min(answerDeadline, failureExpiry)) {
+    let retry = updateRejection?.retryAt.ifAfter(now) ?? .distantFuture
+    return conditions.reduce(min(answerDeadline, failureExpiry, retry)) {
       min($0, ($1.observedAt + HostCondition.validity).ifAfter(now))
     }
   }
@@ -134,6 +138,7 @@ struct GuardClient: Sendable {
     }
     defer { phase = .free }
     (statuses, conditions, unansweredSince) = (nil, [], nil)
+    (pendingUpdate, updateRejection) = (nil, nil)
     (failure, failureExpiry) = (reason, .distantFuture)
     reopenAt = context.now + backoff.next(&context.generator)
     return .closed(during: phase)
@@ -161,6 +166,24 @@ struct GuardClient: Sendable {
     leaseEnd = until
     unansweredSince = unansweredSince ?? context.now
     send(.renew(term, until: until), &context)
+  }
+
+  /// Whether the other side is known to use this handshake, and no other.
+  func uses(_ hello: GuardHello) -> Bool {
+    isReady && pendingUpdate == nil && handshake.hello == hello
+  }
+
+  /// Changes the handshake under a running lease. Call this until `uses(hello)`.
+  mutating func update(to hello: GuardHello, _ context: inout HostingContext) {
+    guard case .holding = phase, hello != handshake.hello else {
+      updateRejection = nil
+      return
+    }
+    guard pendingUpdate == nil, context.now >= updateRejection?.retryAt ?? context.now else {
+      return
+    }
+    pendingUpdate = hello
+    send(.update(hello), &context)
   }
 
   /// Releases what is claimed or held. `phase` becomes `free` on confirmation.
@@ -217,7 +240,12 @@ struct GuardClient: Sendable {
       conflicts += 1
       lastConflict = (address, host, context.now)
       context.log(.error, "another host, \(host), claims \(address): remove it from that host")
-    case .claimed, .renewed, .refused, .lost, .released, .carrier: break
+    case .updated(let rejection):
+      if let hello = pendingUpdate.take(), rejection == nil { handshake = .serve(hello) }
+      updateRejection = rejection.map { ($0, context.now + Limits.updateRetry) }
+    case .claimed, .renewed, .refused, .lost, .released, .carrier, .backends, .flows,
+      .flowCopyProblem:
+      break
     }
     return nil
   }

@@ -11,6 +11,18 @@ enum Limits {
   /// How often the hook program and the unit's socket are looked for.
   static let fileCheckInterval = TimeSpan.seconds(1)
   static let registrationInterval = TimeSpan.milliseconds(500)
+  /// The longest prefix and part of a name, and more than any `[IPv6]:PORT=WEIGHT`.
+  static let registrationKeyBytes = 256
+  static let registrationValueBytes = 64
+  /// How long a standby follows a silent holder's verdicts on backends. It outlasts a failover.
+  static let verdictMemory = TimeSpan.seconds(30)
+  /// How old a backend's traffic counts may be. Scanning a large flow table takes seconds.
+  static let trafficValidity = TimeSpan.seconds(30)
+  /// These keep the status of all backends within one peer frame, and a health remark readable.
+  static let backendRemarkBytes = 160
+  static let namedBackends = 4
+  /// How soon a rejected change of a held group or stop timeout is tried again.
+  static let updateRetry = TimeSpan.seconds(2)
   /// How long a host stays ineligible after a rejected claim, so that the leader tries another.
   static let claimPenalty = TimeSpan.seconds(3)
   /// How long a host stays ineligible after its unit has failed. Only another start can show that

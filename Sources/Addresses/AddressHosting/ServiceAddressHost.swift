@@ -27,6 +27,12 @@ package struct ServiceAddressHost: HostReconciler, Sendable {
       lifetimeSeconds = GuardHello.lifetime(outlasting: times.sublease)
     }
 
+    func hello(_ addresses: [GuardHello.InterfaceAddress], lifetimeSeconds: UInt8) -> GuardHello {
+      GuardHello(
+        cluster: cluster, node: node, addresses: addresses, lifetimeSeconds: lifetimeSeconds,
+        port: port)
+    }
+
     func allows(_ address: IPAddress) -> Bool { networks.contains { $0.contains(address) } }
   }
 
@@ -71,6 +77,11 @@ package struct ServiceAddressHost: HostReconciler, Sendable {
       context.report(.service(address, .refused(number)))
     }
     step(address, at: now) { $0.perform(action, &$1) }
+  }
+
+  /// Takes in an update from the node that holds the address.
+  package mutating func receive(_ update: BalancerUpdate, at now: Instant) {
+    step(update.address, at: now) { $0.receive(update.content, &$1) }
   }
 
   /// Stops the units, releases the addresses and runs the release hooks, until `hasStopped`.

@@ -1,6 +1,10 @@
 internal import Determinism
 
 enum Limits {
+  /// The local ports of checks from a load balancer's source address. They lie below clients' usual
+  /// ephemeral ports: after a takeover, a check would reset an idle connection with the same port.
+  static let checkPorts = 24576..<28672
+  static let checkPortAttempts = 8
   /// Unanswered handshakes after which a supervisor is addressed in protocol version 1. A single
   /// one may be a crash, and version 1 does not report the unit's conditions.
   static let ignoredHandshakes = 2

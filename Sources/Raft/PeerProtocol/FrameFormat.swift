@@ -1,4 +1,5 @@
 package import BinaryCodec
+internal import ClientProtocol
 internal import EntryFormat
 internal import RaftTypes
 
@@ -18,6 +19,7 @@ package enum FrameKind: UInt8, Sendable, CaseIterable {
   case flows = 11
   case holdReleased = 32
   case lastWord = 33
+  case balancer = 34
 }
 
 /// The framing of messages on a peer connection.
@@ -93,6 +95,7 @@ extension PeerFrame {
       FrameFormat.write(.addressReleased, to: &writer) { $0.write(term.number) }
     case .assignmentReleased(let number):
       FrameFormat.write(.holdReleased, to: &writer) { $0.write(number) }
+    case .balancer(let update): FrameFormat.write(.balancer, to: &writer) { update.write(to: &$0) }
     case .flows(let update): FrameFormat.write(.flows, to: &writer) { update.write(to: &$0) }
     }
   }
@@ -121,6 +124,10 @@ extension PeerFrame {
     case .addressReleased: self = .addressReleased(try Self.term(raw))
     case .holdReleased: self = .assignmentReleased(try Self.term(raw).number)
     case .flows: self = .flows(try Self.update(raw))
+    case .balancer:
+      do { self = .balancer(try BalancerUpdate(decoding: raw.body)) } catch {
+        throw .malformed(.balancer, error)
+      }
     }
   }
 
@@ -170,7 +177,7 @@ extension PeerFrame {
     }
   }
 
-  /// Bytes that `write` will append; exact except for memberships, which are estimated.
+  /// Bytes that `write` will append; exact except for memberships and balancer updates.
   package var estimatedSize: Int {
     switch self {
     case .forward(let call), .forwardReply(let call), .statusRequest(let call),
@@ -178,6 +185,7 @@ extension PeerFrame {
       return FrameFormat.headerSize + 8 + call.bytes.count
     case .addressReleased, .assignmentReleased: return FrameFormat.headerSize + 8
     case .flows(let update): return FrameFormat.headerSize + update.size
+    case .balancer(let update): return FrameFormat.headerSize + update.encodedSize
     case .chunkRequest: return FrameFormat.headerSize + SnapshotChunkRequest.size
     case .chunkReply(let chunk):
       return FrameFormat.headerSize + SnapshotChunkRequest.size + chunk.bytes.count

@@ -1,4 +1,5 @@
 package import BinaryCodec
+package import ClientProtocol
 package import RaftTypes
 
 /// A frame exchanged between members after the handshake.
@@ -23,6 +24,8 @@ package enum PeerFrame: Hashable, Sendable {
   case assignmentReleased(UInt64)
   /// The client TCP connections that are open on the sender's virtual IP. Delivery is best effort.
   case flows(VIPConnectionUpdate)
+  /// May be dropped. Requires feature level 5.
+  indirect case balancer(BalancerUpdate)
 }
 
 /// A request or reply between peers, with an ID and an opaque body.
@@ -68,7 +71,7 @@ extension PeerFrame {
       if case .snapshotChunk = envelope.message { .snapshot } else { .messages }
     case .chunkReply: .snapshot
     case .addressReleased, .assignmentReleased: .guarded
-    case .forward, .forwardReply, .statusRequest, .statusReply, .chunkRequest, .flows:
+    case .forward, .forwardReply, .statusRequest, .statusReply, .chunkRequest, .flows, .balancer:
       .messages
     }
   }
@@ -77,7 +80,7 @@ extension PeerFrame {
     switch self {
     case .forward, .forwardReply, .statusRequest, .statusReply: .call
     case .chunkRequest, .addressReleased, .assignmentReleased: .priority
-    case .chunkReply, .flows: .bulk
+    case .chunkReply, .flows, .balancer: .bulk
     case .raft(let envelope):
       switch envelope.message {
       case .append(let append): append.entries.isEmpty ? .priority : .bulk

@@ -182,6 +182,7 @@ package struct Replica: Sendable {
     case .flows(let opened, let closed): address.flowsChanged(opened: opened, closed: closed)
     case .addressLeasePolicy(let terms): address.leasePolicyChanged(terms, &state)
     case .service(let address, let event): services.handle(event, to: address, at: state.now)
+    case .balancer(let update): services.balancers.handle(update, from: state.settings.id, &state)
     case .serviceExpiryMargin(let slack): services.setExpiryMargin(slack)
     case .timePassed: break
     case .stop: stop()
@@ -214,6 +215,7 @@ package struct Replica: Sendable {
     case .addressReleased(let term): address.wasReleased(in: term, by: peer)
     case .assignmentReleased(let number): services.wasReleased(number, by: peer)
     case .flows(let update): address.receive(update)
+    case .balancer(let update): services.balancers.handle(update, from: peer, &state)
     }
   }
 

@@ -126,6 +126,8 @@ package struct ReplicaEffects: Sendable {
   package var services: [ServiceAddressAction] = []
   /// The full service address table, if it changed.
   package var serviceTable: [ServiceAddressEntry]?
+  /// Other holders' updates for this host. Deliver them before `services`.
+  package var balancerUpdates: [BalancerUpdate] = []
   /// The users and roles, if they changed.
   package var permissions: AuthTable?
   /// The entries applied in this step. Filled only if `ReplicaSettings.makesBackups` is set.

@@ -93,6 +93,8 @@ package enum ReplicaInput: Sendable {
   /// The maximum time that this host may keep serving a service address after its lease on that
   /// address expires, even if its processes fail.
   case serviceExpiryMargin(TimeSpan)
+  /// This host's update on the load balancers of an address that it holds.
+  indirect case balancer(BalancerUpdate)
   /// A timer tick that makes the replica check its deadlines.
   case timePassed
   /// Transfers leadership, if held, and then stops.

@@ -129,6 +129,7 @@ where Files: Sendable {
     if isSent { send(effects) }
     if let permissions = effects.permissions { onPermissionsChange(permissions) }
     if let table = effects.serviceTable { services?.update(table) }
+    for update in effects.balancerUpdates { services?.receive(update) }
     for action in effects.services { services?.perform(action) }
     for response in effects.responses { port.receive(response) }
     for notification in effects.notifications { port.receive(notification) }

@@ -1,9 +1,12 @@
 package import ClientProtocol
+package import NetworkTypes
 
 /// An operation whose result arrives later, as `HostingEvent.finished` unless stated otherwise.
 package enum HostTask: Hashable, Sendable {
   /// Has no timeout of its own; the reconciler cancels it.
   case check(HealthCheck.Probe)
+  /// Like `check`, with a Host header and a local address to connect from.
+  case checkBackend(HealthCheck.Probe, host: String?, source: IPAddress?)
   /// Ends by the hook's timeout, and is never canceled.
   case hook(AddressHookScheduler.Action, AssignmentHook)
   /// Fails unless the named hook can be run.

@@ -38,6 +38,7 @@ package enum HostingReport: Hashable, Sendable {
   case service(IPAddress, ServiceAddressEvent)
   /// How long this host may answer for a service address after its lease, for lack of a fence.
   case serviceExpiryMargin(TimeSpan)
+  case balancer(BalancerUpdate)
   case vip(VIPOwnershipEvent)
   case vipTier(FencingTier)
   /// Why this host cannot serve the VIP, or nil if it can.

@@ -6,7 +6,8 @@ package enum HostingEvent: Hashable, Sendable {
   /// The channel could not be opened, or its socket has closed.
   case closed(UInt32, reason: String)
   case finished(UInt32, failure: String?)
-  case registrations(UInt32, [String])
+  /// Nil if the keys could not be read.
+  case registrations(UInt32, [BackendRegistration]?)
   /// The peer sockets have changed, so release notices must be registered again.
   case peersChanged
 

@@ -4,30 +4,66 @@ internal import GuardProtocol
 internal import NetworkTypes
 
 /// Keeps vipguard prepared for a service address and its group: the handshake, conflict detection
-/// and the forwarding rule.
+/// and the forwarding rules.
 struct GuardedAddresses: Sendable {
+  private struct Wanted: Sendable {
+    let hello: GuardHello
+    let source: IPAddress?
+    /// Why this host may never hold the addresses.
+    let violation: String?
+
+    init(_ service: ServiceAddress, _ settings: ServiceAddressHost.Settings) {
+      hello = settings.hello(
+        service.addresses.map {
+          .init(address: $0, interface: $0 == service.address ? service.interface : nil)
+        }, lifetimeSeconds: settings.lifetimeSeconds)
+      source = service.options.source
+      violation = service.addresses.first { !settings.allows($0) }.map {
+        "\($0) is outside this host's addresses.networks; allow its network on this host "
+          + "(kvctl setup --networks)"
+      }
+    }
+  }
+
   var channel: GuardClient
   var conflicts = AddressConflictDetector()
-  private let addresses: [IPAddress]
+  private var wanted: Wanted
   /// The address whose conflict rejected a claim. The result of a detection names none.
   private var rejectedAddress: IPAddress?
-  /// Why this host may never hold the addresses. The channel then stays closed.
-  private var violation: String?
-  private var forwarding: PortForwardingRule?
+  /// The violation of the initial addresses, which keeps the channel closed.
+  private let violation: String?
+  private var forwarding: [PortForwardingRule] = []
   /// When vipguard was told that there is a load balancer. Older observations do not cover it.
   private var forwardingSince = Instant(nanoseconds: 0)
 
   init(_ service: ServiceAddress, _ settings: ServiceAddressHost.Settings) {
-    let hello = GuardHello(
-      cluster: settings.cluster, node: settings.node,
-      addresses: service.addresses.map {
-        .init(address: $0, interface: $0 == service.address ? service.interface : nil)
-      }, lifetimeSeconds: settings.lifetimeSeconds, port: settings.port)
-    channel = GuardClient(to: .vipguard, handshake: .serve(hello))
-    addresses = service.addresses
-    violation = service.addresses.first { !settings.allows($0) }.map {
-      "\($0) is outside this host's addresses.networks; allow its network on this host "
-        + "(kvctl setup --networks)"
+    wanted = Wanted(service, settings)
+    channel = GuardClient(to: .vipguard, handshake: .serve(wanted.hello))
+    violation = wanted.violation
+  }
+
+  /// Sets the group. A held channel follows without an interruption; any other must be replaced.
+  mutating func configure(_ service: ServiceAddress, _ settings: ServiceAddressHost.Settings) {
+    wanted = Wanted(service, settings)
+  }
+
+  /// The load balancers' source address. It is always one of the addresses that vipguard has.
+  var source: IPAddress? {
+    guard let current = channel.handshake.hello, current != wanted.hello else {
+      return wanted.source
+    }
+    return forwarding.compactMap(\.source).first(where: current.addresses.map(\.address).contains)
+  }
+
+  var isOutdated: Bool { channel.handshake.hello != wanted.hello || channel.pendingUpdate != nil }
+  var isConfirmed: Bool { channel.uses(wanted.hello) }
+
+  /// Why the holder keeps its earlier group. A rejection evicts no holder: it may be an address
+  /// conflict, with which the next one could claim nothing at all.
+  var regroupingProblem: ServiceHealth? {
+    if let violation = wanted.violation { return ServiceHealth(.failing, violation) }
+    return channel.updateRejection.map {
+      ServiceHealth(.unknown, "cannot change the group: \($0.reason)")
     }
   }
 
@@ -63,6 +99,7 @@ struct GuardedAddresses: Sendable {
   }
 
   private func describe(_ host: HardwareAddress, using address: IPAddress?) -> String {
+    let addresses = wanted.hello.addresses.map(\.address)
     let names = (address.map { [$0] } ?? addresses).map { "\($0)" }.joined(separator: " or ")
     return "another host, \(host), uses the address \(names); remove it from that host"
   }
@@ -73,21 +110,22 @@ struct GuardedAddresses: Sendable {
       channel.nextDeadline(after: now), channel.isReady ? conflicts.nextDeadline : .distantFuture)
   }
 
-  mutating func reconcile(forwarding wanted: PortForwardingRule?, _ context: inout HostingContext)
+  mutating func reconcile(forwarding rules: [PortForwardingRule], _ context: inout HostingContext)
     -> GuardClient.Change?
   {
     guard violation == nil else { return nil }
     let change = channel.reconcile(&context)
     guard channel.isReady else {
-      forwarding = nil
+      forwarding = []
       conflicts.interrupt(at: context.now)
       return change
     }
     if conflicts.takeDueProbe(at: context.now) { channel.send(.detect, &context) }
-    if forwarding != wanted {
-      if forwarding == nil { forwardingSince = context.now }
-      forwarding = wanted
-      channel.send(.forward(wanted), &context)
+    if wanted.violation == nil { channel.update(to: wanted.hello, &context) }
+    if forwarding != rules, channel.pendingUpdate == nil {
+      if forwarding.isEmpty { forwardingSince = context.now }
+      forwarding = rules
+      channel.send(.forward(rules), &context)
     }
     return change
   }

@@ -13,6 +13,12 @@ struct HealthCheckTracker: Sendable {
 
   init(_ check: HealthCheck) { self.check = check }
 
+  /// Starts as healthy, and stays so through at most that many failures before the first pass.
+  mutating func assumeHealthy(tolerating failures: UInt8) -> ServiceHealth {
+    defer { contraryResults = max(0, Int(check.fall) - 1 - Int(failures)) }
+    return record(nil)
+  }
+
   /// - Parameter failure: why the check failed, or nil if it passed.
   mutating func record(_ failure: String?) -> ServiceHealth {
     let result = failure.map { ServiceHealth(.failing, $0) } ?? ServiceHealth(.healthy)

@@ -5,17 +5,24 @@ internal import Determinism
 struct HealthMonitor: Sendable {
   let check: HealthCheck
   private(set) var health = ServiceHealth(.unknown, "the first health check has not finished")
+  private(set) var consecutiveFailures = 0
   private var tracker: HealthCheckTracker
   private var task: PeriodicTask
   private let graceEnd: Instant
 
   /// - Parameter graceEnd: until then, failures count only after a pass.
-  init(_ check: HealthCheck, graceEnd: Instant = Instant(nanoseconds: 0)) {
+  init(_ check: HealthCheck, task: HostTask? = nil, graceEnd: Instant = Instant(nanoseconds: 0)) {
     (self.check, self.graceEnd) = (check, graceEnd)
     tracker = HealthCheckTracker(check)
-    task = PeriodicTask(.check(check.probe), every: check.interval, timeout: check.timeout)
+    self.task = PeriodicTask(
+      task ?? .check(check.probe), every: check.interval, timeout: check.timeout)
   }
 
+  mutating func assumeHealthy(tolerating failures: UInt8) {
+    health = tracker.assumeHealthy(tolerating: failures)
+  }
+
+  var running: UInt32? { task.running }
   var nextDeadline: Instant { task.nextDeadline }
 
   mutating func reconcile(_ context: inout HostingContext) {
@@ -31,6 +38,7 @@ struct HealthMonitor: Sendable {
   mutating func cancel(_ context: inout HostingContext) { task.cancel(&context) }
 
   private mutating func record(_ failure: String?, at now: Instant) {
+    consecutiveFailures = failure == nil ? 0 : consecutiveFailures + 1
     if let failure, tracker.health == nil, now < graceEnd {
       health = ServiceHealth(.unknown, "the service is starting: \(failure)")
     } else {

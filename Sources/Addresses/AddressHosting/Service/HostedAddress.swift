@@ -28,7 +28,7 @@ struct HostedAddress: Sendable {
   private var guarded: GuardedAddresses?
   private var unit: ManagedUnit?
   private var check = ServiceCheck()
-  private var pool: BackendPool
+  private var balancers: AddressBalancers
   private var hooks: AddressHooks
   private var hold: Hold?
   /// A failure that only another attempt could disprove. It counts for a while, so that the leader
@@ -43,7 +43,7 @@ struct HostedAddress: Sendable {
     _ address: IPAddress, _ settings: ServiceAddressHost.Settings, unreleased: AssignmentHook? = nil
   ) {
     (self.address, self.settings) = (address, settings)
-    pool = BackendPool(networks: settings.networks.filter { $0.address.family == address.family })
+    balancers = AddressBalancers(address, networks: settings.networks)
     hooks = AddressHooks(firstRetry: settings.firstHookRetry, unreleased: unreleased)
   }
 
@@ -59,21 +59,38 @@ struct HostedAddress: Sendable {
     if new?.service != old {
       (penalty, reportedHealth) = (nil, nil)
       hooks.configure(new?.service, &context)
-      pool.configure(new?.service.options.balancer, &context)
     }
     guard let new else { return }
     let service = new.service
+    guarded?.configure(service, settings)
+    unit?.configure(service.options.unit, at: address, settings)
     // A new unit also needs a new channel, because the old one has a release notice.
-    if service.addresses != old?.addresses || service.interface != old?.interface
-      || service.options.unit != old?.options.unit
+    if old == nil || service.interface != old?.interface
+      || service.options.unit?.name != old?.options.unit?.name
     {
-      closeChannel(&context)
-      guarded = GuardedAddresses(service, settings)
+      replaceChannel(for: service, &context)
     }
-    let holder = new.hold?.node
+    updateConflictDetector(at: context.now)
+  }
+
+  private mutating func replaceChannel(for service: ServiceAddress, _ context: inout HostingContext)
+  {
+    closeChannel(&context)
+    guarded = GuardedAddresses(service, settings)
+  }
+
+  private mutating func updateConflictDetector(at now: Instant) {
+    let holder = entry?.hold?.node
     guarded?.conflicts.update(
-      isAssigned: holder != nil, elsewhere: holder != nil && holder != settings.node,
-      at: context.now)
+      isAssigned: holder != nil, elsewhere: holder != nil && holder != settings.node, at: now)
+  }
+
+  mutating func receive(_ update: BalancerUpdate.Content, _ context: inout HostingContext) {
+    guard hold == nil else { return }
+    switch update {
+    case .status(let statuses): balancers.adopt(statuses, at: context.now)
+    case .flows(let chunk): guarded?.channel.send(.flows(chunk), &context)
+    }
   }
 
   mutating func stop(_ context: inout HostingContext) {
@@ -116,7 +133,7 @@ struct HostedAddress: Sendable {
     if let change = guarded?.handle(event, &context) { apply(change, &context) }
     unit?.handle(event, &context)
     check.handle(event, &context)
-    pool.handle(event, &context)
+    balancers.handle(event, &context)
     hooks.handle(event, &context)
   }
 
@@ -170,8 +187,8 @@ struct HostedAddress: Sendable {
   mutating func reconcile(_ context: inout HostingContext) {
     let now = context.now
     if let until = penalty?.until, now >= until { penalty = nil }
-    pool.reconcile(&context)
-    if let change = guarded?.reconcile(forwarding: pool.forwarding, &context) {
+    reconcileBalancers(&context)
+    if let change = guarded?.reconcile(forwarding: balancers.rules, &context) {
       apply(change, &context)
     }
     reconcileUnit(&context)
@@ -193,9 +210,17 @@ struct HostedAddress: Sendable {
     if let end { context.report(.service(address, end)) }
     nextDeadline = min(
       min(
-        guarded?.nextDeadline(after: now) ?? .distantFuture, check.nextDeadline, pool.nextDeadline),
+        guarded?.nextDeadline(after: now) ?? .distantFuture, check.nextDeadline,
+        balancers.nextDeadline),
       min(unit?.nextDeadline(after: now) ?? .distantFuture, hooks.nextDeadline),
       min(penalty?.until ?? .distantFuture, noticeSentBy.ifAfter(now)))
+  }
+
+  private mutating func reconcileBalancers(_ context: inout HostingContext) {
+    let isForwarding = hold?.hasAddress == true && hold?.end == nil
+    balancers.reconcile(
+      entry?.service.options.balancers ?? [], under: isForwarding ? hold?.term.number : nil,
+      guarded, &context)
   }
 
   private mutating func reconcileUnit(_ context: inout HostingContext) {
@@ -238,8 +263,12 @@ struct HostedAddress: Sendable {
 
   private mutating func replaceOutdatedParts(_ context: inout HostingContext) {
     if entry == nil { closeChannel(&context) }
+    if let service = entry?.service, guarded?.isOutdated == true {
+      replaceChannel(for: service, &context)
+      updateConflictDetector(at: context.now)
+    }
     let wanted = entry?.service.options.unit
-    guard wanted != unit?.definition else { return }
+    guard wanted?.name != unit?.definition.name || unit?.isOutdated == true else { return }
     unit?.close(&context)
     unit = wanted.map { ManagedUnit($0, at: address, settings) }
     reconcileUnit(&context)
@@ -281,14 +310,18 @@ struct HostedAddress: Sendable {
     } else {
       summary.add(penalty?.health)
       summary.add(unit?.activity(at: now), ifFalse: .failing)
+      summary.add(guarded?.regroupingProblem)
+      summary.add(unit?.updateProblem)
       summary.add(check.health)
       summary.add(hooks.health)
       summary.add(guarded?.traffic(at: now), ifFalse: .failing)
-      summary.add(pool.health)
+      summary.add(balancers.health)
     }
     var health = summary.health
     let isFirst = entry?.hold == nil && entry?.past.isEmpty == true
     health.blocksTakeover = unit?.blocksTakeover(isFirstTakeover: isFirst, at: now) ?? false
+    health.isReconfiguring =
+      entry?.hold?.retired != nil && (guarded?.isConfirmed != true || unit?.isConfirmed == false)
     return health
   }
 }

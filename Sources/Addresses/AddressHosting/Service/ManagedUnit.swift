@@ -6,7 +6,9 @@ internal import RaftTypes
 
 /// Runs an address's systemd unit through its supervisor, and knows whether it may still run.
 struct ManagedUnit: Sendable {
-  let definition: ManagedSystemdUnit
+  /// While the stop timeout changes, this has the longer one.
+  private(set) var definition: ManagedSystemdUnit
+  private var wanted: GuardHello
   private var channel: GuardClient
   private var finder: PeriodicTask
   /// Whether root has not allowed the unit on this host.
@@ -23,14 +25,36 @@ struct ManagedUnit: Sendable {
     _ definition: ManagedSystemdUnit, at address: IPAddress, _ settings: ServiceAddressHost.Settings
   ) {
     self.definition = definition
-    // The supervisor reads only the lifetime, as the stop timeout.
-    let hello = GuardHello(
-      cluster: settings.cluster, node: settings.node,
-      addresses: [.init(address: address, interface: "lo")],
-      lifetimeSeconds: GuardHello.lifetime(clamping: UInt64(definition.stopSeconds)),
-      port: settings.port)
-    channel = GuardClient(to: .unit(definition.name), handshake: .serve(hello))
+    wanted = Self.hello(definition, at: address, settings)
+    channel = GuardClient(to: .unit(definition.name), handshake: .serve(wanted))
     finder = PeriodicTask(.findUnit(definition.name), every: Limits.fileCheckInterval)
+  }
+
+  /// The supervisor reads only the lifetime, as the stop timeout.
+  private static func hello(
+    _ definition: ManagedSystemdUnit, at address: IPAddress, _ settings: ServiceAddressHost.Settings
+  ) -> GuardHello {
+    settings.hello(
+      [.init(address: address, interface: "lo")],
+      lifetimeSeconds: GuardHello.lifetime(clamping: UInt64(definition.stopSeconds)))
+  }
+
+  /// Sets the stop timeout. A running unit follows without a restart; any other must be replaced.
+  mutating func configure(
+    _ new: ManagedSystemdUnit?, at address: IPAddress, _ settings: ServiceAddressHost.Settings
+  ) {
+    guard let new, new.name == definition.name else { return }
+    wanted = Self.hello(new, at: address, settings)
+    if new.stopSeconds > definition.stopSeconds { definition = new }
+  }
+
+  var isOutdated: Bool { channel.handshake.hello != wanted || channel.pendingUpdate != nil }
+  var isConfirmed: Bool { channel.uses(wanted) }
+
+  var updateProblem: ServiceHealth? {
+    channel.updateRejection.map {
+      ServiceHealth(.healthy, "cannot change the stop timeout: \($0.reason)")
+    }
   }
 
   // MARK: Conditions
@@ -116,6 +140,10 @@ struct ManagedUnit: Sendable {
     if !channel.isReady { finder.reconcile(&context) }
     if mayTakeControl, controlledSince == nil { controlledSince = context.now }
     if controlledSince != nil, let change = channel.reconcile(&context) { apply(change) }
+    channel.update(to: wanted, &context)
+    if isConfirmed {
+      definition = ManagedSystemdUnit(definition.name, stopSeconds: wanted.lifetimeSeconds)
+    }
   }
 
   mutating func handle(_ event: HostingEvent, _ context: inout HostingContext) {

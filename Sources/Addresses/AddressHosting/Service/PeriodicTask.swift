@@ -5,7 +5,7 @@ struct PeriodicTask: Sendable {
   let task: HostTask
   private let interval: TimeSpan
   private let timeout: TimeSpan?
-  private var running: UInt32?
+  private(set) var running: UInt32?
   /// The next start, or the timeout of the current run.
   private(set) var nextDeadline = Instant(nanoseconds: 0)
 

@@ -13,7 +13,7 @@ package final class HostTaskRunner {
 
   private let programs: String?
   private let hooks: HookRunner
-  private let registrations: (String) -> [String]
+  private let registrations: (String) -> [BackendRegistration]?
   private let loop: any EventLoop
   private var cancellations: [UInt32: () -> Void] = [:]
 
@@ -23,7 +23,7 @@ package final class HostTaskRunner {
   ///   - registrations: reads the values under a key prefix from this node's store.
   package init(
     programs: String?, claimsDirectory: String, on loop: any EventLoop, log: Logger,
-    registrations: @escaping (String) -> [String]
+    registrations: @escaping (String) -> [BackendRegistration]?
   ) {
     (self.programs, self.loop, self.registrations) = (programs, loop, registrations)
     hooks = HookRunner(programs: programs, directory: claimsDirectory, loop: loop, log: log)
@@ -40,6 +40,10 @@ package final class HostTaskRunner {
     case .check(.program(let name)): cancellations[id] = run(name, completion: finish)
     case .check(let probe):
       let check = NetworkCheck(completion: finish)
+      cancellations[id] = check.cancel
+      check.start(probe, on: loop)
+    case .checkBackend(let probe, let host, let source):
+      let check = NetworkCheck(host: host, source: source, completion: finish)
       cancellations[id] = check.cancel
       check.start(probe, on: loop)
     case .hook(let action, let hook): hooks.run(action, hook, completion: finish)

@@ -9,9 +9,17 @@ internal import NetworkTypes
 final class NetworkCheck {
   private var completion: ((String?) -> Void)?
   private var channel: (any Channel)?
+  private let host: String?
+  private let source: IPAddress?
+  private var portAttempts = 0
 
-  /// - Parameter completion: called once, with the reason for a failure or nil, unless canceled.
-  init(completion: @escaping (String?) -> Void) { self.completion = completion }
+  /// - Parameters:
+  ///   - host: the Host header and TLS server name, if not the address.
+  ///   - source: the local address, if not the kernel's choice.
+  ///   - completion: called once, with the reason for a failure or nil, unless canceled.
+  init(host: String? = nil, source: IPAddress? = nil, completion: @escaping (String?) -> Void) {
+    (self.host, self.source, self.completion) = (host, source, completion)
+  }
 
   func start(_ probe: HealthCheck.Probe, on loop: any EventLoop) {
     switch probe {
@@ -36,7 +44,7 @@ final class NetworkCheck {
   }
 
   /// The TLS context for HTTPS checks. Certificate verification is disabled, because a service's
-  /// certificate seldom covers the loopback address.
+  /// certificate seldom covers the address that is checked.
   private static let encryption = Result {
     var configuration = TLSConfiguration.makeClientConfiguration()
     configuration.certificateVerification = .none
@@ -52,7 +60,19 @@ final class NetworkCheck {
       return finish("\(address) is not an IP address")
     }
     let this = NIOLoopBound(self, eventLoop: loop)
-    ClientBootstrap(group: loop)
+    var bootstrap = ClientBootstrap(group: loop)
+    if let source {
+      let port = Int.random(in: Limits.checkPorts)
+      do {
+        bootstrap = bootstrap.bind(to: try SocketAddress(ipAddress: "\(source)", port: port))
+      } catch {
+        return finish("\(source) is not an IP address")
+      }
+      // Earlier checks leave their ports in TIME_WAIT.
+      bootstrap = bootstrap.channelOption(.socketOption(.so_reuseaddr), value: 1)
+      portAttempts += 1
+    }
+    bootstrap
       .channelInitializer { channel in
         channel.eventLoop.makeCompletedFuture {
           // Kept from the start, so that a timeout also ends an unanswered connection attempt.
@@ -60,7 +80,8 @@ final class NetworkCheck {
           let pipeline = channel.pipeline.syncOperations
           if isTLS {
             try pipeline.addHandler(
-              NIOSSLClientHandler(context: Self.encryption.get(), serverHostname: nil))
+              NIOSSLClientHandler(
+                context: Self.encryption.get(), serverHostname: this.value.serverName))
           }
           if path != nil { try pipeline.addHandler(HTTPStatusReader(ended: this.value.finish)) }
         }
@@ -69,14 +90,28 @@ final class NetworkCheck {
       .assumeIsolated()
       .whenComplete { result in
         switch result {
+        case .failure(let error) where self.needsOtherPort(after: error):
+          self.connect(address, port, path: path, isTLS: isTLS, on: loop)
         case .failure(let error):
           self.finish("cannot connect to \(endpoint): \(Self.cause(of: error))")
         case .success(let channel):
           guard let path, self.completion != nil else { return self.finish(nil) }
-          let request = "GET \(path) HTTP/1.1\r\nHost: \(endpoint)\r\nConnection: close\r\n\r\n"
+          let host = self.host ?? "\(endpoint)"
+          let request = "GET \(path) HTTP/1.1\r\nHost: \(host)\r\nConnection: close\r\n\r\n"
           channel.writeAndFlush(ByteBuffer(string: request), promise: nil)
         }
       }
+  }
+
+  /// A TLS server name has no port, and is never an IP address (RFC 6066 §3).
+  private var serverName: String? {
+    guard let name = host?.prefix(while: { $0 != ":" }), !name.hasPrefix("[") else { return nil }
+    return IPAddress(String(name)) == nil ? String(name) : nil
+  }
+
+  private func needsOtherPort(after error: any Error) -> Bool {
+    source != nil && completion != nil && portAttempts < Limits.checkPortAttempts
+      && [EADDRINUSE, EADDRNOTAVAIL].contains((error as? IOError)?.errnoCode)
   }
 
   /// Describes a connection error, omitting the internal details of NIO and BoringSSL.

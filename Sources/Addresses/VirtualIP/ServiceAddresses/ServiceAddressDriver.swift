@@ -6,4 +6,5 @@ package protocol ServiceAddressDriver: AnyObject {
   /// Sets the addresses whose health the host must report.
   func update(_ entries: [ServiceAddressEntry])
   func perform(_ action: ServiceAddressAction)
+  func receive(_ update: BalancerUpdate)
 }

@@ -131,8 +131,23 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     for last in proposals.values { scheduleWakeup(at: last.until, after: now) }
     return entries.compactMap { entry in
       guard let decision = decisions[entry.service.address] else { return nil }
-      return makeOperation(decision, entry, cluster, at: now)
+      return makeOperation(decision, entry, cluster, at: now) ?? confirmation(of: entry, at: now)
     }
+  }
+
+  /// Frees an address's retired settings once its holder reports that it no longer uses them.
+  private mutating func confirmation(of entry: ServiceAddressEntry, at now: Instant)
+    -> ServiceAddressOperation?
+  {
+    guard let assignment = entry.hold, let retired = assignment.retired else { return nil }
+    let address = entry.service.address
+    scheduleWakeup(at: now + times.interval, after: now)
+    guard let report = reports[assignment.node]?.report, report.life == assignment.life,
+      report.appliedIndex ?? .zero >= retired.index,
+      report.health[address]?.isReconfiguring == false,
+      now >= proposals[address]?.until ?? now
+    else { return nil }
+    return propose(.confirm(address, retired.index), entry, at: now)
   }
 
   private mutating func makeOperation(
@@ -184,8 +199,7 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
       guard waits.isEmpty, hasEnoughReports(entry, at: now) else { return nil }
       return proposePass(entry, to: next, cluster, at: now)
     }
-    let end = subleases.end(
-      of: assignment, stopTimeout: entry.service.options.unit?.stopTimeout ?? .zero)
+    let end = subleases.end(of: assignment, stopTimeout: entry.stopTimeout)
     if now >= end {
       subleases.close(assignment.number)
       return waits.isEmpty ? proposePass(entry, to: next, cluster, at: now) : nil

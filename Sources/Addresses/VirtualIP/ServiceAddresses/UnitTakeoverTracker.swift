@@ -36,7 +36,7 @@ struct UnitTakeoverTracker: Hashable, Sendable {
   }
 
   private struct UnitRecord: Hashable, Sendable {
-    let unit: ManagedSystemdUnit?
+    var unit: ManagedSystemdUnit?
     var first: FirstTakeover?
     var survivors = SortedMap<NodeID, Survivors>()
   }
@@ -55,9 +55,11 @@ struct UnitTakeoverTracker: Hashable, Sendable {
     for entry in entries {
       let (old, unit) = (before[entry.service.address], entry.service.options.unit)
       var record = UnitRecord(unit: unit)
-      if let old, old.unit == unit { record = old }
+      if let old, old.unit?.name == unit?.name { record = old }
+      record.unit = unit
       if let hold = entry.hold, hold.number != record.first?.assignment { record.first = nil }
-      let isNew = entry.hold == nil && entry.past.isEmpty || old != nil && old?.unit != unit
+      let isNew =
+        entry.hold == nil && entry.past.isEmpty || old != nil && old?.unit?.name != unit?.name
       if unit != nil, isNew, record.first == nil {
         record.first = FirstTakeover(index: index, at: now, assignment: entry.hold?.number)
       }

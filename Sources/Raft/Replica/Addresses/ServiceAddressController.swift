@@ -11,6 +11,7 @@ internal import VirtualIP
 struct ServiceAddressController: Sendable {
   private var holder: ServiceAddressHolder
   private(set) var moves = AddressMoveCounter()
+  var balancers = BalancerRelay()
   private var scheduler: ServiceAddressScheduler
   /// The hash of the address table when it was last processed.
   private var knownTableHash: UInt64?
@@ -65,6 +66,7 @@ struct ServiceAddressController: Sendable {
       : entries.filter { $0.service.options.unit != nil && knownLevel >= .addressConditions }
     holder.update(reported, at: node.now)
     scheduler.update(entries, index: node.store.appliedIndex, at: node.now)
+    balancers.retain(table)
     moves.update(entries, isReplay: node.isReplayingLog)
     isInUse = !table.entries.isEmpty || !holder.isIdle
     if !isInUse { scheduler.stepDown() }
@@ -78,8 +80,9 @@ struct ServiceAddressController: Sendable {
   /// Nil except on the leader.
   func overview(_ node: ReplicaState) -> ServiceAddressOverview? {
     guard node.isEstablishedLeader else { return nil }
-    return scheduler.overview(
+    let overview = scheduler.overview(
       node.store.services.entries.values, node.addressClusterView, at: node.now)
+    return balancers.complete(overview, at: node.now)
   }
 
   /// Service address warnings for the leader's status, outages first: at most three, plus a count
@@ -177,7 +180,7 @@ struct ServiceAddressController: Sendable {
       if case .peer = origin, node.store.level < .addressConditions {
         return .services(.overview(overview.belowLevel5))
       }
-      return .services(.overview(overview))
+      return .services(.overview(balancers.complete(overview, at: node.now)))
     case (.report, .local): return .services(.allowed([]))
     case (.report(let report), _):
       let sender = if case .peer(let peer, _) = origin { peer } else { node.settings.id }

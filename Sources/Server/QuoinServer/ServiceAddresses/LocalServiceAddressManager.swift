@@ -32,7 +32,7 @@ final class LocalServiceAddressManager: ServiceAddressDriver {
     tasks = HostTaskRunner(
       programs: services.programs, claimsDirectory: configuration.data + "/claims", on: loop,
       log: log
-    ) { [weak replica] in replica?.replica.state.store.registrations(under: $0) ?? [] }
+    ) { [weak replica] in replica?.replica.state.store.registrations(under: $0) }
     runtime = HostingRuntime(
       ServiceAddressHost(settings, seed: .random(in: .min ... .max)),
       guardSocket: services.guardSocket, tasks: tasks, on: loop, log: log)
@@ -40,6 +40,7 @@ final class LocalServiceAddressManager: ServiceAddressDriver {
       switch report {
       case .service(let address, let event): replica?.enqueue(.service(address, event))
       case .serviceExpiryMargin(let margin): replica?.enqueue(.serviceExpiryMargin(margin))
+      case .balancer(let update): replica?.enqueue(.balancer(update))
       case .vip, .vipTier, .vipProblem, .vipUnverified, .servesVIP: break
       }
     }
@@ -53,6 +54,8 @@ final class LocalServiceAddressManager: ServiceAddressDriver {
   func perform(_ action: ServiceAddressAction) {
     runtime.update { $0.perform(action.action, on: action.address, at: $1) }
   }
+
+  func receive(_ update: BalancerUpdate) { runtime.update { $0.receive(update, at: $1) } }
 
   func setNoticeRecipients(_ recipients: ReleaseNoticeRecipients) {
     runtime.setNoticeRecipients(recipients)
@@ -73,13 +76,11 @@ final class LocalServiceAddressManager: ServiceAddressDriver {
 }
 
 extension Store {
-  /// Returns the backend registrations stored under a load balancer's key prefix. Values of 64
-  /// bytes or more are skipped, because they are too long to describe a backend.
-  func registrations(under prefix: String) -> [String] {
+  /// Returns the backend registrations stored under a load balancer's key prefix.
+  func registrations(under prefix: String) -> [BackendRegistration]? {
     let query = RangeQuery(
       range: .prefix(Array(prefix.utf8)[...]), limit: UInt32(2 * LoadBalancerConfig.maxBackends),
       maxBytes: 1 << 20)
-    return ((try? read(query))?.items ?? []).filter { $0.value.count < 64 }
-      .map { String(decoding: $0.value, as: UTF8.self).filter { !$0.isWhitespace } }
+    return try? read(query).items.map { BackendRegistration(key: $0.key, value: $0.value) }
   }
 }

@@ -89,7 +89,7 @@ final class InterfaceVIPDriver: VIPDriver {
     case .vipUnverified(let reason): submit(.addressUnverified(reason))
     case .servesVIP(true): server.admitToVirtualAddress()
     case .servesVIP(false): server.resetVirtualAddress()
-    case .service, .serviceExpiryMargin: break
+    case .service, .serviceExpiryMargin, .balancer: break
     }
   }
 }

@@ -68,7 +68,13 @@ public struct ServiceAddressTable: Sendable {
   private mutating func define(_ service: ServiceAddress, retiringAt index: LogIndex?)
     -> CommandResult.Outcome
   {
-    guard entries[service.address] != nil || entries.count < Limits.services else {
+    // The limit also applies to load balancers, because every node checks all of their backends.
+    let balancers = entries.reduce(service.options.balancers.count) {
+      $0 + ($1.0 == service.address ? 0 : $1.1.service.options.balancers.count)
+    }
+    guard entries[service.address] != nil || entries.count < Limits.services,
+      balancers <= Limits.services
+    else {
       return .refused(.tooManyServices(limit: UInt64(Limits.services)))
     }
     var entry = entries[service.address] ?? ServiceAddressEntry(service)

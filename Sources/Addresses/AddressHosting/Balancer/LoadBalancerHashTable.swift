@@ -1,6 +1,5 @@
-package import ClientProtocol
 internal import Determinism
-internal import NetworkTypes
+package import NetworkTypes
 
 /// Maps a load balancer's connection-hash buckets to backends by weighted rendezvous hashing.
 ///
@@ -8,12 +7,21 @@ internal import NetworkTypes
 /// address computes the same table. Changing one backend moves only the buckets to or from that
 /// backend.
 package enum LoadBalancerHashTable {
+  package struct Entry: Equatable, Sendable {
+    let target: PortForwardingRule.Target
+    let weight: UInt8
+
+    package init(_ target: PortForwardingRule.Target, weight: UInt8) {
+      (self.target, self.weight) = (target, weight)
+    }
+  }
+
   /// Assigns each of the `count` buckets to a backend, and returns each bucket's index into
   /// `backends`. Returns an empty array if all backends have weight zero.
-  package static func assign(_ count: Int, to backends: [LoadBalancerConfig.Backend], seed: UInt32)
+  package static func assign(_ count: Int, to backends: [Entry], seed: UInt32)
     -> [UInt8]
   {
-    let backendHashes = backends.map { backend in
+    let backendHashes = backends.map(\.target).map { backend in
       backend.address.bytes.reduce(mixed(UInt64(seed) << 16 | UInt64(backend.port))) {
         mixed($0 ^ UInt64($1))
       }

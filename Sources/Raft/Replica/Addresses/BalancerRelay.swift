@@ -1,0 +1,56 @@
+internal import ClientProtocol
+internal import Determinism
+internal import KeyValueStore
+internal import NetworkTypes
+internal import PeerProtocol
+internal import RaftTypes
+
+/// Carries `BalancerUpdate`s from holders to the other nodes. Every node keeps the latest status,
+/// because it may become the leader.
+struct BalancerRelay: Sendable {
+  private struct Record: Sendable {
+    let assignment: UInt64
+    let at: Instant
+    let balancers: [BalancerStatus]
+  }
+
+  private var records = SortedMap<IPAddress, Record>()
+
+  /// - Parameter sender: this node for an update of its own host.
+  mutating func handle(_ update: BalancerUpdate, from sender: NodeID, _ node: inout ReplicaState) {
+    // A deposed holder's flows would replace those of its successor.
+    guard node.store.level >= .addressConditions,
+      let entry = node.store.services.entries[update.address],
+      entry.hold?.number == update.assignment, entry.hold?.node == sender
+    else { return }
+    var isStatus = false
+    if case .status(let balancers) = update.content {
+      records[update.address] = Record(
+        assignment: update.assignment, at: node.now, balancers: balancers)
+      isStatus = true
+    }
+    guard sender == node.settings.id else { return node.effects.balancerUpdates.append(update) }
+    for peer in node.otherMembers where isStatus || entry.service.allows(peer) {
+      node.send(.balancer(update), to: peer)
+    }
+  }
+
+  mutating func retain(_ table: ServiceAddressTable) {
+    records.removeAll { table.entries[$0]?.hold?.number != $1.assignment }
+  }
+
+  /// Adds each holder's status to the overview, unless it is too old.
+  func complete(_ overview: ServiceAddressOverview, at now: Instant) -> ServiceAddressOverview {
+    guard !records.isEmpty else { return overview }
+    let lines = overview.lines.map { line in
+      guard let record = records[line.entry.service.address],
+        record.assignment == line.entry.hold?.number, now < record.at + BalancerStatus.validity
+      else { return line }
+      var line = line
+      let listeners = line.entry.service.options.balancers.map(\.listener)
+      line.balancers = record.balancers.filter { listeners.contains($0.listener) }
+      return line
+    }
+    return ServiceAddressOverview(lines: lines, candidates: overview.candidates)
+  }
+}
