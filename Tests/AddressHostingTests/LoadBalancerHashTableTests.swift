@@ -7,7 +7,8 @@ import Testing
 struct LoadBalancerHashTableTests {
   private func table(_ backends: String...) -> [String] {
     let parsed = backends.compactMap(LoadBalancerConfig.Backend.init)
-    return LoadBalancerHashTable.assign(1024, to: parsed, seed: 7).map { parsed[Int($0)].endpoint }
+    let entries = parsed.map { LoadBalancerHashTable.Entry($0.target, weight: $0.weight) }
+    return LoadBalancerHashTable.assign(1024, to: entries, seed: 7).map { parsed[Int($0)].endpoint }
   }
 
   @Test("shares follow the weights, in whatever order backends are listed")

@@ -20,6 +20,21 @@ struct ManagedUnitTests {
     #expect(host.health?.blocksTakeover == false)
   }
 
+  @Test("a new stop timeout restarts nothing, and is confirmed only after the supervisor's reply")
+  func newStopTimeout() throws {
+    let host = try ScriptedHost.withUnit()
+    host.hold()
+    host.entry.hold = AddressAssignment(
+      number: 7, node: NodeID(1), life: 1, linger: .zero, since: .zero, reason: .free)
+    host.entry.hold?.retired = RetiredSettings(at: LogIndex(8))
+    host.entry.service.options.unit = ManagedSystemdUnit("db.service", stopSeconds: 2)
+    host.update()
+    #expect(host.health?.isReconfiguring == true)
+    host.reply(.updated(rejection: nil), from: ScriptedHost.unit)
+    #expect(host.health?.isReconfiguring == false && host.events.isEmpty)
+    #expect(!host.requests.contains(.release(Term(7))))
+  }
+
   @Test("survivors block a takeover beyond the stop timeout, and silence does not clear them")
   func survivors() throws {
     let host = try ScriptedHost.withUnit()

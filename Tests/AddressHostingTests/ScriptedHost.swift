@@ -19,6 +19,11 @@ final class ScriptedHost {
   ]
   /// The result of each check. If nil, checks hang.
   var checkResult: String??
+  /// Whether the backend with that last byte answers a check from the source. If not, it hangs.
+  var answers: (UInt8, _ source: IPAddress?) -> Bool = { _, _ in true }
+  var registered: [(key: String, value: String)] = []
+  private(set) var rules: [PortForwardingRule] = []
+  private(set) var statuses: [BalancerStatus] = []
   private(set) var host: ServiceAddressHost
   private(set) var now = Instant(nanoseconds: 1_000_000_000)
   private(set) var health: ServiceHealth?
@@ -66,6 +71,10 @@ final class ScriptedHost {
   func stop() { step { $0.stop(at: now) } }
   func handle(_ event: HostingEvent) { step { $0.handle(event, at: now) } }
 
+  func receive(_ content: BalancerUpdate.Content) {
+    step { $0.receive(BalancerUpdate(entry.service.address, assignment: 7, content), at: now) }
+  }
+
   func perform(_ action: AddressLeaseAction) {
     step { $0.perform(action, on: entry.service.address, at: now) }
   }
@@ -111,12 +120,23 @@ final class ScriptedHost {
       switch action {
       case .open(let id, let endpoint, _): channels[endpoint] = id
       case .close(let id): channels = channels.filter { $0.value != id }
-      case .send(_, let request): requests.append(request)
+      case .send(_, let request):
+        requests.append(request)
+        if case .forward(let new) = request { rules = new }
       case .registerNotice: notices += 1
       case .start(let id, .hook(let action, _)): hooks.append((id, action))
       case .start(let id, .check):
         checks += 1
         if let checkResult { results.append(.finished(id, failure: checkResult)) }
+      case .start(let id, .checkBackend(.tcp(let backend, _), _, let source)):
+        if answers(backend.bytes[3], source) { results.append(.finished(id, failure: nil)) }
+      case .start(let id, .readRegistrations):
+        let found = registered.map {
+          BackendRegistration(key: Array($0.utf8)[...], value: Array($1.utf8)[...])
+        }
+        results.append(.registrations(id, found))
+      case .report(.balancer(let update)):
+        if case .status(let new) = update.content { statuses = new }
       case .start(let id, _): results.append(.finished(id, failure: nil))
       case .report(.service(_, .health(let new))): health = new
       case .report(.service(_, let event)): events.append(event)

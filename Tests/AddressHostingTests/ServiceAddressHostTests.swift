@@ -106,23 +106,4 @@ struct ServiceAddressHostTests {
     host.finishHook()
     #expect(host.host.hasStopped && host.channels.isEmpty)
   }
-
-  @Test("a balancer is unknown until a backend passes, and a new guard gets its rule")
-  func balancer() throws {
-    let backend = try #require(LoadBalancerConfig.Backend("10.0.0.4:80"))
-    let host = try ScriptedHost {
-      $0.options.balancer = LoadBalancerConfig(on: $0.address, port: 80, isUDP: false)
-      $0.options.balancer?.backends = [backend]
-      $0.options.balancer?.check = "tcp"
-    }
-    #expect(host.health?.state == .unknown)
-    host.checkResult = .some(nil)
-    host.wait(.seconds(4))
-    #expect(host.health == ServiceHealth(.healthy, "1 of 1 backends active"))
-    let sent = host.requests
-    host.handle(.closed(try #require(host.channels[.vipguard]), reason: "gone"))
-    host.wait(.milliseconds(100))
-    host.reply(.ready([]))
-    #expect(host.requests == sent + sent.suffix(1))
-  }
 }

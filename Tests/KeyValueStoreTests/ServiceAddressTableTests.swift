@@ -1,3 +1,4 @@
+import BinaryCodec
 import ClientProtocol
 import Determinism
 import NetworkTypes
@@ -24,6 +25,12 @@ struct ServiceAddressTableTests {
     store.apply(.service(.define(service))).outcome
   }
 
+  private mutating func redefine(_ service: ServiceAddress, ifVersion version: UInt64? = nil)
+    -> CommandResult.Outcome
+  {
+    store.apply(.service(.redefine(service, ifVersion: version))).outcome
+  }
+
   init() { store.raise(to: .newest) }
 
   @Test("no address or unit can belong to two definitions")
@@ -48,6 +55,56 @@ struct ServiceAddressTableTests {
     }
   }
 
+  @Test("of two changes to the same version, only the first applies")
+  mutating func compareAndSwap() throws {
+    let (first, second, third) = try (service(1), service(1, group: [2]), service(1, unit: "a"))
+    #expect(redefine(first, ifVersion: ServiceAddress.absentVersion) == .serviceChanged)
+    #expect(redefine(second, ifVersion: first.version) == .serviceChanged)
+    for stale in [first.version, ServiceAddress.absentVersion] {
+      #expect(redefine(third, ifVersion: stale) == .refused(.serviceOutdated))
+    }
+  }
+
+  @Test("a holder's earlier group and stop timeout count until it confirms the last change")
+  mutating func retirement() throws {
+    var changed = try service(1, unit: "a")
+    let address = changed.address
+    _ = define(try service(1, group: [2], unit: "a"))
+    _ = store.apply(
+      .service(
+        .pass(
+          address, over: nil, next: .init(node: NodeID(1), life: 1, linger: .zero, reason: .free))))
+    #expect(redefine(changed) == .serviceChanged)
+    let first = store.appliedIndex
+    changed.options.unit = ManagedSystemdUnit("a", stopSeconds: 2)
+    #expect(redefine(changed) == .serviceChanged)
+    let last = store.appliedIndex
+    _ = store.apply(.service(.confirm(address, first)))
+    let entry = try #require(store.services.entries[address])
+    #expect(
+      try ServiceAddressEntry(decoding: entry.encoded()[...]) == entry
+        && entry.stopTimeout == .seconds(3))
+    #expect(define(try service(2)) == .refused(.serviceOutdated))
+    _ = store.apply(.service(.confirm(address, last)))
+    #expect(define(try service(2)) == .serviceChanged)
+    #expect(store.services.entries[address]?.stopTimeout == .seconds(2))
+  }
+
+  @Test("several balancers need level 5, and a cluster has at most 256")
+  mutating func balancerLimit() throws {
+    var older = Store()
+    older.raise(to: FeatureLevel(4))
+    for host in UInt8(1)...17 {
+      var service = try service(host)
+      service.options.balancers = (1...16).map {
+        .init(on: service.address, port: $0, isUDP: false)
+      }
+      #expect(older.apply(.service(.define(service))).outcome == .refused(.malformed))
+      #expect(
+        define(service) == (host < 17 ? .serviceChanged : .refused(.tooManyServices(limit: 256))))
+    }
+  }
+
   @Test("every option survives the log's encoding")
   mutating func encoding() throws {
     var service = try service(1, group: [2, 3], unit: "a.service")
@@ -55,7 +112,7 @@ struct ServiceAddressTableTests {
     balancer.backends = ["10.0.0.7:53=0", "[fd00::7]:5353=3"].compactMap(
       LoadBalancerConfig.Backend.init)
     (balancer.prefix, balancer.check) = ("dns/", "tcp")
-    service.options.balancer = balancer
+    service.options.balancers = [balancer]
     service.options.hookFailureCounts = true
     (service.options.hookTimeout, service.options.verifyInterval) = (.seconds(7), .seconds(9))
     #expect(balancer.backends.count == 2 && define(service) == .serviceChanged)

@@ -1,4 +1,5 @@
 import BinaryCodec
+import ClientProtocol
 import Determinism
 import EntryFormat
 import NetworkTypes
@@ -181,6 +182,22 @@ struct RandomFrameGenerator {
       closed: isWhole ? [] : flows())
   }
 
+  private mutating func balancerUpdate() -> BalancerUpdate {
+    let address = IPAddress.unspecified(random.chance(1, in: 2) ? .v4 : .v6)
+    var status = BalancerStatus(ListenerPort(53, isUDP: true))
+    status.warnings = ["\(number())"]
+    status.backends = BalancerStatus.Verdict.allCases.map {
+      var backend = BalancerStatus.Backend(.init(address, port: 53), weight: 2, $0)
+      (backend.remark, backend.isRegistered) = ("\(number())", random.chance(1, in: 2))
+      if $0 == .up { backend.traffic = BackendTraffic() }
+      backend.traffic?.bytesToBackend = number()
+      return backend
+    }
+    return BalancerUpdate(
+      address, assignment: number(),
+      random.chance(1, in: 2) ? .status([status]) : .flows(Array(bytes(upTo: 400))))
+  }
+
   /// One frame of every kind that exists, with random content.
   mutating func everyKind() -> [PeerFrame] {
     (0..<Self.messageKinds).map { envelope($0) }
@@ -189,7 +206,7 @@ struct RandomFrameGenerator {
         .chunkRequest(SnapshotChunkRequest(position: position(), offset: number())),
         .chunkReply(
           SnapshotRepairChunk(position: position(), offset: number(), bytes: bytes(upTo: 400))),
-        .addressReleased(Term(number())), .flows(update()),
+        .addressReleased(Term(number())), .flows(update()), .balancer(balancerUpdate()),
       ]
   }
 

@@ -47,7 +47,10 @@ extension ClientError {
       case .serviceConflict: (.badRequest, Self.serviceConflict)
       case .serviceOutdated: (.compareFailed, Self.serviceOutdated)
       case .tooManyServices(let limit):
-        (.badRequest, "the limit of \(limit) service addresses is reached: remove one first")
+        (
+          .badRequest,
+          "the limit of \(limit) service addresses or balancers is reached: remove one first"
+        )
       case .notSignedIn:
         (.unauthenticated, "authentication is required; use `kvctl login` or `curl -u NAME`")
       case .signInAgain:

@@ -57,10 +57,9 @@ package struct BalancerStatus: Hashable, Sendable {
 extension BalancerStatus.Verdict: ByteCodedEnum { static let codeName = "verdict" }
 
 extension [BalancerStatus] {
-  /// An upper bound.
   package var encodedSize: Int {
     reduce(4) { size, status in
-      status.backends.reduce(size + 11) { $0 + 52 + $1.remark.utf8.count }
+      status.backends.reduce(size + 11) { $0 + $1.encodedSize }
         + status.warnings.reduce(0) { $0 + 4 + $1.utf8.count }
     }
   }
@@ -95,6 +94,10 @@ extension [BalancerStatus] {
 }
 
 extension BalancerStatus.Backend {
+  fileprivate var encodedSize: Int {
+    12 + target.address.bytes.count + remark.utf8.count + (traffic == nil ? 0 : 24)
+  }
+
   fileprivate func write(to writer: inout ByteWriter) {
     target.address.write(to: &writer)
     writer.write(target.port)

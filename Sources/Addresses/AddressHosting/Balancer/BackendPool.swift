@@ -179,12 +179,12 @@ struct BackendPool: Sendable {
 
   private func verdict(of member: Member) -> (BalancerStatus.Verdict, String) {
     let (target, source) = (member.status.target, role.source ?? address)
-    guard isAllowed(target) else { return (.down, "outside addresses.networks") }
+    guard isAllowed(target) else { return (.down, ServiceHealth.outsideNetworks) }
     let observation = observations.first { $0.backend == target }
     if let problem = observation?.problem { return (.down, problem) }
     if config.isDirect, observation == nil { return (.pending, "not resolved yet") }
     let checked = member.monitor?.verdict ?? .up
-    let remedy = "route that address to this cluster, or set --source on the backend's network"
+    let remedy = "route that address to this cluster or set --source on the backend's network"
     if checked == .noReturnPath && role.isHostSound
       || checked != .down && holderVerdict(of: target) == .noReturnPath
     {
@@ -196,7 +196,7 @@ struct BackendPool: Sendable {
       return (.up, "runs on a balancer host: a failover breaks its connections")
     }
     guard member.monitor == nil, observation?.isOffSourceLink == true else { return (.up, "") }
-    return (.up, "is unchecked, and may be unable to answer \(source): \(remedy)")
+    return (.up, "is unchecked and may be unable to answer \(source): \(remedy)")
   }
 
   private mutating func evaluate(at now: Instant) {

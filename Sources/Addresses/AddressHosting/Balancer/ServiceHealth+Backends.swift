@@ -2,6 +2,8 @@ internal import ClientProtocol
 internal import NetworkTypes
 
 extension ServiceHealth {
+  static let outsideNetworks = "outside addresses.networks"
+
   /// The health of one load balancer. It fails without an active backend, even with a fallback.
   /// - Parameter isComplete: false until the registrations have been read.
   init(backends all: [BalancerStatus.Backend], ignoredRegistrations: Int, isComplete: Bool) {
@@ -12,7 +14,9 @@ extension ServiceHealth {
       parts.append("using the fallback \(fallback.target)")
     }
     parts += all.compactMap { backend in
-      if backend.verdict == .down { return "\(backend.target) down (\(backend.remark))" }
+      if backend.verdict == .down, backend.remark != Self.outsideNetworks {
+        return "\(backend.target) down (\(backend.remark))"
+      }
       if backend.verdict == .up, backend.weight == 0 { return "\(backend.target) draining" }
       return backend.remark.isEmpty ? nil : "\(backend.target) \(backend.remark)"
     }.prefix(Limits.namedBackends)
