@@ -1,5 +1,6 @@
 // Re-exports the parameter and result types of the client API, so that users only need to import
 // KeyValueClient.
+@_exported public import AddressDefinition
 @_exported public import typealias BinaryCodec.Bytes
 @_exported public import enum ClientProtocol.AssignmentReason
 @_exported public import struct ClientProtocol.ClientError

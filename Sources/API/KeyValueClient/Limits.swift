@@ -65,4 +65,6 @@ enum Limits {
   static let tokenRenewal: Duration = .seconds(3600)
   /// How long a client stops sending idempotency keys after the cluster has rejected one.
   static let idempotencyKeyPause: Duration = .seconds(60)
+  /// The random pause after a conflicting change of a service address, so that writers spread out.
+  static let conflictPauseMilliseconds = 5...100
 }

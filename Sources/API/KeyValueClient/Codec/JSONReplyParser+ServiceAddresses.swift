@@ -1,3 +1,4 @@
+internal import AddressDefinition
 internal import ClientProtocol
 internal import JSONText
 internal import RaftTypes
@@ -7,15 +8,18 @@ extension JSONReplyParser {
     _ scanner: inout JSONScanner
   ) throws(JSONError) -> ServiceAddressList {
     var (addresses, nodes) = ([ServiceAddressList.Address]?.none, [ServiceAddressList.Node]())
+    var isVersioned = false
     try members(&scanner) { name, scanner throws(JSONError) in
       switch name {
       case "addresses": addresses = try array(&scanner, of: serviceAddress)
       case "nodes": nodes = try array(&scanner, of: serviceNode)
+      case "versioned": isVersioned = try scanner.readBool()
       default: return false
       }
       return true
     }
-    return ServiceAddressList(addresses: try required(addresses, "addresses"), nodes: nodes)
+    return ServiceAddressList(
+      addresses: try required(addresses, "addresses"), nodes: nodes, isVersioned: isVersioned)
   }
 
   private static func serviceAddress(
@@ -43,17 +47,69 @@ extension JSONReplyParser {
       case "hook": entry.hook = try optionalText(&scanner)
       case "apart": entry.apart = try optionalText(&scanner)
       case "failback_ms": entry.failback = try optionalNumber(&scanner).map { .milliseconds($0) }
-      case "definition":
-        try scanner.beginObject()
-        while let name = try scanner.nextMember() {
-          entry.definition[name] = String(decoding: try scanner.skipValue(), as: UTF8.self)
-        }
+      case "definition": entry.definition = try addressDefinition(&scanner)
+      case "version": entry.version = try scanner.readString()
+      case "removing": entry.isBeingRemoved = try scanner.readBool()
+      case "balancers": entry.balancers = try array(&scanner, of: balancer)
       case "history": entry.history = try array(&scanner, of: pastHolder)
       default: return false
       }
       return true
     }
     return entry
+  }
+
+  private static func addressDefinition(
+    _ scanner: inout JSONScanner
+  ) throws(JSONError) -> ServiceAddressDefinition {
+    let (start, json) = (scanner.offset, try scanner.skipValue())
+    do { return try ServiceAddressDefinition(json: json, keepingUnknown: true) } catch {
+      throw .expected("a definition (\(error))", at: start)
+    }
+  }
+
+  private static func balancer(
+    _ scanner: inout JSONScanner
+  ) throws(JSONError) -> ServiceAddressList.Balancer {
+    var balancer = ServiceAddressList.Balancer()
+    try members(&scanner) { name, scanner throws(JSONError) in
+      switch name {
+      case "name": balancer.name = try scanner.readString()
+      case "port": balancer.port = UInt16(clamping: try scanner.readUInt64())
+      case "protocol": balancer.transport = .init(rawValue: try scanner.readString())
+      case "reported": balancer.isReported = try scanner.readBool()
+      case "backends": balancer.backends = try array(&scanner, of: backend)
+      case "warnings":
+        balancer.warnings = try array(&scanner) { scanner throws(JSONError) in
+          try scanner.readString()
+        }
+      default: return false
+      }
+      return true
+    }
+    return balancer
+  }
+
+  private static func backend(
+    _ scanner: inout JSONScanner
+  ) throws(JSONError) -> ServiceAddressList.Backend {
+    var backend = ServiceAddressList.Backend()
+    try members(&scanner) { name, scanner throws(JSONError) in
+      switch name {
+      case "endpoint": backend.endpoint = try scanner.readString()
+      case "state": backend.state = .init(rawValue: try scanner.readString()) ?? .unknown
+      case "weight": backend.weight = try scanner.readUInt64()
+      case "remark": backend.remark = try scanner.readString()
+      case "registered": backend.isRegistered = try scanner.readBool()
+      case "fallback": backend.isFallback = try scanner.readBool()
+      case "connections": backend.connections = try optionalNumber(&scanner)
+      case "bytes_to_backend": backend.bytesToBackend = try optionalNumber(&scanner)
+      case "bytes_from_backend": backend.bytesFromBackend = try optionalNumber(&scanner)
+      default: return false
+      }
+      return true
+    }
+    return backend
   }
 
   private static func addressCondition(

@@ -1,3 +1,4 @@
+public import AddressDefinition
 public import ClientProtocol
 internal import JSONText
 public import RaftTypes
@@ -16,19 +17,70 @@ extension KeyValueClient {
   public func defineServiceAddress(
     _ definition: ServiceAddressDefinition, ifUnknown: UnknownOutcomePolicy = .fail
   ) async throws(ClientError) {
-    try await send(
-      HTTPRequest(post: "/v1/addresses", definition.writeMembers), ifUnknown: ifUnknown)
+    try await defineServiceAddress(definition, ifVersion: nil, ifUnknown: ifUnknown)
   }
 
-  /// Defines a service address from the fields of its definition, each value encoded as JSON.
-  package func defineServiceAddress(members: [String: String]) async throws(ClientError) {
-    let body = members.sorted(by: <).map { "\"\($0)\":\($1)" }.joined(separator: ",")
+  /// Defines a service address if its `version` is unchanged, and otherwise fails with
+  /// `compareFailed`. The version `"0"` stands for an undefined address, and nil for any version.
+  public func defineServiceAddress(
+    _ definition: ServiceAddressDefinition, ifVersion version: String?,
+    ifUnknown: UnknownOutcomePolicy = .fail
+  ) async throws(ClientError) {
+    var target = RequestTarget("/v1/addresses")
+    if let version { target.add("if_version", bytes: Array(version.utf8)[...]) }
     try await send(
-      HTTPRequest(.post, "/v1/addresses", body: Array("{\(body)}".utf8)[...]),
-      ifUnknown: .sendAgain)
+      HTTPRequest(.post, target.text, body: Array(definition.json().utf8)[...]),
+      ifUnknown: ifUnknown)
   }
 
-  /// Removes a service address. It stays in the list until its holder has released it.
+  /// Changes some settings of a service address, and returns the new definition.
+  ///
+  /// After a concurrent change, `edit` runs again on the current definition, which may already
+  /// include its effect. Below feature level 5, concurrent changes are not detected, and the
+  /// weights of drained backends are not kept.
+  /// - Parameters:
+  ///   - addressOrName: an IP address, or an unambiguous service or balancer name.
+  ///   - creating: whether to start from the defaults if the IP address is not defined.
+  ///   - edit: changes the definition. If it changes nothing, nothing is written.
+  @discardableResult
+  public func updateServiceAddress(
+    _ addressOrName: String, creating: Bool = false,
+    _ edit: (inout ServiceAddressDefinition) throws -> Void
+  ) async throws -> ServiceAddressDefinition {
+    let deadline = ContinuousClock.now + configuration.deadline
+    var sent: ServiceAddressDefinition?
+    while true {
+      let list = try await serviceAddresses()
+      let entry = try list.editable(sent?.address ?? addressOrName, mayBeAbsent: creating)
+      // A write that was sent again after a lost response conflicts with itself.
+      if let sent, entry?.definition?.differences(to: sent) == [] { return sent }
+      let old = entry?.definition ?? ServiceAddressDefinition(addressOrName)
+      var new = old
+      try edit(&new)
+      let parse = ServiceAddressDefinition.ipAddress
+      guard parse(new.address) == parse(old.address) else {
+        throw ClientError.badRequest("\(old.address) cannot change its IP address: add a new one")
+      }
+      if !list.isVersioned {
+        for index in new.balancers.indices { new.balancers[index].drained = [] }
+      }
+      // An older server lists a removed address as moving, and only a write brings it back.
+      let isListed = entry != nil && (list.isVersioned || entry?.isMoving == false)
+      if isListed, (try? new.canonical()) != nil, old.differences(to: new).isEmpty { return new }
+      let version = list.isVersioned ? entry?.version ?? "\(ServiceAddress.absentVersion)" : nil
+      do {
+        try await defineServiceAddress(new, ifVersion: version, ifUnknown: .sendAgain)
+        return new
+      } catch {
+        guard error.code == .compareFailed, ContinuousClock.now < deadline else { throw error }
+      }
+      sent = new
+      try await Task.sleep(for: .milliseconds(Int.random(in: Limits.conflictPauseMilliseconds)))
+    }
+  }
+
+  /// Removes a service address, given as an IP address or an unambiguous name. It stays in the list
+  /// until its holder has released it.
   public func removeServiceAddress(
     _ address: String, ifUnknown: UnknownOutcomePolicy = .fail
   ) async throws(ClientError) {
@@ -69,5 +121,23 @@ extension KeyValueClient {
 
   private static func path(address: String) -> String {
     RequestTarget("/v1/addresses", name: address).text
+  }
+}
+
+extension ServiceAddressList {
+  /// An address that is being removed counts as absent, so that an edit does not bring it back.
+  fileprivate func editable(_ text: String, mayBeAbsent: Bool) throws(ClientError) -> Address? {
+    let remaining = Self(addresses: addresses.filter { !$0.isBeingRemoved }, nodes: [])
+    let entry: Address
+    do { entry = try remaining.address(text) } catch {
+      guard mayBeAbsent, ServiceAddressDefinition.ipAddress(text) != nil else { throw error }
+      return nil
+    }
+    guard entry.definition != nil else {
+      throw .badRequest(
+        "the cluster runs an older version of Quoin that cannot change individual options: "
+          + "upgrade it, or replace the whole definition")
+    }
+    return entry
   }
 }

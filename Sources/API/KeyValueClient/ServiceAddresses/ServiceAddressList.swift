@@ -1,3 +1,4 @@
+public import AddressDefinition
 public import ClientProtocol
 public import RaftTypes
 
@@ -34,8 +35,14 @@ public struct ServiceAddressList: Hashable, Sendable {
     public internal(set) var toleratedFailures: UInt64 = 0
     /// Recent holders, oldest first.
     public internal(set) var history: [PastHolder] = []
-    /// The fields of the address's definition, each value encoded as JSON. Empty for older servers.
-    package internal(set) var definition: [String: String] = [:]
+    /// All settings. Nil for servers that are too old to report them.
+    public internal(set) var definition: ServiceAddressDefinition?
+    /// Identifies the definition for compare-and-swap. Nil below feature level 5.
+    public internal(set) var version: String?
+    /// Whether the address is listed only until its holder releases it. False for older servers.
+    public internal(set) var isBeingRemoved = false
+    /// The status of each load balancer. Empty for older servers.
+    public internal(set) var balancers: [Balancer] = []
   }
 
   /// A period in which a node held an address.
@@ -69,6 +76,14 @@ public struct ServiceAddressList: Hashable, Sendable {
 
   public let addresses: [Address]
   public let nodes: [Node]
+  /// Whether the cluster supports compare-and-swap of definitions, as it does from feature level 5.
+  public internal(set) var isVersioned = false
+
+  /// Finds an entry by its IP address, or by an unambiguous service or balancer name.
+  public func address(_ addressOrName: String) throws(ClientError) -> Address {
+    let all = addresses.map { $0.definition ?? ServiceAddressDefinition($0.address, name: $0.name) }
+    return addresses[try AddressSelector.index(of: addressOrName, in: all)]
+  }
 
   /// The address's condition. An older server reports none, so the holder's health stands in.
   package func condition(of address: Address) -> ServiceAddressCondition {
