@@ -13,6 +13,11 @@ enum Limits {
   static let elementsPerMessage = 512
   /// Datagrams of about 150 tracked flows examined per call, which then takes a few milliseconds.
   static let flowDatagramsPerCall = 8
+  /// Unknown connections per family whose FIN or RST awaits a scan. Anyone can send such packets.
+  static let closingFlows = 16_384
+  /// How long they wait. It is less than the 10 s for which the kernel tracks a reset connection,
+  /// so that each is resumed only once.
+  static let closingFlowMilliseconds: UInt64 = 8000
   /// Attempts of `vipguard --clean` to finish deleting tracked flows, enough for millions.
   static let cleanAttempts = 4096
   /// Listings from which a guard must be absent to count as dead. A listing in /proc can skip a

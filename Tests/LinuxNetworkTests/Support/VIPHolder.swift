@@ -53,7 +53,8 @@ final class VIPHolder {
     throws
   {
     try ruleset.install(
-      [.init(address, isFullFence: full, forwarding: forwarding)], replacing: replacing)
+      [.init(address, isFullFence: full, forwarding: forwarding.map { [$0] } ?? [])],
+      replacing: replacing)
   }
 
   /// Opens the fence for the rest of the test. It retries, because a slow call opens nothing.

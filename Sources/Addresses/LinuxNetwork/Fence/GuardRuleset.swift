@@ -8,20 +8,21 @@ package final class GuardRuleset {
   package struct Entry {
     let address: IPAddress
     let isFullFence: Bool
-    let forwarding: PortForwardingRule?
+    let forwarding: [PortForwardingRule]
 
-    package init(_ address: IPAddress, isFullFence: Bool, forwarding: PortForwardingRule? = nil) {
+    package init(_ address: IPAddress, isFullFence: Bool, forwarding: [PortForwardingRule] = []) {
       (self.address, self.forwarding) = (address, forwarding)
-      self.isFullFence = isFullFence || forwarding != nil
+      self.isFullFence = isFullFence || !forwarding.isEmpty
     }
   }
 
   private let socket: NetlinkSocket
   private let monitor: RulesetMonitor
-  private let rules: FenceRules
+  let rules: FenceRules
   private var fenced: Set<IPAddress> = []
-  private var full: Set<IPAddress> = []
-  private var balancers: [IPAddress: PortForwardingRule] = [:]
+  private(set) var full: Set<IPAddress> = []
+  /// The load balancers in NAT mode.
+  private(set) var balancers: [LoadBalancerRules.ID: LoadBalancerRules] = [:]
   private var leases: FenceLeases
   private var inventories: [NFTable: NFTableInventory] = [:]
   private var latency = NetlinkLatencyTracker()
@@ -75,14 +76,25 @@ package final class GuardRuleset {
   /// Makes `entries` the whole of the rules. Each load balancer takes its own transaction because
   /// of its size, in an order that never leaves one without its full fence.
   package func install(_ entries: [Entry], replacing: Bool) throws(NetworkError) {
-    let newFenced = Set(entries.lazy.map(\.address))
-    let newFull = Set(entries.lazy.filter(\.isFullFence).map(\.address))
+    let wanted = entries.flatMap { entry in
+      entry.forwarding.filter { !$0.isDirect }
+        .map { LoadBalancerRules(address: entry.address, rule: $0) }
+    }
+    let newFull = Set(entries.filter(\.isFullFence).map(\.address) + wanted.map(\.source))
+    let newFenced = newFull.union(entries.lazy.map(\.address))
     if replacing || fenced.isEmpty || entries.isEmpty {
       try replaceTables(fenced: newFenced, full: newFull)
     } else {
-      let balanced = Set(entries.lazy.filter { $0.forwarding != nil }.map(\.address))
-      for address in balancers.keys where !balanced.contains(address) {
-        try setBalancer(nil, of: address)
+      let kept = Set(wanted.lazy.map(\.id))
+      for (id, old) in balancers {
+        if !kept.contains(id) {
+          try setBalancer(nil, id)
+        } else if !newFull.contains(old.source) {
+          // Deleting it until its new source has a fence would expose this host's own port.
+          var rule = old.rule
+          rule.source = nil
+          try setBalancer(LoadBalancerRules(address: id.address, rule: rule), id)
+        }
       }
       try close(Array(fenced.subtracting(newFenced)))
       var batch = NFTablesBatch(rules.inet)
@@ -91,9 +103,7 @@ package final class GuardRuleset {
       try commit(&batch, "update the nftables fence")
     }
     (fenced, full) = (newFenced, newFull)
-    for entry in entries where entry.forwarding != balancers[entry.address] {
-      try setBalancer(entry.forwarding, of: entry.address)
-    }
+    for new in wanted where new != balancers[new.id] { try setBalancer(new, new.id) }
   }
 
   private func replaceTables(fenced: Set<IPAddress>, full: Set<IPAddress>) throws(NetworkError) {
@@ -115,25 +125,33 @@ package final class GuardRuleset {
     (balancers, leases) = ([:], FenceLeases(rules))
   }
 
-  private func setBalancer(_ forwarding: PortForwardingRule?, of address: IPAddress)
-    throws(NetworkError)
-  {
-    var batch = NFTablesBatch(rules.inet)
-    let balancer = LoadBalancerRules(address: address)
-    if let forwarding {
-      if balancers.isEmpty { LoadBalancerRules.addHooks(in: &batch) }
-      balancer.set(forwarding, isNew: balancers[address] == nil, in: &batch)
-    } else {
-      balancer.delete(in: &batch)
-      if balancers.count == 1 { LoadBalancerRules.deleteHooks(in: &batch) }
+  private func setBalancer(
+    _ new: LoadBalancerRules?, _ id: LoadBalancerRules.ID, canReject: Bool = true
+  ) throws(NetworkError) {
+    var (batch, next, old) = (NFTablesBatch(rules.inet), balancers, balancers[id])
+    next[id] = new
+    if balancers.isEmpty { LoadBalancerDispatch.addHooks(in: &batch) }
+    new?.set(replacing: old, canReject: canReject, in: &batch)
+    if old?.source != new?.source {
+      for address in Set([id.address, old?.source, new?.source].compactMap { $0 }) {
+        let uses = { (it: LoadBalancerRules) in it.address == address || it.source == address }
+        LoadBalancerDispatch.update(
+          address, to: next.values.filter(uses).sorted { $0.rule.listener < $1.rule.listener },
+          isNew: !balancers.values.contains(where: uses), in: &batch)
+      }
     }
-    do { try commit(&batch, "update the load balancer rules of \(address)") } catch .unsupported(
-      let operation)
-    {
+    if new == nil { old?.delete(in: &batch) }
+    if next.isEmpty { LoadBalancerDispatch.deleteHooks(in: &batch) }
+    do { try commit(&batch, "update the load balancer rules of \(id.address)") } catch {
+      // Older kernels cannot reject in prerouting.
+      if canReject, new?.rule.buckets.isEmpty == true {
+        return try setBalancer(new, id, canReject: false)
+      }
       // `unsupported` would mean that the kernel has no fence.
+      guard case .unsupported(let operation) = error else { throw error }
       throw .refused(operation: operation, code: EOPNOTSUPP)
     }
-    balancers[address] = forwarding
+    balancers = next
   }
 
   // MARK: Opening and closing

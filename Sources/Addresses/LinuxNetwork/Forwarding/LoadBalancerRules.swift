@@ -1,143 +1,157 @@
 import NetworkTypes
 
-/// The nftables rules of a load balancer. They share a table with the fence, so that no flush
-/// removes only the fence. In nft(8) syntax, for TCP port 80 of 10.0.0.101:
+/// The nftables rules of one load balancer in NAT mode. They share a table with the fence, so that
+/// no flush removes only the fence. In nft(8) syntax, where X is `0a000065_tcp_80`:
 ///
-///     chain screen_0a000065 {
-///       tcp dport 80 ct state invalid drop
-///       tcp dport != 80 ip saddr BACKEND tcp sport PORT drop     # unless established
+///     set sent_X { BACKEND . PORT counter, … }                  # received_X likewise
+///     chain screen_X {
+///       ct state invalid tcp flags fin,rst add @closing4 { CLIENT . PORT . ADDRESS . PORT }
+///       ct state invalid drop
 ///     }
-///     chain to_backend_0a000065 {
-///       tcp dport 80 dnat to jhash ip saddr . tcp sport mod 1024 seed SEED map { 0 : BACKEND, … }
-///     }
-///     chain set_source_0a000065 {
-///       ip daddr != 10.0.0.101 ct original proto-dst 80 snat to 10.0.0.101
-///     }
+///     chain to_backend_X { dnat to BUCKET map { 0 : BACKEND . PORT, … } }
+///     chain account_X { ct direction original ip daddr . tcp dport @sent_X accept; … }
+///     chain set_source_X { tcp flags ! syn snat to SOURCE:tcp sport; snat to SOURCE }
 ///
 /// Connections survive a failover: the new holder hashes a client's next packet to the same backend
-/// and applies the same SNAT, so the hash must never change between releases. Until that packet
-/// arrives, the new holder drops the backend's packets, which its TCP stack would otherwise answer
-/// with a reset. All forwarded packets arrive addressed to the service address, so the fence
-/// applies to them.
-struct LoadBalancerRules {
-  /// Each stage has a base chain, which finds the address's own chain in a verdict map.
-  private enum Stage: String, CaseIterable {
-    case screen
-    case toBackend = "to_backend"
-    case setSource = "set_source"
+/// and applies the same SNAT. Decision 71 covers the exceptions. All forwarded packets arrive
+/// addressed to the service address or the source address, so a fence applies to them.
+struct LoadBalancerRules: Equatable {
+  typealias Stage = LoadBalancerDispatch.Stage
+
+  struct ID: Hashable {
+    let address: IPAddress
+    let listener: ListenerPort
   }
 
-  /// The bits of `ct state`.
-  private enum FlowState: UInt32 {
-    case invalid = 1
-    case established = 2
-    case untracked = 64
-
-    var match: [NFTablesExpression] { [.load(.state), .compare(.equal, ByteOrder.host(rawValue))] }
+  enum Direction: String, CaseIterable {
+    case toBackend = "sent"
+    case fromBackend = "received"
   }
+
+  private static let (fin, syn, rst): (UInt8, UInt8, UInt8) = (1, 2, 4)
 
   let address: IPAddress
+  let rule: PortForwardingRule
 
-  /// These chains switch on connection tracking, so they exist only while a load balancer does.
-  static func addHooks(in batch: inout NFTablesBatch) {
-    batch.addChain(Stage.screen.rawValue, at: .prerouting, priority: -150)
-    batch.addChain(Stage.toBackend.rawValue, type: "nat", at: .prerouting, priority: -100)
-    batch.addChain(Stage.setSource.rawValue, type: "nat", at: .postrouting, priority: 100)
-    for state in [FlowState.established, .untracked] {
-      batch.addRule(to: Stage.screen.rawValue, state.match, [.accept])
-    }
-    for family in IPAddress.Family.both {
-      let loadOriginal =
-        family.matchPacket + [.load(family == .v4 ? .destinationV4 : .destinationV6)]
-      for stage in Stage.allCases {
-        let map = family.set(stage.rawValue)
-        batch.addSet(map, .verdictMap, key: family.dataType)
-        batch.addRule(
-          to: stage.rawValue, stage == .setSource ? loadOriginal : family.loadDestination,
-          [.dispatch(by: map)])
-      }
-    }
+  var id: ID { ID(address: address, listener: rule.listener) }
+  var source: IPAddress { rule.source ?? address }
+
+  func chain(_ stage: Stage) -> String { name(stage.rawValue) }
+
+  /// The set of the targets, each with its byte counter.
+  func counters(_ direction: Direction) -> String { name(direction.rawValue) }
+
+  var matchProtocol: [NFTablesExpression] {
+    [.load(NFTablesExpression.MetaKey.transport), .compare(.equal, [rule.isUDP ? 17 : 6])]
   }
 
-  static func deleteHooks(in batch: inout NFTablesBatch) {
-    for stage in Stage.allCases {
-      batch.delete(chain: stage.rawValue)
-      for family in IPAddress.Family.both { batch.delete(set: family.set(stage.rawValue)) }
-    }
+  /// Matches and counts a packet to or from a target.
+  func match(_ direction: Direction) -> [NFTablesExpression] {
+    family.matchPacket + matchProtocol + family.loadEndpoint(ofSource: direction == .fromBackend)
+      + [.member(of: counters(direction))]
   }
 
-  /// Adds or replaces the rules. Tracked connections keep their backends.
-  func set(_ forwarding: PortForwardingRule, isNew: Bool, in batch: inout NFTablesBatch) {
+  /// Adds or replaces the rules. Tracked connections keep their backends, and targets their counts.
+  /// - Parameter canReject: false to drop the connections that would be rejected.
+  func set(replacing old: Self?, canReject: Bool, in batch: inout NFTablesBatch) {
     for stage in Stage.allCases {
-      if isNew {
-        batch.addChain(chain(stage))
-        batch.add([element(stage)], to: family.set(stage.rawValue))
-      } else {
-        batch.flush(chain: chain(stage))
-      }
+      if old == nil { batch.addChain(chain(stage)) } else { batch.flush(chain: chain(stage)) }
     }
-    batch.addRule(to: chain(.screen), toPort(.equal, forwarding), FlowState.invalid.match, [.drop])
-    for target in forwarding.targets {
+    let (before, after) = (old?.elements ?? [], elements)
+    for direction in Direction.allCases {
+      let set = counters(direction)
+      if old == nil { batch.addSet(set, .plain, key: family.endpointType) }
+      batch.add(Array(after.subtracting(before)), to: set, counting: true)
+      batch.delete(Array(before.subtracting(after)), from: set)
       batch.addRule(
-        to: chain(.screen), toPort(.unequal, forwarding), family.loadSource,
-        [
-          .compare(.equal, target.address.bytes), .load(.transport, offset: 0, count: 2),
-          .compare(.equal, ByteOrder.network(target.port)), .drop,
-        ])
+        to: chain(.account),
+        [.load(.direction), .compare(.equal, [direction == .toBackend ? 0 : 1])],
+        match(direction), [.accept])
     }
-    if !forwarding.buckets.isEmpty { addBackendChoice(forwarding, in: &batch) }
-    // A packet whose destination is still the service address comes from a local client on a host
-    // that does not hold the address. Its source address must not change.
-    batch.addRule(
-      to: chain(.setSource), family.loadDestination, [.compare(.unequal, address.bytes)],
-      transport(of: forwarding),
-      [
-        .load(.destinationPort), .compare(.equal, ByteOrder.network(forwarding.port)),
-        .load(address.bytes), .translateSource(family: family.netfilterNumber),
-      ])
+    addScreen(in: &batch)
+    if rule.buckets.isEmpty {
+      addRejection(canReject: canReject, in: &batch)
+    } else {
+      addBackendChoice(in: &batch)
+      addSourceChoice(in: &batch)
+    }
   }
 
   func delete(in batch: inout NFTablesBatch) {
-    for stage in Stage.allCases {
-      batch.delete([element(stage)], from: family.set(stage.rawValue))
-      batch.delete(chain: chain(stage))
-    }
+    for stage in Stage.allCases { batch.delete(chain: chain(stage)) }
+    for direction in Direction.allCases { batch.delete(set: counters(direction)) }
   }
 
-  private func addBackendChoice(_ forwarding: PortForwardingRule, in batch: inout NFTablesBatch) {
-    let length = family.byteCount
-    let targets = forwarding.targets.map { $0.address.bytes + ByteOrder.network($0.port) + [0, 0] }
-    // The values' type concatenates an address and an `inet_service` (13).
-    let map = batch.addAnonymousMap(
-      forwarding.buckets.map { targets[Int($0)] },
-      of: (family.dataType.number << 6 | 13, length + 4))
+  /// An invalid packet bypasses NAT, and would reach this host's own service.
+  private func addScreen(in batch: inout NFTablesBatch) {
+    let invalid = NFTablesExpression.FlowState.invalid.match
+    if !rule.isUDP {
+      batch.addRule(
+        to: chain(.screen), invalid, family.matchPacket, flags(Self.fin | Self.rst, anySet: true),
+        family.loadEndpoint(ofSource: true),
+        family.loadEndpoint(ofSource: false, after: family.endpointType.length),
+        [.insert(into: family.set(LoadBalancerDispatch.closing))])
+    }
+    batch.addRule(to: chain(.screen), invalid, [.drop])
+  }
+
+  /// A previous holder's connection is not reset, because its backend may soon be active again.
+  private func addRejection(canReject: Bool, in batch: inout NFTablesBatch) {
+    if canReject {
+      batch.addRule(
+        to: chain(.toBackend), FenceRules.unlessCopied,
+        rule.isUDP ? [.rejectAsUnreachable] : flags(Self.syn, anySet: true) + [.rejectWithReset],
+        comment: FenceRules.unlessCopiedComment)
+    }
+    batch.addRule(to: chain(.toBackend), [.drop])
+  }
+
+  private func addBackendChoice(in batch: inout NFTablesBatch) {
+    let targets = rule.targets.map { $0.address.key(port: $0.port) }
+    let map = batch.addAnonymousMap(rule.buckets.map { targets[Int($0)] }, of: family.endpointType)
     batch.addRule(
-      to: chain(.toBackend), FenceRules.unlessCopied, toPort(.equal, forwarding), family.loadSource,
+      to: chain(.toBackend), FenceRules.unlessCopied, family.matchPacket, matchProtocol,
+      [.load(.transport, offset: 2, count: 2), .compare(.equal, ByteOrder.network(rule.port))],
+      BucketHash.load(for: rule, family),
       [
-        .load(.transport, offset: 0, count: 2, after: length),
-        .hash(count: length + 4, modulo: PortForwardingRule.bucketCount, seed: forwarding.seed),
-        .map(id: map), .translateDestination(family: family.netfilterNumber, addressLength: length),
+        .map(id: map),
+        .translateDestination(family: family.netfilterNumber, addressLength: family.byteCount),
       ], comment: FenceRules.unlessCopiedComment)
+  }
+
+  private func addSourceChoice(in batch: inout NFTablesBatch) {
+    // A packet whose destination is still the service address comes from a local client on a host
+    // that does not hold the address. Its source address must not change.
+    let translated = family.loadDestination + [.compare(.unequal, address.bytes)]
+    if !rule.isUDP {
+      // A connection that is picked up midway gets its own port or none. Any other port is useless
+      // to it, and may belong to an idle connection that this host has not seen yet.
+      batch.addRule(
+        to: chain(.setSource), translated, flags(Self.syn, anySet: false),
+        [
+          .load(source.bytes), .load(.transport, offset: 0, count: 2, after: 16),
+          .translateSource(family: family.netfilterNumber, portAfter: 16),
+        ])
+    }
+    batch.addRule(
+      to: chain(.setSource), translated,
+      [.load(source.bytes), .translateSource(family: family.netfilterNumber)])
   }
 
   private var family: IPAddress.Family { address.family }
 
-  private func chain(_ stage: Stage) -> String { "\(stage.rawValue)_\(address.hexadecimal)" }
-
-  private func element(_ stage: Stage) -> NFTablesBatch.Element {
-    .init(key: address.bytes, chain: chain(stage))
+  private var elements: Set<NFTablesBatch.Element> {
+    Set(rule.targets.map { .init(key: $0.address.key(port: $0.port)) })
   }
 
-  private func transport(of forwarding: PortForwardingRule) -> [NFTablesExpression] {
-    [.load(NFTablesExpression.MetaKey.transport), .compare(.equal, [forwarding.isUDP ? 17 : 6])]
+  private func name(_ prefix: String) -> String {
+    "\(prefix)_\(address.hexadecimal)_\(rule.isUDP ? "udp" : "tcp")_\(rule.port)"
   }
 
-  private func toPort(
-    _ comparison: NFTablesExpression.Comparison, _ forwarding: PortForwardingRule
-  ) -> [NFTablesExpression] {
-    transport(of: forwarding) + [
-      .load(.transport, offset: 2, count: 2),
-      .compare(comparison, ByteOrder.network(forwarding.port)),
+  private func flags(_ mask: UInt8, anySet: Bool) -> [NFTablesExpression] {
+    matchProtocol + [
+      .load(.transport, offset: 13, count: 1), .mask([mask]),
+      .compare(anySet ? .unequal : .equal, [0]),
     ]
   }
 }

@@ -3,6 +3,9 @@ import NetworkTypes
 extension IPAddress {
   /// The address as part of an nftables name, which cannot contain colons.
   var hexadecimal: String { bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined() }
+
+  /// The address and a port as a value of `endpointType`, which is padded to whole registers.
+  func key(port: UInt16) -> [UInt8] { bytes + [UInt8(port >> 8), UInt8(port & 0xff), 0, 0] }
 }
 
 extension IPAddress.Family {
@@ -13,6 +16,18 @@ extension IPAddress.Family {
 
   /// `ipv4_addr` or `ipv6_addr`.
   var dataType: NFTablesBatch.DataType { (self == .v4 ? 7 : 8, byteCount) }
+
+  /// The concatenation of an address and an `inet_service` (13).
+  var endpointType: NFTablesBatch.DataType { (dataType.number << 6 | 13, byteCount + 4) }
+
+  /// Loads the source or destination as an `endpointType`, `after` bytes into the register.
+  func loadEndpoint(ofSource: Bool, after: Int = 0) -> [NFTablesExpression] {
+    let offset = (self == .v4 ? 12 : 8) + (ofSource ? 0 : byteCount)
+    return [
+      .load(.network, offset: offset, count: byteCount, after: after),
+      .load(.transport, offset: ofSource ? 0 : 2, count: 2, after: after + byteCount),
+    ]
+  }
 
   /// The name of this family's variant of a set, such as `fenced4`.
   func set(_ name: String) -> String { name + String(rawValue) }

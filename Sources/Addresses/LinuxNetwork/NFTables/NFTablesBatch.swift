@@ -115,6 +115,16 @@ struct NFTablesBatch {
     }
   }
 
+  /// Adds a set that rules fill, with up to `size` expiring elements.
+  mutating func addPacketSet(_ name: String, key: DataType, size: Int, milliseconds: UInt64) {
+    let id = UInt32(body.count)
+    append(9, .create) {
+      Self.describeSet(name, id: id, flags: 0x30, key: key, in: &$0)  // NFT_SET_TIMEOUT, _EVAL
+      $0.nest(9) { $0.attribute(1, ByteOrder.network(UInt32(size))) }
+      $0.attribute(11, ByteOrder.network(milliseconds))
+    }
+  }
+
   /// Adds an immutable map from each index of `values` to its value. It lives as long as the rule
   /// of this batch that uses the returned ID.
   mutating func addAnonymousMap(_ values: [[UInt8]], of type: DataType) -> UInt32 {
@@ -137,10 +147,12 @@ struct NFTablesBatch {
 
   mutating func delete(set: String) { append(11, [], .deleteSet(set)) { $0.attribute(2, set) } }
 
-  mutating func add(_ elements: [Element], to set: String) {
+  /// - Parameter counting: whether each element counts its packets. Ignored before Linux 5.7.
+  mutating func add(_ elements: [Element], to set: String, counting: Bool = false) {
     changes.append((table, .addElements(elements, set: set)))
     appendElements(12, count: elements.count, set: set) { index, element in
       element.nest(1) { $0.attribute(1, elements[index].key) }
+      if counting { element.nest(7) { $0.attribute(1, "counter") } }
       guard let chain = elements[index].chain else { return }
       element.nest(2) {
         $0.nest(2) { verdict in

@@ -79,9 +79,34 @@ struct NFTablesExpression: Sendable {
     NFTablesExpression("lookup", [(1, text(map)), (2, .bytes(register)), (3, number(0))])
   }
 
+  /// Adds the register's value to a set from `addPacketSet`. Does not match if the set is full.
+  static func insert(into set: String) -> NFTablesExpression {
+    NFTablesExpression("dynset", [(1, text(set)), (3, number(0)), (4, .bytes(register))])
+  }
+
+  /// Clears the register's bits that are not in `bits`.
+  static func mask(_ bits: [UInt8]) -> NFTablesExpression {
+    NFTablesExpression(
+      "bitwise",
+      [
+        (1, .bytes(register)), (2, .bytes(register)), (3, number(UInt32(bits.count))),
+        (4, .nest([(1, .bytes(bits))])), (5, .nest([(1, .bytes(bits.map { _ in 0 }))])),
+      ])
+  }
+
+  /// The bits of `ct state`.
+  enum FlowState: UInt32 {
+    case invalid = 1
+    case established = 2
+    case untracked = 64
+
+    var match: [NFTablesExpression] { [.load(.state), .compare(.equal, ByteOrder.host(rawValue))] }
+  }
+
   /// Connection tracking fields (`enum nft_ct_keys`).
   enum ConntrackKey: UInt32 {
     case state = 0
+    case direction = 1
     case destinationPort = 12
     case destinationV4 = 20
     case destinationV6 = 22
@@ -90,7 +115,8 @@ struct NFTablesExpression: Sendable {
   /// Loads a connection-tracking field. Addresses and ports are those of the original direction,
   /// before NAT.
   static func load(_ key: ConntrackKey) -> NFTablesExpression {
-    let direction: [(type: UInt16, value: AttributeValue)] = key == .state ? [] : [(3, .bytes([0]))]
+    let direction: [(type: UInt16, value: AttributeValue)] =
+      key == .state || key == .direction ? [] : [(3, .bytes([0]))]
     return NFTablesExpression("ct", [(1, .bytes(register)), (2, number(key.rawValue))] + direction)
   }
 
@@ -126,9 +152,17 @@ struct NFTablesExpression: Sendable {
   }
 
   /// SNAT to the address in the register. The kernel keeps the source port if it is free.
-  static func translateSource(family: UInt8) -> NFTablesExpression {
-    NFTablesExpression("nat", [(1, number(0)), (2, number(UInt32(family))), (3, .bytes(register))])
+  /// - Parameter portAfter: the register offset of the only port that may be used.
+  static func translateSource(family: UInt8, portAfter: Int? = nil) -> NFTablesExpression {
+    var port: [(type: UInt16, value: AttributeValue)] = []
+    if let portAfter { port = [(5, register(after: portAfter))] }
+    return NFTablesExpression(
+      "nat", [(1, number(0)), (2, number(UInt32(family))), (3, .bytes(register))] + port)
   }
+
+  static let rejectWithReset = NFTablesExpression("reject", [(1, number(1))])
+  /// ICMP or ICMPv6 "port unreachable".
+  static let rejectAsUnreachable = NFTablesExpression("reject", [(1, number(2)), (2, .bytes([1]))])
 
   /// Returns the register located `bytes` bytes into register 1. The 16-byte register 1 overlaps
   /// the 4-byte registers that start at NFT_REG32_00 (number 8).

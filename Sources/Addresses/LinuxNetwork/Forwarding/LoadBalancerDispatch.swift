@@ -1,0 +1,87 @@
+import NetworkTypes
+
+/// The nftables rules that lead a packet to its `LoadBalancerRules`. Each stage has a base chain,
+/// which finds the address's chain in a verdict map. That chain selects by protocol and port.
+enum LoadBalancerDispatch {
+  enum Stage: String, CaseIterable {
+    /// Sees the packets that belong to no established connection.
+    case screen
+    case toBackend = "to_backend"
+    case account
+    case setSource = "set_source"
+
+    var isAfterDNAT: Bool { self == .account || self == .setSource }
+  }
+
+  /// The set of unknown TCP connections on which a FIN or RST has arrived. A key is the client's
+  /// address and port, then the service's.
+  static let closing = "closing"
+
+  /// These chains switch on connection tracking, so they exist only while a load balancer does.
+  static func addHooks(in batch: inout NFTablesBatch) {
+    batch.addChain(Stage.screen.rawValue, at: .prerouting, priority: -150)
+    batch.addChain(Stage.toBackend.rawValue, type: "nat", at: .prerouting, priority: -100)
+    batch.addChain(Stage.account.rawValue, at: .prerouting, priority: -90)
+    batch.addChain(Stage.setSource.rawValue, type: "nat", at: .postrouting, priority: 100)
+    for state in [NFTablesExpression.FlowState.established, .untracked] {
+      batch.addRule(to: Stage.screen.rawValue, state.match, [.accept])
+    }
+    for family in IPAddress.Family.both {
+      let endpoint = family.endpointType
+      batch.addPacketSet(
+        family.set(closing), key: (endpoint.number << 12 | endpoint.number, endpoint.length * 2),
+        size: Limits.closingFlows, milliseconds: Limits.closingFlowMilliseconds)
+      let loadOriginal =
+        family.matchPacket + [.load(family == .v4 ? .destinationV4 : .destinationV6)]
+      for stage in Stage.allCases {
+        let map = family.set(stage.rawValue)
+        batch.addSet(map, .verdictMap, key: family.dataType)
+        batch.addRule(
+          to: stage.rawValue, stage.isAfterDNAT ? loadOriginal : family.loadDestination,
+          [.dispatch(by: map)])
+      }
+    }
+  }
+
+  static func deleteHooks(in batch: inout NFTablesBatch) {
+    for stage in Stage.allCases {
+      batch.delete(chain: stage.rawValue)
+      for family in IPAddress.Family.both { batch.delete(set: family.set(stage.rawValue)) }
+    }
+    for family in IPAddress.Family.both { batch.delete(set: family.set(closing)) }
+  }
+
+  /// Rewrites an address's chains.
+  /// - Parameter balancers: all that have it as their service address or source address.
+  static func update(
+    _ address: IPAddress, to balancers: [LoadBalancerRules], isNew: Bool,
+    in batch: inout NFTablesBatch
+  ) {
+    for stage in Stage.allCases {
+      let chain = "\(stage.rawValue)_\(address.hexadecimal)"
+      let element = NFTablesBatch.Element(key: address.bytes, chain: chain)
+      if balancers.isEmpty {
+        batch.delete([element], from: address.family.set(stage.rawValue))
+        batch.delete(chain: chain)
+      } else if isNew {
+        batch.addChain(chain)
+        batch.add([element], to: address.family.set(stage.rawValue))
+      } else {
+        batch.flush(chain: chain)
+      }
+      for balancer in balancers where balancer.address == address {
+        batch.addRule(
+          to: chain, balancer.matchProtocol,
+          [
+            stage.isAfterDNAT ? .load(.destinationPort) : .load(.transport, offset: 2, count: 2),
+            .compare(.equal, ByteOrder.network(balancer.rule.port)), .go(to: balancer.chain(stage)),
+          ])
+      }
+      // Until the client's next packet, a new holder does not know a connection. Its TCP stack
+      // would answer the backend's packets with a reset.
+      for balancer in balancers where stage == .screen && balancer.source == address {
+        batch.addRule(to: chain, balancer.match(.fromBackend), [.drop])
+      }
+    }
+  }
+}
