@@ -50,6 +50,12 @@ struct ProbeFrames {
     -> [[UInt8]]
   {
     let header = [sourcePort, port, 8, 0].flatMap(Self.bigEndian)
+    guard source.count == 4 else {
+      let addresses = source + Self.bytes(of: target)
+      let summed = Self.withChecksum(addresses + [0, 0, 0, 8, 0, 0, 0, 17] + header, at: 46)
+      let parts = [[0x60, 0, 0, 0, 0, 8, 17, 64], addresses, Array(summed.suffix(8))]
+      return hosts.map { frame(to: $0, Self.ipv6, parts) }
+    }
     let datagram = packet(to: target, IPPROTO_UDP, header)
     return hosts.map { frame(to: $0, Self.ipv4, [datagram]) }
   }

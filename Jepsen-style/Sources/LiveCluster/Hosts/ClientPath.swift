@@ -10,8 +10,8 @@ enum ClientPath: Hashable, Sendable {
   case outbound(Int)
 
   static func all(to addresses: [TestAddress]) -> [ClientPath] {
-    // The containers have no IPv6.
-    let ipv4 = addresses.filter { $0 != .groupMember }
+    // The containers have no IPv6, and a source address is only for backends.
+    let ipv4 = addresses.filter { !$0.isIPv6 && $0 != .siteSource }
     return addresses.map(client)
       + SharedHost.all.map(\.number).flatMap { host in
         [inbound(host), outbound(host)] + ipv4.map { container(host, $0) }
@@ -20,6 +20,7 @@ enum ClientPath: Hashable, Sendable {
 
   var namespace: String {
     switch self {
+    case .client(.siteSource): BackendHost.inside[0].namespace
     case .client, .inbound: TestNetworkTopology.client
     case .container(let host, _), .outbound(let host): SharedHost(number: host).container
     }

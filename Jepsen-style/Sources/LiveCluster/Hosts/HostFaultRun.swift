@@ -49,6 +49,8 @@ package struct HostFaultRun {
   package mutating func run(faults: Int, of kinds: [InterferenceKind], seed: UInt64) async throws
     -> Bool
   {
+    let kinds = kinds.filter { $0.targets.contains(where: observer.state.addresses.contains) }
+    guard !kinds.isEmpty else { throw HarnessError("these faults need feature level 5") }
     try await cluster.defineAddresses()
     var isHealed = try await waitForHealing()
     try report("setup")
@@ -121,11 +123,12 @@ package struct HostFaultRun {
 
   /// A probe that does not even find the rightful holder could not find a second one.
   private func requireWorkingProbes() throws(HarnessError) {
-    let needed: [HolderProbe.Evidence: TestAddress] = [.process: .unit, .forwarding: .udpBalancer]
-    for evidence in HolderProbe.Evidence.allCases
-    where !observer.state.evidenceSeen.contains(evidence) {
-      if observer.state.addresses.contains(needed[evidence] ?? .plain) {
-        throw HarnessError("the observer's \(evidence.rawValue) probe finds no holder")
+    for address in observer.state.addresses {
+      var needed: Set<HolderProbe.Evidence> = address.isIPv6 ? [.ipv6] : [.arp, .ipv4]
+      if address == .unit { needed.insert(.process) }
+      if address.listeners.contains(where: \.isUDP) { needed.insert(.forwarding) }
+      if let missing = needed.subtracting(observer.state.evidenceSeen[address] ?? []).first {
+        throw HarnessError("the \(missing.rawValue) probe finds no holder of \(address.label)")
       }
     }
   }

@@ -37,7 +37,7 @@ struct HostNemesis {
     defer { cluster.observer.update { $0.excused = [] } }
     switch kind {
     case .flushRules, .flushFamily, .dropForwarded, .sysctl, .renameLink, .recreateLink, .relabel,
-      .changeMAC, .removeAddress:
+      .changeMAC, .removeAddress, .backendNetwork, .backendMAC:
       let change = NetworkInterference.variants(of: kind, on: victim).pick(&random)
       steps.append(change.name)
       if change.cutsTraffic { excuse(victim.number, ownTraffic: true) }

@@ -8,7 +8,7 @@ struct HostPropertyChecker: Sendable {
   var excused: Set<ClientPath> = []
   private(set) var holders = HolderProbe.Sweep()
   private(set) var reachable: Set<ClientPath> = []
-  private(set) var evidenceSeen: Set<HolderProbe.Evidence> = []
+  private(set) var evidenceSeen: [TestAddress: Set<HolderProbe.Evidence>] = [:]
   /// Each violation, with the state when it was first found.
   var violations: [HostViolation: String] = [:]
   /// Discrepancies that become violations if they last, with the time when each began.
@@ -25,7 +25,7 @@ struct HostPropertyChecker: Sendable {
   mutating func observe(holders sweep: HolderProbe.Sweep) {
     holders = sweep
     for (address, hosts) in sweep {
-      for evidence in hosts.values { evidenceSeen.formUnion(evidence) }
+      for evidence in hosts.values { evidenceSeen[address, default: []].formUnion(evidence) }
       guard hosts.count > 1 else { continue }
       record(
         HostViolation(.exclusive, "\(address.label) is active on hosts \(hosts.keys.sorted())"))
@@ -97,7 +97,13 @@ struct HostPropertyChecker: Sendable {
   /// A container need only reach the addresses that the client host reaches.
   private var cutPaths: [(HostViolation, Duration)] {
     paths.filter { path in
-      !reachable.contains(path) && !excused.contains(path)
+      // Direct mode forwards only what arrives on the address's interface.
+      if case .container(let host, let address) = path, address.isDirect,
+        server(of: address) == host
+      {
+        return false
+      }
+      return !reachable.contains(path) && !excused.contains(path)
         && path.target.map { reachable.contains(.client($0)) } != false
     }.map { (HostViolation(.harmless, "no traffic from \($0.label)"), Limits.statusLag) }
   }

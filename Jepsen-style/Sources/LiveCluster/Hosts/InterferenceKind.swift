@@ -10,6 +10,8 @@ package enum InterferenceKind: String, CaseIterable, Sendable {
   case relabel
   case changeMAC = "change-mac"
   case removeAddress = "remove-address"
+  case backendNetwork = "backend-network"
+  case backendMAC = "backend-mac"
   case hangGuard = "hang-guard"
   case hangService = "hang-service"
   case killHolder = "kill-holder"
@@ -23,7 +25,9 @@ package enum InterferenceKind: String, CaseIterable, Sendable {
   var targets: [TestAddress] {
     if needsSystemd { return [.unit] }
     if self == .hangService { return [.plain, .unit] }
-    if self == .dropForwarded { return [.tcpBalancer, .udpBalancer] }
+    if self == .dropForwarded { return [.tcpBalancer, .udpBalancer, .site, .directIPv4] }
+    if self == .backendNetwork { return [.site] }
+    if self == .backendMAC { return [.directIPv4, .directIPv6] }
     return TestAddress.allCases.filter { $0.primary == $0 }
   }
 }

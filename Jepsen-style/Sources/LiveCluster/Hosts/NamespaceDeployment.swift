@@ -18,7 +18,9 @@ struct NamespaceDeployment: HostDeployment {
 
   /// A unit needs systemd, and a balancer needs the fence.
   var addresses: [TestAddress] {
-    [.vip, .plain, .groupMember] + (lab.plan.isNegativeControl ? [] : [.tcpBalancer, .udpBalancer])
+    guard !lab.plan.isNegativeControl else { return [.vip, .plain, .groupMember] }
+    let hasLevel5 = lab.level >= .addressConditions
+    return TestAddress.allCases.filter { $0 != .unit && (hasLevel5 || !$0.needsLevel5) }
   }
 
   func createNetwork() throws { try lab.create() }

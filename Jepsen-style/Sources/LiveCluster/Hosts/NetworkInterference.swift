@@ -52,10 +52,30 @@ struct NetworkInterference {
         Self(
           name: $0, inject: "ip address \($0) dev eth0", undo: host.configure(), cutsTraffic: true)
       }
+    case .backendNetwork: backendNetworkFaults(on: host)
+    case .backendMAC:
+      BackendHost.direct.map {
+        let set = "ip -n \($0.namespace) link set eth0 address "
+        return Self(name: "of \($0.namespace)", inject: set + $0.otherMAC, undo: set + $0.mac)
+      }
     case .loadSavedRules, .hangGuard, .hangService, .killHolder, .reexecSystemd, .slowStop,
       .restartUnit:
       []
     }
+  }
+
+  private static func backendNetworkFaults(on host: SharedHost) -> [Self] {
+    let address = "\(host.insideAddress)/24 dev eth2"
+    return [
+      Self(name: "link down", inject: "ip link set eth2 down", undo: "ip link set eth2 up"),
+      Self(name: "link deleted", inject: "ip link delete eth2", undo: host.createInsideLink),
+      Self(name: "link recreated", inject: "ip link delete eth2\n" + host.createInsideLink),
+      Self(
+        name: "address removed", inject: "ip address delete " + address,
+        undo: "ip address add " + address),
+      sysctl("ipv4/conf/eth2/forwarding", 0, on: host),
+      sysctl("ipv4/conf/eth2/arp_ignore", 8, on: host),
+    ]
   }
 
   private static func flush(_ family: String) -> Self {

@@ -3,23 +3,25 @@ struct SharedHost: Sendable {
   static let all = (1...3).map(SharedHost.init)
   static let serverPort: UInt16 = 8080
 
-  /// Replies to HTTP and UDP on the port in its argument. After SIGTERM it runs on for the seconds
+  /// Replies to HTTP and UDP on the port in its first argument, and names its process. Further
+  /// arguments are addresses that UDP replies may come from. After SIGTERM it runs on for the seconds
   /// in /run/db.linger. It is Perl so that it also runs as a unit on a minimal Debian machine.
   static let serverScript = #"""
     use IO::Socket::IP; use IO::Select;
-    my @local = (LocalHost => "::", LocalPort => $ARGV[0], V6Only => 0, ReuseAddr => 1);
-    my $tcp = IO::Socket::IP->new(@local, Listen => 1024) or die $@;
-    my $udp = IO::Socket::IP->new(@local, Proto => "udp") or die $@;
+    my @local = (LocalPort => shift, V6Only => 0, ReuseAddr => 1);
+    my $tcp = IO::Socket::IP->new(@local, LocalHost => "::", Listen => 1024) or die $@;
+    my @udp = map { IO::Socket::IP->new(@local, LocalHost => $_, Proto => "udp") or die $@ }
+      "::", @ARGV;
     my @open;
     $SIG{PIPE} = "IGNORE";
     $SIG{TERM} = sub { open(my $file, "/run/db.linger") or exit; alarm <$file> };
     $SIG{ALRM} = sub { exit };
     while (1) {
-      for my $ready (IO::Select->new($tcp, $udp, @open)->can_read(0.2)) {
+      for my $ready (IO::Select->new($tcp, @udp, @open)->can_read(0.2)) {
         if ($ready == $tcp) { push @open, $tcp->accept // (); shift @open if @open > 100; next }
         my $peer = recv($ready, my $request, 4096, 0);
-        if ($ready == $udp) { send($udp, "ok", 0, $peer) if length $request; next }
-        syswrite($ready, "HTTP/1.1 200 OK\r\nContent-Length: 0\r\nConnection: close\r\n\r\n");
+        if (grep { $_ == $ready } @udp) { send($ready, "ok", 0, $peer) if length $request; next }
+        syswrite($ready, "HTTP/1.1 200 $$\r\nContent-Length: 0\r\nConnection: close\r\n\r\n");
         @open = grep { $_ != $ready } @open;
       }
     }
@@ -39,7 +41,9 @@ struct SharedHost: Sendable {
   var container: String { "quoin-c\(number)" }
   var address: String { TestNetworkTopology.publicAddress(number) }
   var ipv6Address: String { "fd77::1\(number)" }
+  var insideAddress: String { "10.79.0.1\(number)" }
   var mac: String { TestNetworkTopology.hardwareAddress(number) }
+  var insideMAC: String { "02:00:0a:4f:00:1\(number)" }
   /// The MAC address during a fault. The last digit still identifies the host.
   var otherMAC: String { "02:00:0a:4d:01:1\(number)" }
 
@@ -52,6 +56,7 @@ struct SharedHost: Sendable {
     try run(
       """
       \(configure())
+      \(createInsideLink)
       echo 1 >/proc/sys/net/ipv4/ip_forward
       nft '\(Self.firewall)'
       ip netns add \(container)
@@ -61,6 +66,16 @@ struct SharedHost: Sendable {
       ip -n \(container) address add 172.17.0.2/24 dev eth0
       ip -n \(container) route add default via 172.17.0.1
       """)
+  }
+
+  /// A script that connects the host to the backends' network.
+  var createInsideLink: String {
+    let (port, bridges) = ("inside\(number)", TestNetworkTopology.bridgeNamespace)
+    return """
+      ip link add eth2 up address \(insideMAC) type veth peer name \(port) netns \(bridges)
+      ip -n \(bridges) link set \(port) master \(BackendHost.insideBridge) up
+      ip address add \(insideAddress)/24 dev eth2
+      """
   }
 
   /// A script that brings the public interface up, as a network manager would.

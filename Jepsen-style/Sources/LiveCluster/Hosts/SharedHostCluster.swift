@@ -8,7 +8,7 @@ final class SharedHostCluster {
   let directory: String
   let client: KeyValueClient
   let observer: HostObserver
-  /// The server of each host in order, and then the balancers' backend.
+  /// The server of each host in order, and then the balancers' backends.
   let servers: [ChildProcess]
   private let reaper: ProcessGroupReaper
   private let kvctl: [String]
@@ -21,14 +21,16 @@ final class SharedHostCluster {
     reaper = try ProcessGroupReaper(log: "/dev/null")
     try deployment.createNetwork()
     try Self.connectClients()
+    try BackendHost.createAll()
     for host in SharedHost.all { try host.prepare() }
     foreignStates = try SharedHost.all.map { try $0.foreignState() }
-    servers = try (SharedHost.all.map(\.namespace) + [TestNetworkTopology.observer]).map {
-      [reaper] in
+    let namespaces = SharedHost.all.map(\.namespace) + [TestNetworkTopology.observer]
+    let arguments =
+      namespaces.map { ($0, ["\(SharedHost.serverPort)"]) }
+      + BackendHost.all.map { ($0.namespace, ["\(BackendHost.port)"] + $0.sharedAddresses) }
+    servers = try arguments.map { [reaper] in
       try ChildProcess(
-        TestNetworkNamespaces.enter($0) + [
-          "perl", "-e", SharedHost.serverScript, "\(SharedHost.serverPort)",
-        ],
+        TestNetworkNamespaces.enter($0) + ["perl", "-e", SharedHost.serverScript] + $1,
         log: directory + "/servers.log", group: reaper.group)
     }
     let (caFile, user) = (try await deployment.install(), ClusterSecuritySetup.user)

@@ -15,7 +15,7 @@ package struct NamespaceTestCluster: Sendable {
   /// Whether the nodes serve clients with TLS on the private network, where status stays available
   /// during faults of the public interface.
   var hasPrivateAPI = false
-  private let level: FeatureLevel
+  let level: FeatureLevel
 
   /// Describes a test cluster without starting it. `directory` is the absolute path for data, logs
   /// and PID files. It is deleted when the cluster is torn down. Earlier releases need a lower

@@ -59,8 +59,8 @@ package struct TestNetworkTopology: Equatable, Sendable {
   /// subnet.
   package static let network = "10.77.0.0/24"
   /// The networks allowed for service addresses. Scenarios that need 256 addresses or IPv6 add the
-  /// hosts to the second or third.
-  static let serviceNetworks = network + ",10.77.2.0/23,fd77::/64"
+  /// hosts to the second or third. The last is for backends.
+  static let serviceNetworks = network + ",10.77.2.0/23,fd77::/64,10.79.0.0/24"
   /// The cluster's VIP, which serves requests on `clientPort`.
   package static let virtualAddress = "10.77.0.100"
   package static let clientPort: UInt16 = 7379
