@@ -123,11 +123,8 @@ extension PeerFrame {
     case .pieceRequest, .pieceReply: self = try Self.chunk(raw)
     case .addressReleased: self = .addressReleased(try Self.term(raw))
     case .holdReleased: self = .assignmentReleased(try Self.term(raw).number)
-    case .flows: self = .flows(try Self.update(raw))
-    case .balancer:
-      do { self = .balancer(try BalancerUpdate(decoding: raw.body)) } catch {
-        throw .malformed(.balancer, error)
-      }
+    case .flows: self = .flows(try Self.read(raw, VIPConnectionUpdate.init(from:)))
+    case .balancer: self = .balancer(try Self.read(raw, BalancerUpdate.init(from:)))
     }
   }
 
@@ -142,10 +139,12 @@ extension PeerFrame {
     }
   }
 
-  private static func update(_ raw: RawFrame) throws(PeerError) -> VIPConnectionUpdate {
+  private static func read<Update>(
+    _ raw: RawFrame, _ decode: (inout ByteReader) throws(BinaryDecodingError) -> Update
+  ) throws(PeerError) -> Update {
     var reader = ByteReader(raw.body)
     do {
-      let update = try VIPConnectionUpdate(from: &reader)
+      let update = try decode(&reader)
       try reader.finish()
       return update
     } catch {
