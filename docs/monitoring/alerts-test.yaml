@@ -136,3 +136,16 @@ tests:
           - {labels: '{alertname="QuoinServiceDown", address="10.0.0.1"}', value: 1}
           - {labels: '{alertname="QuoinServiceNoStandby", address="10.0.0.2"}', value: 1}
           - {labels: '{alertname="QuoinServiceMovesOften", address="10.0.0.3"}', value: 1}
+
+  - name: a backend that is down alerts unless it is drained
+    interval: 15s
+    input_series:
+      - {series: 'quoin_backend_up{job="quoin", instance="n1", backend="10.0.0.4:80"}', values: 0x20}
+      - {series: 'quoin_backend_weight{job="quoin", instance="n1", backend="10.0.0.4:80"}', values: 1x20}
+      - {series: 'quoin_backend_up{job="quoin", instance="n1", backend="10.0.0.5:80"}', values: 0x20}
+      - {series: 'quoin_backend_weight{job="quoin", instance="n1", backend="10.0.0.5:80"}', values: 0x20}
+    promql_expr_test:
+      - expr: count by (backend) (ALERTS{alertstate="firing", alertname="QuoinBackendDown"})
+        eval_time: 4m
+        exp_samples:
+          - {labels: '{backend="10.0.0.4:80"}', value: 1}

@@ -178,6 +178,17 @@ groups:
           summary: "{{ $labels.name }} at {{ $labels.address }} cannot fail over."
           action: "Run kvctl address ls for each node's reason."
 
+      - alert: QuoinBackendDown
+        # A drained backend may be down for maintenance.
+        expr: >-
+          max without (instance) (quoin_backend_up) == 0
+          and max without (instance) (quoin_backend_weight) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Backend {{ $labels.backend }} of {{ $labels.name }} is down."
+          action: "Run kvctl balancer ls for the reason."
+
       - alert: QuoinServiceMovesOften
         expr: max without (instance) (increase(quoin_service_address_moves_total[15m])) > 4
         labels: {severity: warning}

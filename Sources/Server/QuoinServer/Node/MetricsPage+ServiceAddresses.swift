@@ -31,6 +31,42 @@ extension MetricsPage {
     gauge("quoin_service_address_standbys", "Nodes that could take over. Leader only.", lines) {
       Double($0.condition?.standbys.count ?? 0)
     }
+    writeBackends(of: lines)
+  }
+
+  /// A value that is unknown has no sample.
+  private mutating func writeBackends(of lines: [ServiceAddressOverview.AddressStatus]) {
+    let balancers = lines.flatMap { line in
+      let service = line.entry.service
+      return line.balancers.map { status in
+        let config = service.options.balancers.first { $0.listener == status.listener }
+        let labels = #"address="\#(service.address)",name="\#(config?.name ?? service.name)""#
+        return (labels: labels + #",listener="\#(status.listener)""#, status: status)
+      }
+    }
+    func family(_ name: String, _ help: String, _ value: (BalancerStatus.Backend) -> UInt64?) {
+      begin(name, help + " Leader only.", type: name.hasSuffix("_total") ? "counter" : "gauge")
+      for (labels, status) in balancers {
+        for backend in status.backends {
+          guard let value = value(backend) else { continue }
+          sample(name, labels: labels + #",backend="\#(backend.target)""#, Double(value))
+        }
+      }
+    }
+    family("quoin_backend_up", "1 if it passes its check or has none.") {
+      $0.verdict == .up ? 1 : 0
+    }
+    family("quoin_backend_weight", "0 while drained.") { UInt64($0.weight) }
+    family("quoin_backend_connections", "Connections or UDP flows.") { $0.traffic?.connections }
+    family("quoin_backend_sent_bytes_total", "Bytes to the backend.") { $0.traffic?.bytesToBackend }
+    family("quoin_backend_received_bytes_total", "Bytes from the backend.") {
+      $0.traffic?.bytesFromBackend
+    }
+    let warnings = "quoin_balancer_warnings"
+    begin(warnings, "Warnings in kvctl balancer ls. Leader only.", type: "gauge")
+    for (labels, status) in balancers {
+      sample(warnings, labels: labels, Double(status.warnings.count))
+    }
   }
 
   private mutating func gauge(
