@@ -7,6 +7,7 @@ enum CommandKind: CaseIterable {
   case openSession, renewSession, closeSession
   case grantLease, renewLeases, revokeLease, expireLeases
   case defineService, removeService, moveService, drainNode, revokeService, assignService
+  case redefineService, confirmService
   case enable, disable, addUser, setPassword, removeUser, grantRole, revokeRole
   case addRole, removeRole, permit, forbid
 
@@ -34,6 +35,8 @@ enum CommandKind: CaseIterable {
     case .service(.drain): [.drainNode]
     case .service(.recall): [.revokeService]
     case .service(.pass): [.assignService]
+    case .service(.redefine): [.redefineService]
+    case .service(.confirm): [.confirmService]
     case .rights(let changes): changes.map(kind)
     }
   }

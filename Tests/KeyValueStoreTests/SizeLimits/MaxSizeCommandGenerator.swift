@@ -130,6 +130,8 @@ struct MaxSizeCommandGenerator {
     case .removeService: return [define, .service(.remove(address))]
     case .moveService: return [define, .service(.move(address, to: node))]
     case .drainNode: return [.service(.drain(node, pick([true, false])))]
+    case .redefineService: return [.service(.redefine(Self.service(number), ifVersion: nil))]
+    case .confirmService: return [.service(.confirm(address, store.appliedIndex))]
     case .revokeService: return [.service(.recall(address, assignment ?? 0))]
     case .assignService:
       let next = ServiceAddressOperation.Assignment(

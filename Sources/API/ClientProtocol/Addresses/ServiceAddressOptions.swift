@@ -19,10 +19,6 @@ package struct ServiceAddressOptions: Hashable, Sendable {
   package var group: [IPAddress] = []
   /// Each has a different `listener`. More than one requires feature level 5.
   package var balancers: [LoadBalancerConfig] = []
-  package var balancer: LoadBalancerConfig? {  // TRANSITIONAL
-    get { balancers.first }
-    set { balancers = newValue.map { [$0] } ?? [] }
-  }
   /// A floating address on the backends' network, which the load balancers use as their source. It
   /// counts toward `maxGroupedAddresses`. Requires feature level 5.
   package var source: IPAddress?
