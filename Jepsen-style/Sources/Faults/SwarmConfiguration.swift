@@ -125,6 +125,8 @@ public struct SwarmConfiguration: Hashable, Sendable {
   package var examinesHosts = false
   /// Whether the cluster stays at feature level 4, as it does during an upgrade.
   package var staysAtLevel4 = false
+  /// For the IPv4 and the IPv6 address that have load balancers.
+  package var balancers = [BalancerVariant(), BalancerVariant()]
 
   public init(_ profile: FaultProfile, nodes: Int, _ random: inout SeededRandom) {
     self.nodes = nodes
@@ -186,6 +188,7 @@ public struct SwarmConfiguration: Hashable, Sendable {
     hasUsers = levels == .newest && profile != .calm && separateRandom.chance(1, in: 4)
     drawRoles(profile, &separateRandom)
     drawHostFaults(profile, &separateRandom)
+    if !staysAtLevel4 { balancers = balancers.map { _ in BalancerVariant(&separateRandom) } }
   }
 
   private mutating func drawHostFaults(_ profile: FaultProfile, _ random: inout SeededRandom) {

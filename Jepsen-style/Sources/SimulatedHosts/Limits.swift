@@ -18,6 +18,9 @@ enum Limits {
   /// `RestartSec=` and `WatchdogSec=` of the packaged guard.
   static let guardRestart = TimeSpan.milliseconds(100)
   static let guardWatchdog = TimeSpan.seconds(2)
+  /// Enough long-lived connections that a change of backends affects some, even with affinity.
+  static let clientHosts: Range<UInt8> = 231..<239
+  static let clientPorts: Range<UInt16> = 40_000..<40_003
   /// How long status may be wrong.
   static let statusLag = TimeSpan.seconds(5)
   /// Interference must often outlast `statusLag`, or no wrong status would be noticed.

@@ -22,6 +22,7 @@ package final class SimulatedHost {
   package private(set) var serviceClaims = 0
 
   let context: HostContext
+  let segment: SimulatedSegment
   let vipguard: GuardDaemon
   let systemd: SimulatedSystemd?
   let supervisor: SupervisorDaemon?
@@ -38,9 +39,10 @@ package final class SimulatedHost {
   ) {
     (self.index, self.definitions, self.context) = (index, definitions, context)
     kernel = SimulatedKernel(number: UInt8(index + 1), hasNFTables: hasNFTables, context)
+    self.segment = segment
     segment.kernels.append(kernel)
     var settings = GuardSettings(networks: Self.networks, vipNetworks: Self.networks)
-    if definitions.contains(where: { $0.options.balancer != nil }) {
+    if definitions.contains(where: { !$0.options.balancers.isEmpty }) {
       kernel.setUpForwarding(byGuard: context.random.chance(1, in: 2))
       if kernel.guardOwnsForwarding { settings.forwarding = [.v4, .v6] }
     }
@@ -52,7 +54,8 @@ package final class SimulatedHost {
     } else {
       (systemd, supervisor) = (nil, nil)
     }
-    programs = OperatorPrograms(context, systemd: systemd, unitCheck: managed?.unitCheck)
+    programs = OperatorPrograms(
+      kernel, on: segment, systemd: systemd, unitCheck: managed?.unitCheck)
     vipguard.onReleaseNotice = { [unowned self] in
       for notice in ReleaseNotice.decode($0) { delegate?.host(index, sends: notice) }
     }
@@ -118,10 +121,13 @@ package final class SimulatedHost {
     return action == .release && vip?.reconciler.isReleasing == true
   }
 
-  package func perform(_ actions: [ServiceAddressAction], table: [ServiceAddressEntry]?) {
-    guard table != nil || !actions.isEmpty else { return }
+  package func perform(
+    _ actions: [ServiceAddressAction], table: [ServiceAddressEntry]?, updates: [BalancerUpdate]
+  ) {
+    guard table != nil || !actions.isEmpty || !updates.isEmpty else { return }
     services?.update { host, now in
       if let table { host.update(table, at: now) }
+      for update in updates { host.receive(update, at: now) }
       for action in actions { host.perform(action.action, on: action.address, at: now) }
     }
   }

@@ -113,6 +113,8 @@ final class SimulationBatch: Sendable {
         \(total.demotionsRejected) rejected demotions
         \(total.leaderBatches) batches of several leaders sent to observers; \
         \(total.movesInterrupted) moves of service addresses interrupted by a change of leader
+        \(total.connectionsKept) balanced connections kept through a failover; \
+        \(total.redefinitionsAtRest) groups changed at rest
         faults: \(Self.list(total.faults))
         never injected: \(Self.names(total.faults.missing))
         """

@@ -97,7 +97,7 @@ struct HostPropertyChecker: Sendable {
   /// A container need only reach the addresses that the client host reaches.
   private var cutPaths: [(HostViolation, Duration)] {
     paths.filter { path in
-      // Direct mode forwards only what arrives on the address's interface.
+      // In direct mode the holder does not masquerade, so no backend can reply to its container.
       if case .container(let host, let address) = path, address.isDirect,
         server(of: address) == host
       {

@@ -16,17 +16,22 @@ package final class OperatorPrograms {
   package private(set) var hookedAssignment: UInt64?
   /// The claims recorded on disk.
   private(set) var unreleased: [AssignmentHook] = []
-  /// The backends that do not respond to this host.
-  var unreachableBackends: [IPAddress] = []
 
-  private let context: HostContext
+  private let kernel: SimulatedKernel
+  private let segment: SimulatedSegment
+  private var context: HostContext { kernel.context }
   private let systemd: SimulatedSystemd?
   private let unitCheck: HealthCheck.Probe?
-  private var passedLast: [HealthCheck.Probe] = []
+  private var passedLast: [HostTask] = []
   private var acquired = SortedMap<String, [UInt64]>()
 
-  init(_ context: HostContext, systemd: SimulatedSystemd?, unitCheck: HealthCheck.Probe?) {
-    (self.context, self.systemd, self.unitCheck) = (context, systemd, unitCheck)
+  init(
+    _ kernel: SimulatedKernel, on segment: SimulatedSegment, systemd: SimulatedSystemd?,
+    unitCheck: HealthCheck.Probe?
+  ) {
+    (self.kernel, self.segment, self.systemd, self.unitCheck) = (
+      kernel, segment, systemd, unitCheck
+    )
   }
 
   func start(
@@ -34,10 +39,19 @@ package final class OperatorPrograms {
     completion: @escaping (HostingEvent) -> Void
   ) {
     var event = HostingEvent.finished(id, failure: nil)
+    let refused = HostingEvent.finished(id, failure: "refused")
     switch task {
     case .check(let probe):
       if probe == unitCheck, systemd?.isServing == false { return }
-      if !passes(probe) { event = .finished(id, failure: "refused") }
+      if !passes(task, isUp: !failingChecks.contains(probe)) { event = refused }
+    case .checkBackend(let probe, _, let source):
+      guard case .tcp(let backend, _) = probe else { preconditionFailure("only TCP is modeled") }
+      if !passes(task, isUp: !kernel.unreachableBackends.contains(backend)) {
+        event = refused
+      } else if let source, !segment.returnsReplies(of: backend, to: source, at: kernel) {
+        // The check times out.
+        return
+      }
     case .hook(let action, let hook):
       begin(action, hook)
       return process.schedule(within: .milliseconds(100)) { [self] in
@@ -54,11 +68,10 @@ package final class OperatorPrograms {
     acquired["\(address)"] = (acquired["\(address)"] ?? []) + [assignment]
   }
 
-  private func passes(_ probe: HealthCheck.Probe) -> Bool {
-    if case .tcp(let address, _) = probe, unreachableBackends.contains(address) { return false }
-    guard flaps else { return !failingChecks.contains(probe) }
-    let passes = !passedLast.contains(probe)
-    if passes { passedLast.append(probe) } else { passedLast.removeAll { $0 == probe } }
+  private func passes(_ check: HostTask, isUp: Bool) -> Bool {
+    guard flaps else { return isUp }
+    let passes = !passedLast.contains(check)
+    if passes { passedLast.append(check) } else { passedLast.removeAll { $0 == check } }
     return passes
   }
 

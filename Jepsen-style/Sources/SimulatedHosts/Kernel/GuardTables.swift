@@ -6,7 +6,7 @@ internal import NetworkTypes
 struct GuardTables {
   struct Fence: Equatable {
     var isFull: Bool
-    var forwarding: PortForwardingRule?
+    var forwarding: [PortForwardingRule]
     var openUntil: Instant?
   }
 
@@ -35,7 +35,7 @@ struct GuardTables {
     fences[address]?.isFull == true && blocksLocalTraffic(to: address, at: now)
   }
 
-  func forwarding(of address: IPAddress) -> PortForwardingRule? {
-    hasInet && !isCopy ? fences[address]?.forwarding : nil
+  func forwarding(of address: IPAddress) -> [PortForwardingRule] {
+    hasInet && !isCopy ? fences[address]?.forwarding ?? [] : []
   }
 }

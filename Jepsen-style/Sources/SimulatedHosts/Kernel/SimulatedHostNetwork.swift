@@ -85,6 +85,9 @@ package final class SimulatedHostNetwork: HostNetwork {
       guard let index = ownIndex, kernel.tables[index].hasInet else { throw Self.missingTable }
       (own.fences, kernel.tables[index].fences) = (new, new)
     }
+    kernel.flows.removeAll {
+      $0.isDirect && (isRewrite || new[$0.address]?.forwarding.isEmpty != false)
+    }
     kernel.noteRepair()
     for (address, fence) in old where new[address] != fence { kernel.onExposure(address) }
   }
@@ -142,10 +145,10 @@ package final class SimulatedHostNetwork: HostNetwork {
 
   package func deleteTrackedFlows(of addresses: [IPAddress]) throws(HostNetworkError) -> Bool {
     try beginChange()
-    guard kernel.trackedFlows.contains(where: addresses.contains) else { return true }
+    guard addresses.contains(where: kernel.flows.translates) else { return true }
     // A large table takes several calls.
     guard kernel.context.random.chance(1, in: 2) else { return false }
-    kernel.trackedFlows.removeAll(where: addresses.contains)
+    kernel.flows.removeAll { !$0.isDirect && addresses.contains($0.address) }
     kernel.noteRepair()
     return true
   }
@@ -161,11 +164,43 @@ package final class SimulatedHostNetwork: HostNetwork {
     let named =
       addresses + tables.filter(\.hasInet).flatMap { $0.fences.filter { $1.isFull } }.map(\.0)
     let unheld = named.filter { !kernel.has($0) }
-    kernel.trackedFlows.removeAll(where: unheld.contains)
+    kernel.flows.removeAll { unheld.contains($0.address) }
     kernel.tables.removeAll { $0.owner != own.owner }
     kernel.noteRepair()
     return addresses.map { "removed \($0)" }
       + tables.map { "removed the tables of guard \($0.owner)" }
+  }
+
+  // MARK: Load balancers
+
+  package func scanFlows() throws(HostNetworkError) -> [FlowScan]? {
+    try beginQuery()
+    // A large table takes several calls.
+    guard kernel.context.random.chance(3, in: 4) else { return nil }
+    return own.fences.filter { !$1.forwarding.isEmpty }.map {
+      kernel.flows.scan($0, by: $1.forwarding)
+    }
+  }
+
+  package func restoreFlows(_ flows: [FlowOverride], of address: IPAddress) throws(HostNetworkError)
+  {
+    try beginChange()
+    for rule in own.fences[address]?.forwarding ?? [] {
+      for flow in flows where flow.listener == rule.listener {
+        kernel.flows.restore(flow, of: address, by: rule)
+      }
+    }
+    kernel.onExposure(address)
+  }
+
+  package func directProblem(of backend: PortForwardingRule.Target, on link: Link)
+    throws(HostNetworkError) -> String?
+  {
+    try beginQuery()
+    let isResolved =
+      kernel.isConnected && ownNetworks.contains { $0.contains(backend.address) }
+      && !kernel.unreachableBackends.contains(backend.address)
+    return isResolved && link.index == kernel.link.index ? nil : "its MAC address is unknown"
   }
 
   // MARK: The network segment
@@ -186,7 +221,7 @@ package final class SimulatedHostNetwork: HostNetwork {
     segment.probe(address, from: kernel)
   }
 
-  // TCP connections are not modeled, so these two can only fail.
+  // The host's own connections are not modeled, so these two can only fail.
   package func resetConnections(of addresses: [IPAddress]) throws(HostNetworkError) {
     try beginChange()
   }

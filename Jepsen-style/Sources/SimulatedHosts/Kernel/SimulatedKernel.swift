@@ -18,8 +18,9 @@ package final class SimulatedKernel {
   var addressExpiry = SortedMap<IPAddress, Instant>()
   var tables: [GuardTables] = []
   var lastGuardID = 0
-  /// The addresses with translated connections, which are forwarded even without a rule.
-  var trackedFlows: [IPAddress] = []
+  var flows = FlowTable()
+  /// The backends that do not respond to this host.
+  var unreachableBackends: [IPAddress] = []
   var sysctls: SysctlTable
   private(set) var foreignFirewallDropsForwarded = false
   /// When other software last changed Quoin's rules, until a guard has cleaned up.
@@ -79,28 +80,44 @@ package final class SimulatedKernel {
 
   /// Whether the host passes packets for the address to a backend.
   func forwards(_ address: IPAddress) -> Bool {
-    canForward(address.family) && (trackedFlows.contains(address) || forwarding(of: address) != nil)
-      && !blocksRoutedTraffic(to: address)
+    !workingRules(of: address).isEmpty || flows.translates(address) && canTranslate(address)
   }
 
   func blocksRoutedTraffic(to address: IPAddress) -> Bool {
     tables.contains { $0.blocksRoutedTraffic(to: address, at: context.now) }
   }
 
-  private func forwarding(of address: IPAddress) -> PortForwardingRule? {
-    for table in tables { if let rule = table.forwarding(of: address) { return rule } }
-    return nil
+  /// Direct mode acts on local delivery, so forwarding sysctls and forward chains do not apply.
+  func workingRules(of address: IPAddress) -> [PortForwardingRule] {
+    tables.flatMap { $0.forwarding(of: address) }
+      .filter { $0.isDirect ? accepts(address) && hasOwnAddresses : canTranslate(address) }
+  }
+
+  private func canTranslate(_ address: IPAddress) -> Bool {
+    canForward(address.family) && !blocksRoutedTraffic(to: address)
   }
 
   func canForward(_ family: IPAddress.Family) -> Bool {
     isConnected && hasOwnAddresses && sysctls.forwards(family) && !foreignFirewallDropsForwarded
   }
 
-  /// Forwards a client's new connection, and returns the backends that it may reach.
+  /// Forwards a packet of a connection that never ends to each port, and returns the backends that
+  /// new connections may reach.
   package func forwardConnection(to address: IPAddress) -> [PortForwardingRule.Target] {
-    guard forwards(address), let rule = forwarding(of: address) else { return [] }
-    if !trackedFlows.contains(address) { trackedFlows.append(address) }
-    return rule.targets
+    workingRules(of: address).flatMap { rule in
+      let client = SimulatedSegment.network(host: 230, address.family).address
+      _ = flows.forward(from: client, port: 50_000, to: address, by: rule)
+      return rule.activeTargets
+    }
+  }
+
+  func forward(
+    from client: IPAddress, port: UInt16, to address: IPAddress, _ listener: ListenerPort
+  )
+    -> FlowOverride?
+  {
+    workingRules(of: address).first { $0.listener == listener }
+      .flatMap { flows.forward(from: client, port: port, to: address, by: $0) }
   }
 
   // MARK: Other software
@@ -161,7 +178,7 @@ package final class SimulatedKernel {
 
   /// The host will boot with the ruleset that was saved last.
   func losePower() {
-    (addressExpiry, trackedFlows) = (SortedMap(), [])
+    (addressExpiry, flows) = (SortedMap(), FlowTable())
     replaceRules(with: savedRuleset)
   }
 
@@ -169,7 +186,7 @@ package final class SimulatedKernel {
   func noteRepair() {
     let isFenced = { address in self.tables.contains { $0.fences[address]?.isFull == true } }
     guard rulesTamperedAt != nil, tables.allSatisfy(\.isIntact),
-      (addresses + trackedFlows).allSatisfy(isFenced)
+      (addresses + flows.translatedAddresses).allSatisfy(isFenced)
     else { return }
     rulesTamperedAt = nil
   }

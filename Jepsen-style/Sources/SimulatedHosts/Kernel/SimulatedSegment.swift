@@ -8,6 +8,9 @@ package final class SimulatedSegment {
   /// The client's neighbor cache. A real entry outlives the lag that status is allowed, so here
   /// only an announcement corrects one.
   private var neighbors = SortedMap<IPAddress, HardwareAddress>()
+  /// The backends that answer the hosts' own addresses, but no floating address.
+  var backendsWithoutReturnPath: [IPAddress] = []
+  var onAnnouncement: () -> Void = {}
 
   private let losesProbes: Bool
 
@@ -32,12 +35,21 @@ package final class SimulatedSegment {
     return kernels.first { $0.resolves(address) && $0.link.hardware == hardware }
   }
 
+  /// Whether the backend's replies to a floating address arrive at the host.
+  func returnsReplies(of backend: IPAddress, to source: IPAddress, at kernel: SimulatedKernel)
+    -> Bool
+  {
+    !backendsWithoutReturnPath.contains(backend) && kernel.accepts(source)
+      && destination(of: source) === kernel
+  }
+
   func forgetNeighbor(_ address: IPAddress) { neighbors[address] = nil }
 
   func announce(_ address: IPAddress, as hardware: HardwareAddress, from sender: SimulatedKernel) {
     guard sender.isConnected else { return }
     sender.framesSent += address.family == .v4 ? 2 : 1
     neighbors[address] = hardware
+    onAnnouncement()
     for kernel in kernels where kernel !== sender && kernel.isConnected {
       kernel.onEvent(.claimed(address, by: hardware))
     }

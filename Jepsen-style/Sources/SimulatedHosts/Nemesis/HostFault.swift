@@ -13,5 +13,5 @@ package enum HostFault: CaseIterable, Hashable, Sendable {
   case killGuard, restartGuard, hangGuard, hangGuardUntilWatchdog, killSupervisor, hangSupervisor
   // systemd and the services.
   case reexecuteSystemd, restartUnit, stopUnit, crashUnit, hangUnit, slowStops, unkillableUnit
-  case loseBackends
+  case loseBackends, loseReturnPath
 }

@@ -67,7 +67,7 @@ package final class HostNemesis {
   package func injectLastingFaults() -> TimeSpan {
     let faults: [HostFault] = [
       .dropForwarded, .disableForwarding, .ignoreARP, .disableIPv6, .recreateLink, .loseCarrier,
-      .removeOwnAddresses, .hangGuard, .hangSupervisor, .hangUnit, .loseBackends,
+      .removeOwnAddresses, .hangGuard, .hangSupervisor, .hangUnit, .loseBackends, .loseReturnPath,
     ]
     let duration = Limits.statusLag + .seconds(1)
     for host in hosts {
@@ -130,7 +130,8 @@ package final class HostNemesis {
       host.definitions.contains { $0.unitCheck != nil } ? enableInUnits(\.isHung, of: host) : nil
     case .slowStops: enableInUnits(\.stopsSlowly, of: host)
     case .unkillableUnit: makeUnitUnkillable(on: host)
-    case .loseBackends: loseBackends(of: host)
+    case .loseBackends: loseBackends(of: host) { kernel.unreachableBackends = $0 }
+    case .loseReturnPath: loseBackends(of: host) { host.segment.backendsWithoutReturnPath = $0 }
     }
   }
 
@@ -195,11 +196,12 @@ package final class HostNemesis {
     return { systemd.update { $0.makeUnkillable(until: context.now, at: context.now) } }
   }
 
-  private func loseBackends(of host: SimulatedHost) -> Undo? {
-    let backends = host.definitions.flatMap { $0.options.balancer?.backends ?? [] }.map(\.address)
+  private func loseBackends(of host: SimulatedHost, _ setLost: @escaping ([IPAddress]) -> Void)
+    -> Undo?
+  {
+    let backends = host.definitions.flatMap { $0.options.balancers.first?.backends ?? [] }
     guard !backends.isEmpty else { return nil }
-    host.programs.unreachableBackends = backends.filter { _ in host.context.random.chance(2, in: 3)
-    }
-    return { host.programs.unreachableBackends = [] }
+    setLost(backends.map(\.address).filter { _ in host.context.random.chance(2, in: 3) })
+    return { setLost([]) }
   }
 }

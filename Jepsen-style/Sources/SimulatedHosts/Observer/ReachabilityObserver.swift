@@ -1,4 +1,4 @@
-internal import ClientProtocol
+package import ClientProtocol
 package import Determinism
 package import NetworkTypes
 
@@ -16,8 +16,8 @@ package final class ReachabilityObserver {
     let since: Instant
   }
 
-  /// The addresses that move with each service address, as status shows them.
-  package var groups = SortedMap<IPAddress, [IPAddress]>()
+  /// The service addresses, as status last showed them.
+  package var definitions = SortedMap<IPAddress, ServiceAddress>()
   private let hosts: [SimulatedHost]
   private let segment: SimulatedSegment
   private var findings: [Finding] = []
@@ -41,7 +41,12 @@ package final class ReachabilityObserver {
       guard let host = hosts.first(where: { $0.index == claim.host }) else { continue }
       let address = claim.address
       let problem =
-        claim.kind == .standby ? obstacle(to: address, on: host) : outage(of: address, on: host)
+        switch claim.kind {
+        case .standby: obstacle(to: address, on: host)
+        case .serving, .ready: outage(of: address, on: host)
+        case .forwarding(let listener, let backend):
+          backends(of: address, listener, on: host).contains(backend) ? nil : "no client reaches it"
+        }
       if let problem {
         record(
           .status(claim), host,
@@ -58,10 +63,10 @@ package final class ReachabilityObserver {
 
   /// Connects to the address and its group. Returns why the host does not serve the client.
   package func outage(of address: IPAddress, on host: SimulatedHost) -> String? {
-    let service = host.definitions.first { $0.address == address }
-    for member in groups[address] ?? [address] {
+    let service = definition(of: address, on: host)
+    for member in service?.addresses ?? [address] {
       guard host.kernel.resolves(member), host.kernel.accepts(member) else {
-        return "it does not answer"
+        return "it does not answer for \(member)"
       }
       guard segment.destination(of: member) === host.kernel else {
         return "the client sends to another MAC address"
@@ -72,13 +77,32 @@ package final class ReachabilityObserver {
     if service.options.unit != nil, host.systemd?.isServing != true {
       return "its unit does not respond"
     }
-    if service.options.balancer != nil {
-      let backends = host.kernel.forwardConnection(to: address).map(\.address)
-      guard !backends.allSatisfy(host.programs.unreachableBackends.contains) else {
-        return "it forwards to no backend"
-      }
+    _ = host.kernel.forwardConnection(to: address)
+    for balancer in service.options.balancers
+    where backends(of: address, balancer.listener, on: host).isEmpty {
+      return "it forwards \(balancer.listener) to no backend"
     }
     return isDown(service, on: host) ? "its service is down" : nil
+  }
+
+  private func definition(of address: IPAddress, on host: SimulatedHost) -> ServiceAddress? {
+    definitions[address] ?? host.definitions.first { $0.address == address }
+  }
+
+  /// The backends that get new connections through the host, and whose replies reach the client.
+  private func backends(of address: IPAddress, _ listener: ListenerPort, on host: SimulatedHost)
+    -> [PortForwardingRule.Target]
+  {
+    let kernel = host.kernel
+    // An operator sets a source address because the backends can answer no other.
+    guard let rule = kernel.workingRules(of: address).first(where: { $0.listener == listener }),
+      rule.source == definition(of: address, on: host)?.options.source
+    else { return [] }
+    return rule.activeTargets.filter {
+      !kernel.unreachableBackends.contains($0.address)
+        && (rule.isDirect
+          || segment.returnsReplies(of: $0.address, to: rule.source ?? address, at: kernel))
+    }
   }
 
   /// Why the host could not serve the address if it were assigned to it now.
@@ -88,13 +112,13 @@ package final class ReachabilityObserver {
     guard kernel.isConnected, kernel.hasOwnAddresses, kernel.sysctls.resolves(address.family) else {
       return "it is not on the network"
     }
-    guard let service = host.definitions.first(where: { $0.address == address }) else { return nil }
+    guard let service = definition(of: address, on: host) else { return nil }
     if service.options.unit != nil, host.supervisor?.isRunning != true {
       return "it has no supervisor"
     }
-    if let backends = service.options.balancer?.backends.map(\.address) {
-      guard kernel.hasNFTables, kernel.canForward(address.family),
-        !backends.allSatisfy(host.programs.unreachableBackends.contains)
+    for balancer in service.options.balancers {
+      guard kernel.hasNFTables, balancer.isDirect || kernel.canForward(address.family),
+        !balancer.backends.map(\.address).allSatisfy(kernel.unreachableBackends.contains)
       else { return "it cannot forward" }
     }
     return service.unitCheck == nil && isDown(service, on: host) ? "its service is down" : nil

@@ -8,6 +8,8 @@ package struct StatusClaim: Hashable, Sendable {
     /// The host's own readiness endpoint says the same.
     case ready
     case standby
+    /// The leader's status calls this backend of a serving holder active.
+    case forwarding(ListenerPort, to: PortForwardingRule.Target)
   }
 
   let kind: Kind

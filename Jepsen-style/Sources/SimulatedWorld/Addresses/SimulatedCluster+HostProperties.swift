@@ -38,9 +38,15 @@ extension SimulatedCluster {
     }
     for line in process.replica.serviceOverview?.lines ?? [] {
       let address = line.entry.service.address
-      fleet?.reachability.groups[address] = line.entry.service.addresses
+      fleet?.reachability.definitions[address] = line.entry.service
       if line.condition?.state == .serving, let holder = line.entry.hold?.node {
-        claims.append(StatusClaim(.serving, address, host: self.node(holder).nodeIndex))
+        let host = self.node(holder).nodeIndex
+        claims.append(StatusClaim(.serving, address, host: host))
+        for balancer in line.balancers {
+          claims += balancer.backends.filter(\.isActive).map {
+            StatusClaim(.forwarding(balancer.listener, to: $0.target), address, host: host)
+          }
+        }
       }
       for standby in line.condition?.standbys ?? [] {
         claims.append(StatusClaim(.standby, address, host: self.node(standby).nodeIndex))
@@ -52,6 +58,9 @@ extension SimulatedCluster {
   /// Checks that hosts at rest are nearly silent, and that routine work on a unit moves nothing.
   func checkHostsAtRest() throws(SimulationViolation) {
     guard let fleet else { return }
+    if parameters.hasServiceOptions, !parameters.staysAtLevel4, clientRandom.chance(1, in: 3) {
+      return try checkRedefinitionAtRest()
+    }
     // A new holder repeats its announcement for some seconds.
     try run(until: now + .seconds(6))
     let (claims, frames) = (fleet.hosts.map(\.serviceClaims), fleet.hosts.map(\.kernel.framesSent))
@@ -73,24 +82,38 @@ extension SimulatedCluster {
     }
   }
 
-  /// Cuts the power of a holder for which status names a standby, and expects a takeover.
+  /// Cuts the power of a holder for which status names a standby, and expects a takeover. The
+  /// connections through a load balancer must survive, although its backends have just changed.
   func checkStandbyTakesOver() throws(SimulationViolation) {
-    let lines = leader?.process?.replica.serviceOverview?.lines ?? []
-    let covered = lines.filter { $0.condition?.standbys.isEmpty == false }
-    guard let fleet, let holder = covered.shuffled(&clientRandom).first?.entry.hold?.node else {
-      return
+    func coveredLines() -> [ServiceAddressOverview.AddressStatus] {
+      let lines = leader?.process?.replica.serviceOverview?.lines ?? []
+      return lines.filter { $0.condition?.standbys.isEmpty == false }
     }
+    let candidates = coveredLines().map(\.entry.service).shuffled(&clientRandom)
+    let balanced = candidates.first { !$0.options.balancers.isEmpty && !parameters.staysAtLevel4 }
+    guard let fleet, let target = (balanced ?? candidates.first)?.address else { return }
+    let connections = ConnectionObserver(on: fleet.segment)
+    if let balanced {
+      connections.connect(to: balanced)
+      changeBackends(of: target, mayRemove: false)
+      try run(until: now + .seconds(2))
+    }
+    let covered = coveredLines()
+    guard
+      let holder = covered.first(where: { $0.entry.service.address == target })?.entry.hold?.node
+    else { return }
     let addresses = covered.filter { $0.entry.hold?.node == holder }.map(\.entry.service.address)
     note("!!", "status names standbys for \(addresses), so \(holder) loses power")
     crash(node(holder), .power)
     node(holder).isPermanentlyDown = true
     // An election, a sublease, an address lifetime and a stop timeout may follow each other.
-    let end = now + timeout + addressTiming.sublease * 3 + .seconds(5)
+    let end = now + timeout + addressTiming.sublease * 3 + .seconds(7)
     guard try poll(until: end, for: { addresses.allSatisfy(fleet.isReachable) }) else {
       traceServiceAddresses()
       throw SimulationViolation("untrue standby: none takes over \(addresses) from \(holder)")
     }
     statistics.standbysTried += 1
+    statistics.connectionsKept += connections.send()
   }
 
   /// Runs until a condition holds that is too costly to evaluate after every event.

@@ -16,7 +16,7 @@ extension SimulatedCluster: HostScheduler, SimulatedHostDelegate {
   func addHosts(_ random: inout SeededRandom) {
     guard parameters.hasGuards else { return }
     let segment = SimulatedSegment(losesProbes: random.chance(3, in: 4))
-    let needsNFTables = serviceAddresses.contains { $0.options.balancer != nil }
+    let needsNFTables = serviceAddresses.contains { !$0.options.balancers.isEmpty }
     for node in nodes where !isWitness(node) {
       let host = SimulatedHost(
         index: node.nodeIndex, hasNFTables: needsNFTables || random.chance(7, in: 8),
@@ -123,6 +123,7 @@ extension SimulatedCluster: HostScheduler, SimulatedHostDelegate {
     switch report {
     case .service(let address, let event): enqueue(.service(address, event), to: node)
     case .serviceExpiryMargin(let margin): enqueue(.serviceExpiryMargin(margin), to: node)
+    case .balancer(let update): enqueue(.balancer(update), to: node)
     case .vip(let event): enqueue(.address(event), to: node)
     case .vipTier(let tier): enqueue(.addressLeasePolicy(leasePolicy(tier)), to: node)
     case .vipProblem(let problem): enqueue(.addressProblem(problem), to: node)

@@ -32,13 +32,14 @@ extension SimulatedCluster {
     // A wrong status shows only on an address that stays in place for several seconds.
     if parameters.examinesHosts, clientRandom.chance(2, in: 3) { return }
     let (node, address) = (nodes.pick(&clientRandom), serviceAddresses.pick(&clientRandom).address)
-    switch clientRandom.below(parameters.hasServiceOptions ? 12 : 8) {
+    switch clientRandom.below(parameters.hasServiceOptions ? 16 : 8) {
     case 0...3: toggleHealth(of: address, at: node)
     case 4...5: change(.move(address, to: node.id))
     case 6: change(.drain(node.id, !table.drained.contains(node.id)))
     case 7: killGuard(of: node)
     case 8...9: node.host?.programs.isHookBroken.toggle()
-    case _: splitGroup()
+    case 10...11: splitGroup()
+    case _: redefineAtRandom()
     }
   }
 
@@ -61,7 +62,7 @@ extension SimulatedCluster {
     change(.define(ServiceAddress(member, name: "split", policy: .spread)))
   }
 
-  private func change(_ operation: ServiceAddressOperation) {
+  func change(_ operation: ServiceAddressOperation) {
     guard let leader else { return }
     note("!!", "operator: \(operation)")
     _ = sendOperatorRequest(leader, .write(Command(.service(operation)).encoded()[...]))
@@ -142,7 +143,9 @@ extension SimulatedCluster {
       guard servers > 0 else { return true }
       guard let assignment = entry.hold else { return service.policy == .pool && servers < 2 }
       let isTogether = entry.service.addresses.allSatisfy { holders(of: $0) == [assignment.node] }
-      guard entry.service.nodes.isEmpty, isHookSettled(service, assignment) else { return false }
+      guard entry.service.nodes.isEmpty, assignment.retired == nil,
+        isHookSettled(service, assignment)
+      else { return false }
       // The address is not settled while an operator has asked to move it to a node that is able to
       // take it.
       let isMovePending =

@@ -7,6 +7,8 @@ internal import SimulatedHosts
 extension SwarmConfiguration {
   /// Shorter than the default, so that health changes often within a run.
   static let checkInterval = TimeSpan.milliseconds(400)
+  /// The address that the operator moves from group to group.
+  static let roamingAddress = address(113, .v4)
 
   /// The service addresses that the operator defines.
   var serviceAddresses: [ServiceAddress] {
@@ -29,7 +31,7 @@ extension SwarmConfiguration {
   private func addOptions(to service: inout ServiceAddress, _ number: Int) {
     switch number {
     case 0:
-      service.options.group = [111, 112].map { Self.address($0, .v4) }
+      service.options.group = [Self.roamingAddress, Self.address(112, .v4)]
       service.options.unit = ManagedSystemdUnit("web.service", stopSeconds: 2)
       guard services == 2, !staysAtLevel4 else { return }
       service.check?.probe = .tcp(service.address, port: 80)
@@ -38,14 +40,26 @@ extension SwarmConfiguration {
       service.hook = "hook"
       service.options.hookFailureCounts = true
     case 2, 4:
-      var balancer = LoadBalancerConfig(on: service.address, port: 80, isUDP: false)
-      balancer.check = "tcp"
-      balancer.backends = [201, 202 as UInt8].compactMap {
-        let host = Self.address($0, service.address.family)
-        return LoadBalancerConfig.Backend("\(HostPort(host: "\(host)", port: 8080))")
+      let (variant, family) = (balancers[number / 4], service.address.family)
+      if variant.hasSource { service.options.source = Self.address(121, family) }
+      for isUDP in variant.hasUDPPort ? [false, true] : [false] {
+        var balancer = LoadBalancerConfig(on: service.address, port: isUDP ? 53 : 80, isUDP: isUDP)
+        (balancer.isDirect, balancer.hasClientAffinity) = (variant.isDirect, variant.hasAffinity)
+        balancer.check = "tcp"
+        balancer.backends = Self.backends([201, 202], for: balancer, family)
+        service.options.balancers.append(balancer)
       }
-      service.options.balancer = balancer
     case _: break
+    }
+  }
+
+  static func backends(
+    _ hosts: [UInt8], for balancer: LoadBalancerConfig, _ family: IPAddress.Family
+  )
+    -> [LoadBalancerConfig.Backend]
+  {
+    hosts.compactMap {
+      .init("\(PortForwardingRule.Target(address($0, family), port: balancer.port))")
     }
   }
 

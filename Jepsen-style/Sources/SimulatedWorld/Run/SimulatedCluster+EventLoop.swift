@@ -79,7 +79,8 @@ extension SimulatedCluster {
     let isAdmitted = process.releaseQueue.admit(effects) { perform($0, by: node) }
     if isAdmitted { transmit(effects, node, process) }
     for action in effects.services { note("\(node.id)", "\(action.address): \(action.action)") }
-    node.host?.perform(effects.services, table: effects.serviceTable)
+    node.host?.perform(
+      effects.services, table: effects.serviceTable, updates: effects.balancerUpdates)
     try checkAddress(node, process.view)
     for outbound in effects.frames {
       try node.checkDurability(of: outbound.frame)

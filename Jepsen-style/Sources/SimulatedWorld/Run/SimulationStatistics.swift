@@ -34,6 +34,9 @@ public struct SimulationStatistics: Hashable, Sendable, Codable {
   public var hostFaults = 0
   /// How often a standby that status named had to take over.
   public var standbysTried = 0
+  /// Connections that survived a change of backends and then their holder's power loss.
+  package var connectionsKept = 0
+  package var redefinitionsAtRest = 0
   /// Elections that a witness won.
   public var witnessTerms = 0
   /// The number of checks that found an address on several nodes, where that is tolerated.
@@ -101,6 +104,8 @@ public struct SimulationStatistics: Hashable, Sendable, Codable {
     a.failedHooks += b.failedHooks
     a.hostFaults += b.hostFaults
     a.standbysTried += b.standbysTried
+    a.connectionsKept += b.connectionsKept
+    a.redefinitionsAtRest += b.redefinitionsAtRest
     a.witnessTerms += b.witnessTerms
     a.rivalHolders += b.rivalHolders
     a.reinforced += b.reinforced
