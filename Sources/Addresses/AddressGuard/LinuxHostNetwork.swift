@@ -12,6 +12,8 @@ package final class LinuxHostNetwork: HostNetwork {
   private let monitor: InterfaceMonitor
   private let segments: NetworkSegments
   private let flows: TrackedFlowRemover
+  private let natScanner: NATFlowScanner?
+  private let natRestorer: NATFlowRestorer?
   private let leftovers: LeftoverRemover
   private let firewall: FirewallInspector
   /// This host's MAC addresses at the last observation. Frames from them are not conflicts.
@@ -29,6 +31,8 @@ package final class LinuxHostNetwork: HostNetwork {
       segments = try NetworkSegments()
     } catch { throw HostNetworkError(error) }
     flows = TrackedFlowRemover(socket)
+    natScanner = ruleset.map { NATFlowScanner($0, socket) }
+    natRestorer = ruleset.map { NATFlowRestorer($0, socket) }
     leftovers = LeftoverRemover(sparing: addresses, socket)
     firewall = FirewallInspector(socket)
   }
@@ -142,6 +146,19 @@ package final class LinuxHostNetwork: HostNetwork {
 
   package func deleteTrackedFlows(of addresses: [IPAddress]) throws(HostNetworkError) -> Bool {
     do { return try flows.deleteFlows(of: Set(addresses)) } catch { throw HostNetworkError(error) }
+  }
+
+  package func scanFlows() throws(HostNetworkError) -> [FlowScan]? {
+    guard let natScanner else { return [] }
+    do { return try natScanner.step() } catch { throw HostNetworkError(error) }
+  }
+
+  package func restoreFlows(_ overrides: [FlowOverride], of address: IPAddress)
+    throws(HostNetworkError)
+  {
+    flows.expectFlows(of: [address] + (ruleset?.sources(of: address) ?? []))
+    natScanner?.expectRestoredFlows(of: address)
+    do { try natRestorer?.restore(overrides, of: address) } catch { throw HostNetworkError(error) }
   }
 
   package func removeLeftovers() throws(HostNetworkError) -> [String] {

@@ -13,11 +13,24 @@ enum Limits {
   static let elementsPerMessage = 512
   /// Datagrams of about 150 tracked flows examined per call, which then takes a few milliseconds.
   static let flowDatagramsPerCall = 8
-  /// Unknown connections per family whose FIN or RST awaits a scan. Anyone can send such packets.
+  /// Unknown connections per set whose FIN or RST awaits a scan. Anyone can send such packets.
   static let closingFlows = 16_384
   /// How long they wait. It is less than the 10 s for which the kernel tracks a reset connection,
   /// so that each is resumed only once.
   static let closingFlowMilliseconds: UInt64 = 8000
+  /// How long a resumed connection waits for the retransmission of its FIN.
+  static let resumedFlowSeconds: UInt32 = 15
+  /// How long a restored flow waits for its first packet. It may have closed since it was copied,
+  /// so the kernel's five days are too long; TCP keepalives begin after two hours.
+  static let restoredTCPSeconds: UInt32 = 3 * 3600
+  /// The kernel's default for a UDP stream.
+  static let restoredUDPSeconds: UInt32 = 120
+  /// The most flows that a host copies to standbys. Restoring them delays a takeover.
+  static let flowOverrides = 65_536
+  /// Tracked flows created or deleted, and load balancers whose counters are read, in one step of
+  /// a scan. Either takes a few milliseconds.
+  static let flowChangesPerStep = 128
+  static let balancersMeasuredPerStep = 8
   /// Attempts of `vipguard --clean` to finish deleting tracked flows, enough for millions.
   static let cleanAttempts = 4096
   /// Listings from which a guard must be absent to count as dead. A listing in /proc can skip a

@@ -71,6 +71,11 @@ package final class GuardRuleset {
     return clocks().boot >= end
   }
 
+  /// The source addresses of the address's load balancers.
+  package func sources(of address: IPAddress) -> [IPAddress] {
+    balancers.values.filter { $0.address == address }.map(\.source)
+  }
+
   // MARK: Installing
 
   /// Makes `entries` the whole of the rules. Each load balancer takes its own transaction because

@@ -13,10 +13,6 @@ enum LoadBalancerDispatch {
     var isAfterDNAT: Bool { self == .account || self == .setSource }
   }
 
-  /// The set of unknown TCP connections on which a FIN or RST has arrived. A key is the client's
-  /// address and port, then the service's.
-  static let closing = "closing"
-
   /// These chains switch on connection tracking, so they exist only while a load balancer does.
   static func addHooks(in batch: inout NFTablesBatch) {
     batch.addChain(Stage.screen.rawValue, at: .prerouting, priority: -150)
@@ -28,9 +24,11 @@ enum LoadBalancerDispatch {
     }
     for family in IPAddress.Family.both {
       let endpoint = family.endpointType
-      batch.addPacketSet(
-        family.set(closing), key: (endpoint.number << 12 | endpoint.number, endpoint.length * 2),
-        size: Limits.closingFlows, milliseconds: Limits.closingFlowMilliseconds)
+      for flag in ClosingFlowResumer.Flag.allCases {
+        batch.addPacketSet(
+          flag.set(family), key: (endpoint.number << 12 | endpoint.number, endpoint.length * 2),
+          size: Limits.closingFlows, milliseconds: Limits.closingFlowMilliseconds)
+      }
       let loadOriginal =
         family.matchPacket + [.load(family == .v4 ? .destinationV4 : .destinationV6)]
       for stage in Stage.allCases {
@@ -48,7 +46,9 @@ enum LoadBalancerDispatch {
       batch.delete(chain: stage.rawValue)
       for family in IPAddress.Family.both { batch.delete(set: family.set(stage.rawValue)) }
     }
-    for family in IPAddress.Family.both { batch.delete(set: family.set(closing)) }
+    for family in IPAddress.Family.both {
+      for flag in ClosingFlowResumer.Flag.allCases { batch.delete(set: flag.set(family)) }
+    }
   }
 
   /// Rewrites an address's chains.

@@ -5,7 +5,8 @@ import NetworkTypes
 ///
 ///     set sent_X { BACKEND . PORT counter, … }                  # received_X likewise
 ///     chain screen_X {
-///       ct state invalid tcp flags fin,rst add @closing4 { CLIENT . PORT . ADDRESS . PORT }
+///       ct state invalid tcp flags fin add @unknown_fin4 { CLIENT . PORT . ADDRESS . PORT }
+///       ct state invalid tcp flags rst add @unknown_rst4 { … }
 ///       ct state invalid drop
 ///     }
 ///     chain to_backend_X { dnat to BUCKET map { 0 : BACKEND . PORT, … } }
@@ -28,13 +29,18 @@ struct LoadBalancerRules: Equatable {
     case fromBackend = "received"
   }
 
-  private static let (fin, syn, rst): (UInt8, UInt8, UInt8) = (1, 2, 4)
+  private static let syn: UInt8 = 2
 
   let address: IPAddress
   let rule: PortForwardingRule
 
   var id: ID { ID(address: address, listener: rule.listener) }
   var source: IPAddress { rule.source ?? address }
+
+  /// Whether flows must leave the backend. A TCP connection cannot move, so it may always finish.
+  func evicts(_ backend: PortForwardingRule.Target) -> Bool {
+    rule.isUDP && (rule.evicted.contains(backend) || !rule.targets.contains(backend))
+  }
 
   func chain(_ stage: Stage) -> String { name(stage.rawValue) }
 
@@ -85,12 +91,12 @@ struct LoadBalancerRules: Equatable {
   /// An invalid packet bypasses NAT, and would reach this host's own service.
   private func addScreen(in batch: inout NFTablesBatch) {
     let invalid = NFTablesExpression.FlowState.invalid.match
-    if !rule.isUDP {
+    for flag in ClosingFlowResumer.Flag.allCases where !rule.isUDP {
       batch.addRule(
-        to: chain(.screen), invalid, family.matchPacket, flags(Self.fin | Self.rst, anySet: true),
+        to: chain(.screen), invalid, family.matchPacket, flags(flag.rawValue, anySet: true),
         family.loadEndpoint(ofSource: true),
         family.loadEndpoint(ofSource: false, after: family.endpointType.length),
-        [.insert(into: family.set(LoadBalancerDispatch.closing))])
+        [.insert(into: flag.set(family))])
     }
     batch.addRule(to: chain(.screen), invalid, [.drop])
   }

@@ -20,6 +20,12 @@ extension IPAddress.Family {
   /// The concatenation of an address and an `inet_service` (13).
   var endpointType: NFTablesBatch.DataType { (dataType.number << 6 | 13, byteCount + 4) }
 
+  /// Reads the `endpointType` at the start of `key`.
+  func endpoint(_ key: ArraySlice<UInt8>) -> PortForwardingRule.Target? {
+    guard let port: UInt16 = ByteOrder.network(key, at: byteCount) else { return nil }
+    return IPAddress(bytes: key.prefix(byteCount)).map { .init($0, port: port) }
+  }
+
   /// Loads the source or destination as an `endpointType`, `after` bytes into the register.
   func loadEndpoint(ofSource: Bool, after: Int = 0) -> [NFTablesExpression] {
     let offset = (self == .v4 ? 12 : 8) + (ofSource ? 0 : byteCount)

@@ -36,10 +36,27 @@ struct NFTable: Hashable, CustomStringConvertible {
   func list(
     _ listing: Listing, set: String? = nil, by socket: NetlinkSocket
   ) throws(NetworkError) -> [[NetlinkReply.Attribute]] {
+    try socket.dump(query(listing, set: set), "list the nftables table \(self)")
+      .map { $0.attributes(after: 4) }.filter { $0[text: 1] == name }
+  }
+
+  func query(_ listing: Listing, set: String?) -> NetlinkMessage {
     var query = message(listing.rawValue, .dump)
     if let set { query.attribute(2, set) }
-    return try socket.dump(query, "list the nftables table \(self)")
-      .map { $0.attributes(after: 4) }.filter { $0[text: 1] == name }
+    return query
+  }
+
+  /// The byte counters of a set's elements, by key.
+  func byteCounts(of set: String, by socket: NetlinkSocket) throws(NetworkError)
+    -> [[UInt8]: UInt64]
+  {
+    var counts: [[UInt8]: UInt64] = [:]
+    for element in try list(.elements, set: set, by: socket).flatMap({ $0[nested: 3] }) {
+      let attributes = NFTablesAttributes(element.payload)
+      counts[Array(attributes.data(1) ?? [])] =
+        ByteOrder.network(attributes.nested(7).data(2) ?? [], at: 0, as: UInt64.self)
+    }
+    return counts
   }
 
   func elements(of set: String, by socket: NetlinkSocket) throws(NetworkError) -> [NFTablesBatch
