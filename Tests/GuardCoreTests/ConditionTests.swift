@@ -136,7 +136,7 @@ struct ConditionTests {
     let rule = PortForwardingRule(
       port: 80, isUDP: false, seed: 1, targets: try GuardFixtures.balancer().targets + [blocked],
       buckets: (0..<PortForwardingRule.bucketCount).map { isActive ? UInt8($0 % 2) : 0 })
-    _ = try harness.open(.forward(rule))
+    _ = try harness.open(.forward([rule]))
     _ = try harness.change { $0.blockedBackend = blocked }
     #expect(harness.isHealthy == !isActive)
   }
@@ -152,7 +152,7 @@ struct ConditionTests {
     for port: UInt16 in [7379, 7379, 80] {
       harness.host.blockedPort = port
       let now = harness.host.clock
-      _ = try harness.open(.forward(GuardFixtures.balancer()))
+      _ = try harness.open(.forward([GuardFixtures.balancer()]))
       #expect(harness.conditions[.trafficPasses]?.observedAt == now)
       #expect(harness.isHealthy == (port != 80))
     }
@@ -164,7 +164,7 @@ struct ConditionTests {
     let harness = try GuardHarness(tier: hasFence ? .fence : .lifetimeOnly(""), sendsHello: false)
     harness.host.sysctls["net/ipv4/conf/eth0/forwarding"] = hasFence ? 0 : 1
     #expect(try harness.open(.serve(GuardFixtures.hello())).isReady)
-    let reason = try harness.open(.forward(GuardFixtures.balancer())).rejection
+    let reason = try harness.open(.forward([GuardFixtures.balancer()])).rejection
     #expect(reason.contains(hasFence ? "setup --balancer" : "needs the nftables fence"))
   }
 

@@ -15,7 +15,7 @@ final class FakeHostNetwork: HostNetwork {
   /// The calls that are counted rather than recorded.
   enum Call: CaseIterable {
     case observe, sysctl, route, verify, firewall, setSysctl, install, installBalancer, deleteFlows,
-      removeLeftovers, listen
+      removeLeftovers, listen, scan, restore
   }
 
   var clock = Instant(nanoseconds: 1_000_000_000)
@@ -33,6 +33,9 @@ final class FakeHostNetwork: HostNetwork {
   private(set) var announcements: [(address: IPAddress, link: Link, at: Instant)] = []
   private(set) var writtenSysctls: [String] = []
   private(set) var listened: [Link] = []
+  var overrides: [FlowOverride] = []
+  var omitted = 0
+  var restored: [FlowOverride] = []
   var actions: [Action] = []
   var calls: [Call: Int] = [:]
 
@@ -42,6 +45,8 @@ final class FakeHostNetwork: HostNetwork {
   var failingCalls: Set<Call> = []
   /// How far each call that opens fences advances the clock.
   var openLatency = TimeSpan.zero
+  var restoreLatency = TimeSpan.zero
+  var scanCost = (steps: 1, each: TimeSpan.zero)
   var onAction: (FakeHostNetwork, Action) -> Void = { _, _ in }
 
   init(tier: GuardFencingTier) throws {
@@ -120,14 +125,15 @@ final class FakeHostNetwork: HostNetwork {
   func install(_ wanted: [AddressRules], replacing: Bool) throws(HostNetworkError) {
     if case .lifetimeOnly(let reason) = tier { throw HostNetworkError(reason, isUnsupported: true) }
     try count(.install)
-    for rule in wanted where ![nil, rules[rule.address]?.forwarding].contains(rule.forwarding) {
+    for rule in wanted where ![[], rules[rule.address]?.forwarding].contains(rule.forwarding) {
       try count(.installBalancer)
     }
     guard isIntact || replacing else { throw HostNetworkError("no table") }
     rules = Dictionary(uniqueKeysWithValues: wanted.map { ($0.address, $0) })
     fences = fences.filter { !replacing && rules[$0.key] != nil }
     isIntact = true
-    flows.formUnion(wanted.filter { $0.forwarding != nil }.map(\.address))
+    flows.formUnion(translated)
+    if replacing { restored = [] }
     #expect(flows.union(managed.keys).allSatisfy { rules[$0]?.isFullFence == true })
   }
 
@@ -159,8 +165,40 @@ final class FakeHostNetwork: HostNetwork {
 
   func deleteTrackedFlows(of addresses: [IPAddress]) throws(HostNetworkError) -> Bool {
     try count(.deleteFlows)
-    flows.subtract(addresses.filter { rules[$0]?.forwarding == nil })
+    flows.subtract(addresses.filter { !translated.contains($0) })
     return true
+  }
+
+  private var translated: [IPAddress] {
+    rules.values.flatMap { own in
+      own.forwarding.flatMap { [own.address, $0.source ?? own.address] }
+    }
+  }
+
+  func scanFlows() throws(HostNetworkError) -> [FlowScan]? {
+    try count(.scan)
+    advanceClock(scanCost.each)
+    guard calls[.scan, default: 0] % scanCost.steps == 0 else { return nil }
+    return rules.values.filter { !$0.forwarding.isEmpty }.map { own in
+      var scan = FlowScan(own.address)
+      (scan.overrides, scan.omitted) = (overrides, omitted)
+      scan.backends = own.forwarding.flatMap { rule in rule.targets.map { .init(rule.listener, $0) }
+      }
+      for index in scan.backends.indices { scan.backends[index].traffic = BackendTraffic() }
+      return scan
+    }
+  }
+
+  func restoreFlows(_ slice: [FlowOverride], of address: IPAddress) throws(HostNetworkError) {
+    try count(.restore)
+    guard isIntact else { throw HostNetworkError("no table") }
+    #expect(!served.contains(address) && rules[address]?.forwarding.isEmpty == false)
+    advanceClock(restoreLatency)
+    restored += slice
+  }
+
+  func directProblem(of backend: PortForwardingRule.Target, on link: Link) -> String? {
+    backend == blockedBackend ? "no MAC address" : nil
   }
 
   func removeLeftovers() throws(HostNetworkError) -> [String] {

@@ -37,9 +37,27 @@ enum GuardFixtures {
         lifetimeSeconds: 2, port: 7379))
   }
 
-  static func balancer(to backend: String = "10.77.0.40") throws -> PortForwardingRule {
-    PortForwardingRule(
-      port: 80, isUDP: false, seed: 1, targets: [.init(try ip(backend), port: 8080)],
+  static func update(_ others: [String]) throws -> GuardRequest {
+    .update(try #require(serve([address] + others).hello))
+  }
+
+  static func overrides(_ count: UInt16, to backend: String = "10.77.0.41") throws -> [FlowOverride]
+  {
+    let (client, backend) = (try ip("192.0.2.7"), try ip(backend))
+    return (0..<count).map {
+      FlowOverride(
+        ListenerPort(80, isUDP: false), client: client, clientPort: $0,
+        backend: .init(backend, port: 8080), sourcePort: $0)
+    }
+  }
+
+  static func balancer(to backend: String = "10.77.0.40", port: UInt16 = 80, source: String? = nil)
+    throws -> PortForwardingRule
+  {
+    var rule = PortForwardingRule(
+      port: port, isUDP: false, seed: 1, targets: [.init(try ip(backend), port: 8080)],
       buckets: Array(repeating: 0, count: PortForwardingRule.bucketCount))
+    rule.source = try source.map(ip)
+    return rule
   }
 }

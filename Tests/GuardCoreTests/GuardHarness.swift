@@ -46,7 +46,7 @@ final class GuardHarness {
       $0.forwarding = forwarding
     }
     _ = try harness.open(GuardFixtures.serve([address]))
-    if let backend { _ = try harness.open(.forward(GuardFixtures.balancer(to: backend))) }
+    if let backend { _ = try harness.open(.forward([GuardFixtures.balancer(to: backend)])) }
     return harness
   }
 
@@ -92,11 +92,14 @@ final class GuardHarness {
     return takeReplies()
   }
 
-  /// Acts as another program, and returns the replies apart from conditions and announcements.
+  /// Acts as another program, and returns the replies apart from periodic ones.
   func change(_ body: (FakeHostNetwork) throws -> Void) throws -> [GuardReply] {
     try body(host)
     return try (handle(.changed) + advance(Limits.observationSpacing)).filter {
-      if case .announced = $0 { false } else if case .condition = $0 { false } else { true }
+      switch $0 {
+      case .announced, .condition, .backends, .flows: false
+      default: true
+      }
     }
   }
 
@@ -157,6 +160,18 @@ final class GuardHarness {
 }
 
 extension [GuardReply] {
+  var chunks: [[UInt8]] { compactMap { if case .flows(let bytes) = $0 { bytes } else { nil } } }
+  var backends: [BackendObservation] {
+    flatMap { if case .backends(let list, _) = $0 { list } else { [BackendObservation]() } }
+  }
+  /// The result of each update: its rejection, or else an empty string.
+  var updates: [String] {
+    compactMap { if case .updated(let reason) = $0 { reason ?? "" } else { nil } }
+  }
+  /// Each reported problem of the flow copy, and an empty string where one ends.
+  var copyProblems: [String] {
+    compactMap { if case .flowCopyProblem(let reason) = $0 { reason ?? "" } else { nil } }
+  }
   var isReady: Bool { contains { if case .ready = $0 { true } else { false } } }
   /// The reason of a final `unusable`, or else an empty string.
   var rejection: String { if case .unusable(let reason) = last { reason } else { "" } }

@@ -66,7 +66,7 @@ struct HandshakeTests {
       #expect(try harness.send(each: [.probe, request]).rejection.contains(text))
       try harness.acquire(1, for: .seconds(1))
     }
-    let outside = GuardRequest.forward(try GuardFixtures.balancer(to: "192.0.2.1"))
+    let outside = GuardRequest.forward([try GuardFixtures.balancer(to: "192.0.2.1")])
     #expect(try GuardHarness.service().send(outside).rejection.contains("the backend 192.0.2.1"))
     #expect(try GuardHarness().send(outside).rejection.contains("only for service addresses"))
   }

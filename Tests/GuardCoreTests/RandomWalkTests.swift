@@ -29,18 +29,26 @@ struct RandomWalkTests {
     let host = harness.host
     harness.onRelease = { #expect(!$0.isServing, "seed \(seed)") }
     _ = try harness.open(GuardFixtures.serve())
+    host.overrides = try GuardFixtures.overrides(2)
     var (latest, newest) = (host.clock, UInt64(0))
     for _ in 0..<200 {
       let span = TimeSpan.milliseconds(random.below(600))
       host.openLatency = random.chance(1, in: 20) ? .milliseconds(500) : .zero
-      let step = random.below(12)
+      let step = random.below(14)
       if step < 4 { latest = max(latest, host.clock + span) }
       switch step {
       case 0, 1: _ = try harness.claim(max(newest, 1) - 1 + random.below(3), for: span)
       case 2, 3: _ = try harness.renew(newest, for: span)
       case 4: _ = try harness.send(.release(Term(newest)))
       case 5:
-        _ = try harness.send(.forward(random.chance(1, in: 2) ? GuardFixtures.balancer() : nil))
+        let source = harness.reconciler.channels.all.first?.addresses.last?.description
+        let ports = 80..<80 + UInt16(random.below(4))
+        _ = try harness.send(
+          .forward(ports.map { try GuardFixtures.balancer(port: $0, source: source) }))
+      case 8:
+        let others = ["10.77.0.101", "10.77.0.102"].filter { _ in random.chance(1, in: 2) }
+        _ = try harness.send(GuardFixtures.update(others))
+      case 9: _ = try harness.tick()
       case 6, 7: try interfere(with: harness, &random)
       default: _ = try harness.advance(span / 2)
       }
@@ -48,13 +56,15 @@ struct RandomWalkTests {
       if let term = harness.lease?.term.number {
         #expect(term >= newest, "seed \(seed)")
         newest = term
+        let group = harness.reconciler.channels.all.flatMap(\.addresses)
+        #expect(!host.isIntact || host.served.isSubset(of: group), "seed \(seed)")
       } else if host.isIntact || tier != .fence {
         #expect(!host.isServing, "seed \(seed)")
       }
     }
     (host.failing, host.failingCalls, host.openLatency) = ([], [], .zero)
     host.links[0].hasCarrier = true
-    _ = try harness.send(.forward(nil)) + harness.advance(.seconds(4))
+    _ = try harness.send(.forward([])) + harness.advance(.seconds(4))
     #expect(harness.isHealthy && !host.rules.values.contains { $0.isFullFence }, "seed \(seed)")
     try harness.acquire(newest + 2, for: .seconds(1))
   }

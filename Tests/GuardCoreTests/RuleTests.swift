@@ -22,14 +22,14 @@ struct RuleTests {
     let light = AddressRules(try GuardFixtures.ip(), isFullFence: false)
     #expect(rules == light)
     try harness.acquire(1, for: .seconds(1))
-    #expect(try rules?.forwarding == GuardFixtures.balancer())
-    _ = try harness.open(.forward(GuardFixtures.balancer(to: "10.77.0.41")))
-    #expect(try rules?.forwarding == GuardFixtures.balancer(to: "10.77.0.41"))
+    #expect(try rules?.forwarding == [GuardFixtures.balancer()])
+    _ = try harness.open(.forward([GuardFixtures.balancer(to: "10.77.0.41")]))
+    #expect(try rules?.forwarding == [GuardFixtures.balancer(to: "10.77.0.41")])
     (host.failingCalls, host.calls) = ([.deleteFlows], [:])
     #expect(try harness.send(.release(Term(1))) == [.released(Term(1))])
     #expect(host.calls[.install] == nil, "the reply comes before the cleanup")
     _ = try harness.advance(.seconds(5))
-    #expect(rules?.isFullFence == true && rules?.forwarding == nil)
+    #expect(rules?.isFullFence == true && rules?.forwarding == [])
     host.failingCalls = []
     _ = try harness.advance(Limits.cleanupDelay)
     #expect(rules == light && host.flows.isEmpty)
@@ -52,7 +52,7 @@ struct RuleTests {
     _ = try harness.renew(1, for: .seconds(1))
     #expect(host.isIntact && !host.isServing, "the fence waits for the load balancer")
     _ = try harness.tick()
-    #expect(host.isServing && rules?.forwarding != nil)
+    #expect(host.isServing && rules?.forwarding.count == 1)
     host.flushFences()
     _ = try harness.send(.releaseNotice([1])) + harness.send(.close)
     #expect(host.actions.last == .sentReleaseNotice)
@@ -62,7 +62,7 @@ struct RuleTests {
   func flushDuringClaim() throws {
     host.onAction = { host, _ in if host.actions == [.probed, .opened] { host.flushFences() } }
     try harness.acquire(1, for: .seconds(1))
-    #expect(host.isIntact && host.isServing && rules?.forwarding != nil)
+    #expect(host.isIntact && host.isServing && rules?.forwarding.count == 1)
   }
 
   @Test("continuous flushing ends the lease, is not fought, and heals")

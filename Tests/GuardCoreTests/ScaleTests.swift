@@ -67,9 +67,9 @@ struct ScaleTests {
   @Test("have their load balancers installed and removed in steps")
   func balancers() throws {
     let harness = try holder(groups: 32)
-    var count: Int { harness.host.rules.values.count { $0.forwarding != nil } }
+    var count: Int { harness.host.rules.values.count { !$0.forwarding.isEmpty } }
     for (request, expected) in [
-      (GuardRequest.forward(try GuardFixtures.balancer()), 32), (.close, 0),
+      (GuardRequest.forward([try GuardFixtures.balancer()]), 32), (.close, 0),
     ] {
       _ = try harness.send(each: Array(repeating: request, count: 32))
       for _ in 0..<32 / Limits.balancersPerStep {

@@ -52,8 +52,34 @@ struct RandomMessageGenerator {
       remote: address(count), remotePort: UInt16(truncatingIfNeeded: random.next()))
   }
 
+  private mutating func rule(port: UInt16) -> PortForwardingRule {
+    var rule = PortForwardingRule(
+      port: port, isUDP: random.chance(1, in: 2), seed: 7,
+      targets: (0..<3).map { .init(address(), port: $0) },
+      buckets: random.chance(1, in: 8) ? bytes(PortForwardingRule.bucketCount).map { $0 % 3 } : [])
+    (rule.isDirect, rule.hasClientAffinity) = (random.chance(1, in: 4), random.chance(1, in: 4))
+    rule.source = random.chance(1, in: 4) ? address() : nil
+    rule.evicted = rule.targets.filter { _ in random.chance(1, in: 6) }
+    return rule
+  }
+
+  private mutating func backend() -> BackendObservation {
+    var seen = BackendObservation(ListenerPort(53, isUDP: true), .init(address(), port: 54))
+    var traffic = BackendTraffic()
+    (traffic.connections, traffic.bytesToBackend, traffic.bytesFromBackend) = (1, 2, random.next())
+    if random.chance(1, in: 2) { seen.traffic = traffic } else { seen.problem = message() }
+    (seen.isLocal, seen.isOffSourceLink) = (random.chance(1, in: 2), random.chance(1, in: 2))
+    return seen
+  }
+
+  mutating func flowOverride(_ addressBytes: Int? = nil) -> FlowOverride {
+    FlowOverride(
+      ListenerPort(80, isUDP: random.chance(1, in: 2)), client: address(addressBytes),
+      clientPort: 1, backend: .init(address(addressBytes), port: 2), sourcePort: 3)
+  }
+
   mutating func request() -> GuardRequest {
-    switch random.below(9) {
+    switch random.below(12) {
     case 0: .hello(hello())
     case 1: .probe
     case 2: .claim(term(), until: instant())
@@ -62,12 +88,15 @@ struct RandomMessageGenerator {
     case 5: .announce(term())
     case 6: .releaseNotice(Array(bytes(Int(random.below(200)))))
     case 7: .close
+    case 8: .forward((0..<random.below(3)).map { rule(port: UInt16($0)) })
+    case 9: .flows(bytes(20))
+    case 10: .update(hello())
     default: .tickle((0..<random.below(9)).map { _ in flow() })
     }
   }
 
   mutating func reply() throws -> GuardReply {
-    switch random.below(11) {
+    switch random.below(15) {
     case 0:
       try .ready(
         (0...random.below(UInt64(Limits.addresses) - 1)).map { _ in
@@ -87,6 +116,10 @@ struct RandomMessageGenerator {
         HostCondition(
           HostCondition.Kind.allCases[Int(random.below(5))],
           [.isTrue, .isFalse, .unknown][Int(random.below(3))], message(), at: instant()))
+    case 10: .backends((0..<random.below(3)).map { _ in backend() }, at: instant())
+    case 11: .flows(bytes(20))
+    case 12: .flowCopyProblem(random.chance(1, in: 2) ? message() : nil)
+    case 13: .updated(rejection: random.chance(1, in: 2) ? message() : nil)
     default: .conflict(address(), try hardware())
     }
   }

@@ -39,12 +39,13 @@ final class SupervisorFixture {
       .map { String($0.reason.prefix { $0 != ";" }) }
   }
 
-  func handshake() {
-    let hello = GuardHello(
+  func handshake() { send(.serve(hello(stopSeconds: 3))) }
+
+  func hello(stopSeconds: UInt8) -> GuardHello {
+    GuardHello(
       cluster: ClusterID(1, epoch: 1), node: NodeID(1),
-      addresses: [.init(address: .unspecified(.v4), interface: "lo")], lifetimeSeconds: 3,
+      addresses: [.init(address: .unspecified(.v4), interface: "lo")], lifetimeSeconds: stopSeconds,
       port: 1)
-    send(.serve(hello))
   }
 
   func claim(_ term: Term) {

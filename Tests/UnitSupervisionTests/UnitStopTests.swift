@@ -19,6 +19,23 @@ struct UnitStopTests {
     #expect(node.replies == [.ready([])] && node[.unitContained]?.status == .isTrue)
   }
 
+  @Test(arguments: [2, 9]) func aNewStopTimeoutAppliesToTheNextStop(seconds: Int) {
+    let node = SupervisorFixture.holder()
+    let processes = node.host.memberProcesses
+    node.send(.update(node.hello(stopSeconds: UInt8(seconds))))
+    node.run(1000)
+    #expect(node.replies == [.updated(rejection: nil)])
+    node.host.lingersAs = .deactivating
+    node.send(.release(Term(1)))
+    node.send(.update(node.hello(stopSeconds: 60)))
+    #expect(node.replies.last == .updated(rejection: "db is stopping"))
+    node.run(seconds * 1000 - 600)
+    #expect(node.host.memberProcesses == processes)
+    #expect(node.supervisor.watchdogTimeout(at: node.now) == .milliseconds(200))
+    node.run(150)
+    #expect(node.host.memberProcesses == [])
+  }
+
   @Test func aProcessSpawnedAfterTheKillDiesByTheDeadline() {
     let node = SupervisorFixture.holder()
     node.host.lingersAs = .deactivating

@@ -8,14 +8,8 @@ package struct AddressRules: Hashable, Sendable {
   package var isFullFence: Bool
   /// Requires the full fence.
   package var forwarding: [PortForwardingRule]
-  /// The address's interface, if a rule is in direct mode.
-  package var link: HostObservation.Link?
 
-  package init(
-    _ address: IPAddress, isFullFence: Bool, forwarding: [PortForwardingRule] = [],
-    link: HostObservation.Link? = nil
-  ) {
-    (self.address, self.isFullFence) = (address, isFullFence)
-    (self.forwarding, self.link) = (forwarding, link)
+  package init(_ address: IPAddress, isFullFence: Bool, forwarding: [PortForwardingRule] = []) {
+    (self.address, self.isFullFence, self.forwarding) = (address, isFullFence, forwarding)
   }
 }

@@ -49,7 +49,11 @@ final class GuardLogger {
     case .carrier(let isUp): write(name + (isUp ? "the link is up" : "the link is down"))
     case .conflict(let address, let host):
       writeOnce("address conflict: \(host) claims \(address); remove the address from that host")
-    case .announced, .detected, .renewed, .condition: break
+    case .flowCopyProblem(let problem): if let problem { writeOnce(name + problem) }
+    case .updated(let reason?): writeOnce("\(name)cannot change the group: \(reason)")
+    case .updated(nil):
+      write("\(name)now holds " + channel.addresses.map { "\($0)" }.joined(separator: ", "))
+    case .announced, .detected, .renewed, .condition, .backends, .flows: break
     }
   }
 

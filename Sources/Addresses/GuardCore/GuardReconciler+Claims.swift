@@ -31,7 +31,8 @@ extension GuardReconciler {
     return kernel.now() >= sent + Limits.probeTimeout
   }
 
-  /// Grants claims in this order: rules, open fence, address, announcement.
+  /// Grants claims in this order: rules, open fence, address, announcement. If the load balancers
+  /// take more than one step, `installForwarding` opens the fence and confirms the claim.
   func acquire(_ claimants: [GuardChannel]) {
     guard !claimants.isEmpty else { return }
     var failure: HostNetworkError?
@@ -93,6 +94,7 @@ extension GuardReconciler {
     }
     let lease = HeldLease(claim.term, until: claim.until, at: kernel.now())
     channel.phase = .holding(lease)
+    awaitForwarding(of: channel, installed: released.forwarding(of: channel.addresses[0]))
     adoptForwarding(of: channel)
     return (channel, claim)
   }
@@ -118,9 +120,17 @@ extension GuardReconciler {
       return suspend(channel, because: error.description)
     }
     guard kernel.now() < lease.until else { return refuse(claim.term, on: channel, .late) }
+    lease.unconfirmed = claim
+    confirmClaim(of: channel)
+  }
+
+  /// Replies to the claim and announces the addresses, once their fences are open.
+  func confirmClaim(of channel: GuardChannel) {
+    guard let lease = channel.lease, !lease.awaitsForwarding, let claim = lease.unconfirmed.take()
+    else { return }
     send(.claimed(claim.term), on: channel)
     if claim.isRenewed, channel.isMultiplexed {
-      send(.renewed(claim.term, until: claim.until), on: channel)
+      send(.renewed(claim.term, until: lease.until), on: channel)
     }
     announceBurst(of: channel, under: lease)
   }

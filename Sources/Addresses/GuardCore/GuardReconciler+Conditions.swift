@@ -18,6 +18,8 @@ extension GuardReconciler {
       let (status, reason) = checkTraffic(of: channel)
       let now = kernel.now()
       channel.health.traffic = HostCondition(.trafficPasses, status, reason, at: now)
+      reportBackends(of: channel)
+      if channel.lease?.isForwarding != true { reportFlowCopy(nil, on: channel) }
       report(channel)
       if now >= end { return }
     }
@@ -35,15 +37,14 @@ extension GuardReconciler {
     if let reason = doubt(about: channel) {
       return HostCondition(.addressUsable, .unknown, reason, at: time)
     }
-    if let down = channel.placements.first(where: { !$0.link.hasCarrier }) {
-      let reason = "the link is down: \(down.link.name) has no carrier; see ip link show"
+    if let reason = channel.placements.compactMap(\.carrierProblem).first {
       return HostCondition(.addressUsable, .isFalse, reason, at: time)
     }
     return HostCondition(.addressUsable, .isTrue, at: time)
   }
 
   private func obstacle(to channel: GuardChannel) -> String? {
-    if rules.isAbsent, channel.forwarding != nil {
+    if rules.isAbsent, !channel.forwarding.isEmpty {
       return "a load balancer needs the nftables fence, which this kernel lacks"
     }
     return channel.health.placementProblem ?? rules.failure ?? channel.health.suspension?.reason
@@ -58,6 +59,14 @@ extension GuardReconciler {
     guard channel.hasCarrier else { return (.isFalse, usability(of: channel).reason) }
     let check = TrafficCheck(kernel: kernel, host: host, queries: queries)
     do throws(HostNetworkError) {
+      if channel.isMultiplexed {
+        let backends = try check.backends(of: channel)
+        // A new backend's MAC address is usually resolved long before the next periodic check.
+        if backends != channel.health.backends, channel.forwarding.contains(where: \.isDirect) {
+          observations.request()
+        }
+        channel.health.backends = backends
+      }
       // The repair budget bounds this loop.
       while let link = try check.linkWithoutForwarding(for: channel) {
         guard channel.addresses[0].family == .v4, sysctls.repair(link) else {

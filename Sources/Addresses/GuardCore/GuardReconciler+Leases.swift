@@ -22,10 +22,14 @@ extension GuardReconciler {
         guard advanceProbe(of: channel, for: claim) else { break }
         claimants.append(channel)
         addresses += channel.addresses.count
-        if channel.forwarding != nil { balancers += 1 }
+        if !channel.forwarding.isEmpty { balancers += 1 }
       case .holding(let lease):
         if channel.isForwardingOutdated { outdated.append(channel) }
         if !lease.awaitsForwarding { maintain(channel, under: lease) }
+        if let update = channel.update, start >= update.deadline {
+          try commit()
+          completeUpdate(of: channel)
+        }
       }
       // The VIP's claim shares its transaction with nothing.
       hasTime =
@@ -35,9 +39,9 @@ extension GuardReconciler {
     }
     try commit()
     // Separately, so that a kernel that rejects load balancers still grants the other claims.
-    acquire(claimants.filter { $0.forwarding == nil })
+    acquire(claimants.filter { $0.forwarding.isEmpty })
     try commit()
-    acquire(claimants.filter { $0.forwarding != nil })
+    acquire(claimants.filter { !$0.forwarding.isEmpty })
     try commit()
     installForwarding(of: outdated)
     try commit()
@@ -51,6 +55,7 @@ extension GuardReconciler {
       return suspend(channel, because: error.description)
     }
     guard kernel.now() < lease.until else { return lose(channel, .expired) }
+    confirmClaim(of: channel)
     if kernel.now() >= lease.announcements.burstAt { announceBurst(of: channel, under: lease) }
     guard !lease.tickles.isEmpty else { return }
     let flows = Array(lease.tickles.prefix(Limits.ticklesPerIteration))
@@ -64,10 +69,16 @@ extension GuardReconciler {
     // listener on the host.
     lease.refreshLifetimeAt = kernel.now() + TimeSpan.seconds(UInt64(seconds)) / 3
     (lease.needsAdding, lease.isMissing) = (false, false)
-    for placement in channel.placements where kernel.now() < lease.until {
+    try add(channel.placements, of: channel, under: lease)
+  }
+
+  func add(_ placements: [AddressPlacement], of channel: GuardChannel, under lease: HeldLease)
+    throws(HostNetworkError)
+  {
+    for placement in placements where kernel.now() < lease.until {
       try kernel.add(
         placement.address, to: placement.link,
-        lifetimeSeconds: settings.enforcesLeases ? UInt32(seconds) : .max)
+        lifetimeSeconds: settings.enforcesLeases ? UInt32(channel.hello.lifetimeSeconds) : .max)
     }
   }
 
@@ -117,17 +128,26 @@ extension GuardReconciler {
     let lease = channel.lease
     channel.phase = .free
     guard let lease else { return }
-    for placement in channel.placements {
+    rejectUpdate(of: channel, because: "this host no longer holds \(channel.addresses[0])")
+    retire(channel.placements, of: channel, under: lease, resetting: resetting)
+  }
+
+  /// Takes addresses out of a lease.
+  func retire(
+    _ placements: [AddressPlacement], of channel: GuardChannel, under lease: HeldLease,
+    resetting: Bool
+  ) {
+    for placement in placements {
       let hasFlows = lease.translated.contains(placement.address)
       released.insert(
         placement.address, on: placement.link.index,
-        forwarding: placement.address == channel.addresses[0] ? lease.forwarding : nil,
+        forwarding: placement.address == channel.addresses[0] ? lease.forwarding : [],
         hasFlows: hasFlows,
         fenceUntil: kernel.now() + (hasFlows ? Limits.balancerFenceDelay : Limits.cleanupDelay))
     }
     rules.scheduleUpdate(at: kernel.now() + Limits.cleanupDelay)
-    releases.addresses += channel.addresses
-    if resetting { releases.resetting += channel.addresses }
+    releases.addresses += placements.map(\.address)
+    if resetting { releases.resetting += placements.map(\.address) }
     schedule(channel)
   }
 

@@ -34,6 +34,8 @@ extension GuardReconciler {
     reconcileRules()
     try commit()
     listener.update(for: channels.all, in: kernel)
+    for channel in channels.all { probeUpdate(of: channel) }
+    flowCopies.removeExpired(at: now)
   }
 
   private func removeLeftovers() {
@@ -64,6 +66,7 @@ extension GuardReconciler {
       channel.detection?.probesLeft = Limits.detectionProbes
     }
     compareAddresses(of: channel)
+    placeUpdate(of: channel)
     if !channel.isFenced, channel.isPlaced, channel.health.foreignCopy == nil {
       channel.isFenced = true
       rules.scheduleUpdate()
@@ -74,16 +77,22 @@ extension GuardReconciler {
     var placements: [AddressPlacement] = []
     for (index, entry) in channel.hello.addresses.enumerated() {
       let previous = channel.placements.isEmpty ? nil : channel.placements[index]
-      let placement = try AddressPlacement(entry, in: host, previous: previous)
-      if !channel.isVIP, let subnet = placement.subnet, subnet.isReserved(entry.address) {
-        throw HostNetworkError("\(entry.address) is the network or broadcast address of \(subnet)")
-      }
-      placements.append(placement)
+      placements.append(try place(entry, of: channel, previous: previous))
     }
     return placements
   }
 
-  private func requireIPv6(for placements: [AddressPlacement], of channel: GuardChannel)
+  func place(
+    _ entry: GuardHello.InterfaceAddress, of channel: GuardChannel, previous: AddressPlacement?
+  ) throws(HostNetworkError) -> AddressPlacement {
+    let placement = try AddressPlacement(entry, in: host, previous: previous)
+    if !channel.isVIP, let subnet = placement.subnet, subnet.isReserved(entry.address) {
+      throw HostNetworkError("\(entry.address) is the network or broadcast address of \(subnet)")
+    }
+    return placement
+  }
+
+  func requireIPv6(for placements: [AddressPlacement], of channel: GuardChannel)
     throws(HostNetworkError)
   {
     for placement in placements where placement.address.family == .v6 {
@@ -141,7 +150,7 @@ extension GuardReconciler {
   }
 
   /// Returns why the copy stays, if it does.
-  private func removeUnwanted(_ copy: HostObservation.Address) -> String? {
+  func removeUnwanted(_ copy: HostObservation.Address) -> String? {
     let address = copy.network.address
     guard copy.isManaged else {
       return "\(address) is already configured on \(host.name(of: copy.link)) outside Quoin; "

@@ -13,7 +13,9 @@ extension GuardReconciler {
     case .hello, .serve: reject(channel, because: "protocol error: duplicate handshake")
     case .probe: if channel.lease == nil { probeBeforeClaim(channel) }
     case .detect: channel.detection = (Limits.detectionProbes, kernel.now())
-    case .forward(let rule): forward(rule, on: channel)
+    case .forward(let balancers): forward(balancers, on: channel)
+    case .flows(let chunk): receiveFlows(chunk, on: channel)
+    case .update(let hello): beginUpdate(to: hello, on: channel)
     case .claim(let term, let until):
       beginClaim(.init(term: term, until: until), on: channel)
       // `advance` schedules the channel after it has sent the probe.
@@ -55,17 +57,20 @@ extension GuardReconciler {
     observations.request()
   }
 
-  private func forward(_ rule: PortForwardingRule?, on channel: GuardChannel) {
-    if let rule, let reason = channels.rejection(of: rule, on: channel) {
+  private func forward(_ balancers: [PortForwardingRule], on channel: GuardChannel) {
+    for rule in balancers {
+      guard let reason = channels.rejection(of: rule, on: channel) else { continue }
       return reject(channel, because: reason)
     }
-    if rule != nil, channel.forwarding == nil, channel.lease == nil, channel.isFenced,
-      !rules.isAbsent, !released.hasFlows(channel.addresses[0])
+    let isFirst = channel.forwarding.isEmpty
+    channel.forwarding = balancers
+    if isFirst, channel.lease == nil, channel.isFenced, !rules.isAbsent,
+      !released.hasFlows(channel.addresses[0])
     {
       // If a killed guard's tables were flushed, nothing else leads to its tracked flows.
-      released.insert(channel.addresses[0], on: nil, hasFlows: true, fenceUntil: kernel.now())
+      deleteStaleFlows(of: channel)
     }
-    channel.forwarding = rule
+    (channel.health.backends, channel.health.reportedBackends) = ([], [])
     channel.health.traffic = nil
     channel.health.isRepeatDue = true
     queries.invalidate()

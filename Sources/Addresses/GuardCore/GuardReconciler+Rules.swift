@@ -2,7 +2,7 @@ import Determinism
 import GuardProtocol
 import NetworkTypes
 
-// Fences and load balancers.
+// Keeping the rules installed, and the fences open.
 extension GuardReconciler {
   var desiredRules: [AddressRules] {
     var desired = released.addresses.filter { channels[$0]?.isFenced != true }.map {
@@ -12,13 +12,14 @@ extension GuardReconciler {
       let isFull = channel.lease != nil || channel.health.foreignCopy != nil
       for (index, address) in channel.addresses.enumerated() {
         let forwarding =
-          if let lease = channel.lease { index == 0 ? lease.forwarding : nil } else {
+          if let lease = channel.lease {
+            index == 0 ? lease.forwarding : []
+          } else {
             released.forwarding(of: address)
           }
         desired.append(
           AddressRules(
-            address, isFullFence: isFull || released.contains(address),
-            forwarding: forwarding))
+            address, isFullFence: isFull || released.contains(address), forwarding: forwarding))
       }
     }
     return desired
@@ -65,12 +66,12 @@ extension GuardReconciler {
   }
 
   private func discardForwarding(of channel: GuardChannel) {
-    if let lease = channel.lease {
-      (lease.forwarding, lease.awaitsForwarding) = (nil, channel.forwarding != nil)
+    if channel.lease != nil {
+      awaitForwarding(of: channel, installed: [])
       schedule(channel)
-    } else if channel.forwarding != nil, channel.isFenced {
+    } else if channel.isFenced {
       // A ruleset that was saved while this host held the address may have translated new flows.
-      released.insert(channel.addresses[0], on: nil, hasFlows: true, fenceUntil: kernel.now())
+      deleteStaleFlows(of: channel)
     }
   }
 
@@ -101,41 +102,14 @@ extension GuardReconciler {
     }
   }
 
-  /// Makes the channel's load balancer part of the desired rules.
-  func adoptForwarding(of channel: GuardChannel) {
-    guard let lease = channel.lease else { return }
-    (lease.forwarding, lease.awaitsForwarding) = (channel.forwarding, false)
-    guard channel.forwarding != nil, !rules.isAbsent else { return }
-    if !lease.translated.contains(channel.addresses[0]) {
-      lease.translated.append(channel.addresses[0])
-    }
-  }
-
-  func installForwarding(of holders: [GuardChannel]) {
-    guard !holders.isEmpty else { return }
-    rules.verify()
-    repairRules()
-    for channel in holders { adoptForwarding(of: channel) }
-    do throws(HostNetworkError) { try rules.update(to: desiredRules) } catch {
-      rules.verify()
-      // Unless it was a flush, the kernel rejects these load balancers, and the others can stay.
-      if rules.state != .needsRewrite {
-        for channel in holders {
-          channel.lease?.forwarding = nil
-          suspend(channel, because: error.description)
-        }
-      }
-      return repairRules()
-    }
-    extendFences(of: holders)
-  }
-
   /// Removes forwarding rules before tracked flows, and those before the full fence.
   func cleanUp(at time: Instant) {
     if released.discardForwarding(limit: Limits.balancersPerStep) { rules.scheduleUpdate() }
     reconcileRules()
     let count = released.addresses.count
-    released.clean(at: time, isFenced: rules.state == .intact, log: log)
+    released.clean(
+      at: time, isFenced: rules.state == .intact, inUse: channels.all.flatMap(\.removedSources),
+      log: log)
     if released.addresses.count != count { rules.scheduleUpdate() }
   }
 }

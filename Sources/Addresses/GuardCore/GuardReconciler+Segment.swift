@@ -8,14 +8,14 @@ extension GuardReconciler {
   func probeBeforeClaim(_ channel: GuardChannel) {
     guard channel.hasCarrier else { return }
     channel.probedAt = kernel.now()
-    _ = probe(channel)
+    _ = probe(channel.placements)
   }
 
   func advanceDetection(of channel: GuardChannel) {
     let now = kernel.now()
     guard let (left, next) = channel.detection, now >= next else { return }
     // Silence proves nothing unless the probes left and a response could have arrived.
-    guard channel.hasCarrier, listener.failure == nil, left == 0 || probe(channel) else {
+    guard channel.hasCarrier, listener.failure == nil, left == 0 || probe(channel.placements) else {
       channel.detection = (Limits.detectionProbes, now + Limits.detectionInterval)
       return
     }
@@ -24,10 +24,10 @@ extension GuardReconciler {
     if left == 0 { send(.detected(nil), on: channel) }
   }
 
-  private func probe(_ channel: GuardChannel) -> Bool {
+  func probe(_ placements: [AddressPlacement]) -> Bool {
     // A probe would find the stale holder, and prevent the violation that a negative control needs.
     guard settings.enforcesLeases else { return true }
-    return channel.placements.reduce(true) { areSent, placement in
+    return placements.reduce(true) { areSent, placement in
       log.attempt { () throws(HostNetworkError) in
         try kernel.probe(placement.address, on: placement.link)
       } && areSent
@@ -36,7 +36,13 @@ extension GuardReconciler {
 
   /// Another host's use of an address rejects a claim, but a holder defends and never yields.
   func handleConflict(on address: IPAddress, with other: HardwareAddress) {
-    guard let channel = channels[address] else { return }
+    guard let channel = channels[address] else {
+      for joined in channels.all where joined.update?.adds(address) == true {
+        let reason = "another host, \(other), uses the address \(address); remove it from that host"
+        rejectUpdate(of: joined, because: reason)
+      }
+      return
+    }
     channel.probedAt = nil
     switch channel.phase {
     case .ended: break
@@ -54,7 +60,7 @@ extension GuardReconciler {
   }
 
   func announce(_ placements: [AddressPlacement], of channel: GuardChannel) {
-    guard let lease = channel.lease else { return }
+    guard let lease = channel.lease, !lease.awaitsForwarding else { return }
     for placement in placements {
       // After a pause, an announcement would draw the clients away from the next holder.
       guard kernel.now() < lease.until else { return }

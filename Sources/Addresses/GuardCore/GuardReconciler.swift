@@ -13,6 +13,7 @@ import NetworkTypes
 /// - An address is added, announced or forwarded only under a lease, behind the full fence.
 /// - The full fence stays while the host may have the address, its rules or its tracked flows.
 /// - No reply or release notice leaves before the kernel has stopped the traffic of ended leases.
+/// - A closed fence opens only after all load balancers and copied flows are in the kernel.
 /// - A claim with a lower term than an earlier claim is rejected.
 /// - A channel holds all of its addresses or none.
 package final class GuardReconciler<Kernel: HostNetwork> {
@@ -37,6 +38,10 @@ package final class GuardReconciler<Kernel: HostNetwork> {
   let rules: InstalledRules
   var released: ReleasedAddresses
   var sysctls: ForwardingSysctls
+  var flowCopies = FlowCopies()
+  var scans = ScanSchedule()
+  /// The holders whose results from the present pass are not yet sent.
+  var pendingScans: ArraySlice<PendingScan> = []
   var listener = SegmentListener()
   /// While set, a killed guard's rules may still block or forward any address.
   var leftoverFailure: String?
@@ -55,7 +60,8 @@ package final class GuardReconciler<Kernel: HostNetwork> {
   /// When `tick` must be called next. Any call may change it.
   package var nextDeadline: Instant {
     guard checkQueue.isEmpty else { return .immediately }
-    return min(min(channelDeadline, observations.deadline), min(released.deadline, rules.updateAt))
+    return min(
+      channelDeadline, observations.deadline, released.deadline, rules.updateAt, scans.deadline)
   }
 
   /// The socket to read first, because the VIP has the shortest lease.
@@ -118,6 +124,7 @@ package final class GuardReconciler<Kernel: HostNetwork> {
   /// Does a bounded part of the work that is due. Deliver waiting events and requests first: they
   /// may answer a probe or extend a lease.
   package func tick() throws(AddressReleaseError) {
+    let sliceEnd = kernel.now() + Limits.timeSlice
     if kernel.now() >= channelDeadline {
       channelDeadline = .distantFuture
       try advance(channels.all)
@@ -133,6 +140,9 @@ package final class GuardReconciler<Kernel: HostNetwork> {
     try commit()
     checkQueuedChannels()
     try commit()
+    guard kernel.now() >= scans.deadline, kernel.now() < sliceEnd else { return }
+    advanceScan()
+    flush()
   }
 
   /// Releases everything before the process exits. A fence stays if its address or its flows cannot

@@ -85,4 +85,29 @@ enum Limits {
   static let routeSamples = 3
   /// How many interface names an error message lists.
   static let listedInterfaces = 8
+
+  // MARK: Flow copies
+
+  /// How often a holder counts its connections and sends its flow copy.
+  static let scanPeriod = TimeSpan.seconds(1)
+  /// The shortest gap between the scans that rule changes cause.
+  static let scanSpacing = TimeSpan.milliseconds(100)
+  /// Scans take at most a tenth of the time. A large table is scanned less often.
+  static let scanTimeDivisor: UInt64 = 10
+  /// How far a scan after a rule change may run ahead of that budget: half a second of work.
+  static let scanCredit = TimeSpan.seconds(5)
+  /// A step that seems to take longer than this was preempted or frozen.
+  static let scanStepCost = TimeSpan.milliseconds(50)
+  /// The pause between steps, in which kvnode can run even on a single core.
+  static let scanStepPause = TimeSpan.milliseconds(1)
+  /// Whatever the scans cost, a copy is replaced well before it expires.
+  static let maxScanPause = TimeSpan.seconds(30)
+  /// Outlasts the longest pause plus a failover that waits for the longest stop timeout, 60 s.
+  static let flowCopyLifetime = TimeSpan.seconds(120)
+  /// The memory for all addresses' copies: 780,000 IPv6 flows, or 1.7 million with IPv4.
+  static let flowCopyBytes = 32 << 20
+  /// How often in a row an empty copy is sent. A standby that misses all lets its copy expire.
+  static let emptyCopyRepeats = 5
+  /// How long restoring some clients' connections may keep the address from all clients.
+  static let restoreTimeout = TimeSpan.seconds(1)
 }

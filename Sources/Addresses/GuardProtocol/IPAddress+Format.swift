@@ -55,9 +55,9 @@ extension ByteWriter {
 }
 
 extension ByteReader {
-  mutating func expectVersion() throws(BinaryDecodingError) {
+  mutating func expectVersion(_ expected: UInt8 = Limits.version) throws(BinaryDecodingError) {
     let version = try readUInt8()
-    guard version == Limits.version else { throw .unknown("version", value: UInt64(version)) }
+    guard version == expected else { throw .unknown("version", value: UInt64(version)) }
   }
 
   mutating func readOptionalMessage() throws(BinaryDecodingError) -> String? {

@@ -34,4 +34,10 @@ package enum Limits {
   static let targets = 65
   /// What the vipguard of release 0.2.0 accepts.
   static let version1Targets = 64
+  /// The first byte of a `FlowChunk`.
+  static let flowChunkVersion: UInt8 = 1
+  /// A chunk is restored in one step of a few milliseconds. With IPv6 it has 22 kB.
+  package static let flowsPerChunk = 512
+  /// The most flows in an address's copy. More would delay a takeover by over a second.
+  package static let copiedFlows = 65_536
 }

@@ -4,7 +4,7 @@ internal import Determinism
 struct UnitRun: Sendable {
   private let unit: String
   private let began: Instant
-  private var restartLimit: TimeSpan
+  private var restartLimit = Limits.restart
   private var previous: [UnitStatus]
   /// The essential units that have run under this lease, and so must keep running.
   private var expected: [String] = []
@@ -17,20 +17,19 @@ struct UnitRun: Sendable {
   /// When the current start or restart was noticed. Nil while the unit runs.
   private(set) var changingSince: Instant?
 
-  init(_ unit: String, from units: [UnitStatus], stopTimeout: TimeSpan, at now: Instant) {
+  init(_ unit: String, from units: [UnitStatus], at now: Instant) {
     (self.unit, previous, began, changingSince) = (unit, units, now, now)
-    restartLimit = Limits.restart + stopTimeout
   }
 
   mutating func noteChange(at now: Instant) { changingSince = changingSince ?? now }
 
   /// The failure, if a start or restart has exceeded its time limit.
-  func timeout(at now: Instant) -> String? {
+  func timeout(at now: Instant, stopTimeout: TimeSpan) -> String? {
     guard let changingSince else { return nil }
     let startLimits = previous.filter(\.isEssential).compactMap {
       $0.startTimeout ?? ($0.isOneshot && $0.state == .active ? nil : Limits.start)
     }
-    let limit = hasStarted ? restartLimit : startLimits.max() ?? Limits.start
+    let limit = hasStarted ? restartLimit + stopTimeout : startLimits.max() ?? Limits.start
     guard now >= changingSince + limit else { return nil }
     let verb = hasStarted ? "restart" : "start"
     return Self.failure(unit, "did not \(verb) within \(limit.milliseconds / 1000) s")

@@ -92,8 +92,22 @@ package struct UnitSupervisor: Sendable {
     case .close:
       isClosed = true
       endLease(at: now)
-    case .probe, .announce, .releaseNotice, .tickle, .detect, .forward: break
+    case .update(let hello):
+      replies.append(.updated(rejection: setStopTimeout(.seconds(UInt64(hello.lifetimeSeconds)))))
+    case .probe, .announce, .releaseNotice, .tickle, .detect, .forward, .flows: break
     }
+  }
+
+  /// Returns the rejection, if any. systemd's watchdog follows, because it is derived from each
+  /// stop's deadline.
+  private mutating func setStopTimeout(_ timeout: TimeSpan) -> String? {
+    switch phase {
+    case .awaitingHandshake: return "the update preceded the handshake"
+    // The next holder must wait for the deadline with which this stop began.
+    case .stopping: return "\(unit) is stopping"
+    case .stopped, .running: stopTimeout = timeout
+    }
+    return nil
   }
 
   /// Takes the result of the request in progress: nil if its query failed or timed out.
@@ -161,7 +175,7 @@ package struct UnitSupervisor: Sendable {
       lease = nil
       return replies.append(.refused(term, .unavailable(reason)))
     }
-    enter(.running(UnitRun(unit, from: units, stopTimeout: stopTimeout, at: now)))
+    enter(.running(UnitRun(unit, from: units, at: now)))
   }
 
   private mutating func watch(_ run: UnitRun, on host: some UnitHost, at now: Instant) {
@@ -171,7 +185,9 @@ package struct UnitSupervisor: Sendable {
       if host.processes(of: status)?.contains(main) == false { run.noteChange(at: now) }
     }
     phase = .running(run)
-    if let failure = run.timeout(at: now) { return fail(failure, at: now) }
+    if let failure = run.timeout(at: now, stopTimeout: stopTimeout) {
+      return fail(failure, at: now)
+    }
     guard run.hasStarted, let held = lease, !held.isConfirmed else { return }
     lease?.isConfirmed = true
     replies.append(.claimed(held.term))

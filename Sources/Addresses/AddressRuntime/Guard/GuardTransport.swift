@@ -56,6 +56,8 @@ final class GuardTransport {
   }
 
   func send(_ request: GuardRequest, on channel: UInt32) {
+    // The holder repeats its flow copy, whereas a full queue would delay renewals or end the link.
+    if case .flows = request, channels[channel]?.socket.isCongested == true { return }
     channels[channel]?.unsent.append(.init(request, on: channel))
     legacyChannels[channel]?.send(request)
   }

@@ -70,6 +70,8 @@ package final class VIPGuardConnection {
 
   deinit { close(descriptor) }
 
+  var isCongested: Bool { queue.count >= Limits.maxQueuedPackets / 4 }
+
   /// Sends the packet, now or when the socket has room. A failure is reported through `onClose`.
   func send(_ packet: GuardPacket<GuardRequest>, withPeerSockets: Bool) {
     queue += packet.encoded.map { ($0, withPeerSockets) }

@@ -1,5 +1,6 @@
 import Determinism
 import GuardProtocol
+import NetworkTypes
 
 /// The evidence for one channel's conditions, and what kvnode has been told.
 struct ChannelHealth {
@@ -16,11 +17,15 @@ struct ChannelHealth {
   var addressRepairs = Limits.addressRepairs
   /// Nil until it has been checked with the present load balancer.
   var traffic: HostCondition?
+  /// One list for each rule, from the latest check that succeeded.
+  var backends: [[BackendObservation]] = []
   var isCheckQueued = false
 
   var isRepeatDue = false
   var reportedUsable: HostCondition?
   var reportedTraffic: HostCondition?
   var reportedStatuses: [GuardedAddressStatus]?
+  var reportedBackends: [[BackendObservation]] = []
+  var reportedCopyProblem: String?
   var reportedCarrier = true
 }

@@ -36,6 +36,12 @@ struct ChannelTable {
     for address in channel.addresses { byAddress[address] = nil }
   }
 
+  mutating func regroup(_ channel: GuardChannel, as hello: GuardHello) {
+    for address in channel.addresses { byAddress[address] = nil }
+    channel.hello = hello
+    for address in channel.addresses { byAddress[address] = channel }
+  }
+
   func latestTerm(of channel: GuardChannel) -> Term? {
     terms[channel.addresses[0]].flatMap { $0.cluster == channel.hello.cluster ? $0.term : nil }
   }
@@ -59,15 +65,19 @@ struct ChannelTable {
   }
 
   func rejection(of channel: GuardChannel) -> String? {
-    if let taken = channel.addresses.first(where: { byAddress[$0] != nil }) {
-      return "vipguard already manages \(taken) for another client; check for a second kvnode"
-    }
+    if let reason = rejection(of: channel.addresses, on: channel) { return reason }
     guard all.count < Limits.channels else {
       return "vipguard already manages \(Limits.channels) groups of addresses; remove some"
     }
-    if channel.isVIP, vip != nil { return Self.secondNode }
+    return channel.isVIP && vip != nil ? Self.secondNode : nil
+  }
+
+  func rejection(of addresses: [IPAddress], on channel: GuardChannel) -> String? {
+    if let taken = addresses.first(where: { byAddress[$0] ?? channel !== channel }) {
+      return "vipguard already manages \(taken) for another client; check for a second kvnode"
+    }
     guard let networks = channel.isVIP ? settings.vipNetworks : settings.networks,
-      let outside = channel.addresses.first(where: { !Self.networks(networks, contain: $0) })
+      let outside = addresses.first(where: { !Self.networks(networks, contain: $0) })
     else { return nil }
     guard channel.isVIP || !networks.isEmpty else {
       return "vipguard is not configured for service addresses; start it with --networks"
@@ -79,10 +89,19 @@ struct ChannelTable {
 
   func rejection(of rule: PortForwardingRule, on channel: GuardChannel) -> String? {
     guard !channel.isVIP else { return "load balancing is supported only for service addresses" }
-    let outside = rule.targets.map(\.address).first {
-      $0.family != channel.addresses[0].family || !Self.networks(settings.networks, contain: $0)
+    if let source = rule.source,
+      source.family != channel.addresses[0].family || !channel.addresses.contains(source)
+    {
+      return "the source \(source) must be in the group of \(channel.addresses[0]), "
+        + "and of the same IP version"
     }
-    return outside.map { "the backend \($0) is outside vipguard's --networks" }
+    let outside = rule.targets.first { !allows($0, on: channel) }
+    return outside.map { "the backend \($0.address) is outside vipguard's --networks" }
+  }
+
+  func allows(_ backend: PortForwardingRule.Target, on channel: GuardChannel) -> Bool {
+    backend.address.family == channel.addresses[0].family
+      && Self.networks(settings.networks, contain: backend.address)
   }
 
   private static func networks(_ networks: [IPNetwork], contain address: IPAddress) -> Bool {

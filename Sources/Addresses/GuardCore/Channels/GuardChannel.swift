@@ -32,8 +32,8 @@ final class GuardChannel {
   }
 
   let endpoint: Endpoint
-  let hello: GuardHello
-  let addresses: [IPAddress]
+  var hello: GuardHello { didSet { addresses = hello.addresses.map(\.address) } }
+  private(set) var addresses: [IPAddress]
   let isVIP: Bool
   var phase = Phase.free
   /// One for each address, from the latest observation that had a usable interface for all.
@@ -45,8 +45,10 @@ final class GuardChannel {
   /// When the latest conflict probe was sent, unless it has been answered or used by a claim.
   var probedAt: Instant?
   var detection: (probesLeft: Int, next: Instant)?
-  /// The load balancer that kvnode wants while the addresses are held.
-  var forwarding: PortForwardingRule?
+  /// The load balancers that kvnode wants while the addresses are held.
+  var forwarding: [PortForwardingRule] = []
+  /// Set only while the addresses are held.
+  var update: GroupUpdate?
   var releaseNotice: [UInt8]?
 
   init(_ hello: GuardHello, isVIP: Bool, at endpoint: Endpoint) {
@@ -62,6 +64,21 @@ final class GuardChannel {
   var hasCarrier: Bool { isPlaced && placements.allSatisfy(\.link.hasCarrier) }
   var logPrefix: String { isVIP ? "" : "\(addresses[0]): " }
 
+  /// The addresses that appear in the load balancers' tracked flows.
+  var translatedAddresses: [IPAddress] {
+    addresses.filter { own in forwarding.contains { own == addresses[0] || own == $0.source } }
+  }
+
+  /// The addresses that an update took out of the group, but that a rule still has as its source.
+  var removedSources: [IPAddress] {
+    (forwarding + (lease?.forwarding ?? [])).compactMap(\.source).filter { !addresses.contains($0) }
+  }
+
+  /// The interface on which the backends' replies arrive.
+  func sourceLink(of rule: PortForwardingRule) -> HostObservation.Link? {
+    placements.first { $0.address == rule.source ?? addresses[0] }?.link
+  }
+
   var isForwardingOutdated: Bool {
     lease.map { $0.awaitsForwarding || $0.forwarding != forwarding } ?? false
   }
@@ -75,7 +92,8 @@ final class GuardChannel {
       probedAt.map { min(claim.until, $0 + Limits.probeTimeout) } ?? .immediately
     case .holding(let lease):
       lease.needsAdding || !lease.tickles.isEmpty || isForwardingOutdated
-        ? .immediately : min(lease.until, lease.announcements.burstAt)
+        ? .immediately
+        : min(lease.until, lease.announcements.burstAt, update?.deadline ?? .distantFuture)
     }
   }
 }

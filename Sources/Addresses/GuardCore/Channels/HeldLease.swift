@@ -13,11 +13,22 @@ final class HeldLease {
   /// Whether an observation missed an address that has not been restored yet.
   var isMissing = false
   var announcements: AnnouncementSchedule
-  /// The load balancer that the kernel has.
-  var forwarding: PortForwardingRule?
-  /// Keeps the fence closed until the load balancer is installed. Without its rules, this host's
-  /// own TCP stack would reset the clients' connections.
+  /// The load balancers that the kernel has.
+  var forwarding: [PortForwardingRule] = []
+  /// Keeps the fence closed until the load balancers are installed and their flows restored.
+  /// Otherwise a local service would get the clients' packets, or this host would reset them.
   var awaitsForwarding = false
+  /// The claim, while its reply waits for the fence to open.
+  var unconfirmed: GuardChannel.Claim?
+  /// The chunks of the flow copy that the kernel does not have yet.
+  var unrestored: ArraySlice<[UInt8]> = []
+  var restoreDeadline = Instant.distantFuture
+  /// Whether the lease has forwarded without a break since the latest scan began.
+  var isInScan = false
+  /// The counts from the latest scan, and when it began.
+  var traffic: (backends: [BackendObservation], at: Instant)?
+  /// How many scans in a row have found nothing to copy.
+  var emptyCopies = 0
   /// The addresses for which the kernel may track translated flows.
   var translated: [IPAddress] = []
   /// The previous holder's connections that still need a tickle ACK.
@@ -27,6 +38,19 @@ final class HeldLease {
 
   init(_ term: Term, until: Instant, at now: Instant) {
     (self.term, self.until, announcements) = (term, until, AnnouncementSchedule(from: now))
+  }
+
+  var isForwarding: Bool { !forwarding.isEmpty && !awaitsForwarding }
+
+  /// Adds or changes one load balancer, and drops the unwanted ones. Installing all of an address's
+  /// at once could take longer than the VIP's lease.
+  func adoptNext(of wanted: [PortForwardingRule]) {
+    let next = wanted.first { !forwarding.contains($0) }
+    forwarding = wanted.compactMap { rule in
+      rule.listener == next?.listener ? rule : forwarding.first { $0.listener == rule.listener }
+    }
+    if wanted.isEmpty { (unrestored, isInScan, traffic) = ([], false, nil) }
+    if forwarding == wanted, unrestored.isEmpty { (awaitsForwarding, unrestored) = (false, []) }
   }
 
   /// Records that another host uses an address, and returns which reactions are due.

@@ -19,4 +19,8 @@ struct AddressPlacement {
     subnet = host.subnet(of: address, on: link.index)
     lastSubnet = subnet ?? previous?.lastSubnet
   }
+
+  var carrierProblem: String? {
+    link.hasCarrier ? nil : "the link is down: \(link.name) has no carrier; see ip link show"
+  }
 }

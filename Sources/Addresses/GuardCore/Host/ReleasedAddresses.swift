@@ -7,8 +7,8 @@ struct ReleasedAddresses {
   private struct Remainder {
     /// The interface on which the address may still be configured.
     var link: Int32?
-    /// The load balancer that is still installed. Removing one takes a transaction of its own.
-    var forwarding: PortForwardingRule?
+    /// The load balancers that are still installed. Removing one takes a transaction of its own.
+    var forwarding: [PortForwardingRule]
     var hasFlows: Bool
     var fenceUntil: Instant
   }
@@ -25,18 +25,24 @@ struct ReleasedAddresses {
 
   func hasFlows(_ address: IPAddress) -> Bool { remainders[address]?.hasFlows == true }
   func isConfigured(_ address: IPAddress) -> Bool { remainders[address]?.link != nil }
-  func forwarding(of address: IPAddress) -> PortForwardingRule? { remainders[address]?.forwarding }
+  func forwarding(of address: IPAddress) -> [PortForwardingRule] {
+    remainders[address]?.forwarding ?? []
+  }
 
   /// Takes load balancers out of the desired rules, and returns whether there were any.
   @discardableResult
   mutating func discardForwarding(limit: Int = .max) -> Bool {
-    let chosen = remainders.filter { $1.forwarding != nil }.prefix(limit)
-    for (address, _) in chosen { remainders[address]?.forwarding = nil }
-    return !chosen.isEmpty
+    var left = limit
+    remainders.updateAll {
+      let count = min(left, $1.forwarding.count)
+      $1.forwarding.removeLast(count)
+      left -= count
+    }
+    return left < limit
   }
 
   mutating func insert(
-    _ address: IPAddress, on link: Int32?, forwarding: PortForwardingRule? = nil, hasFlows: Bool,
+    _ address: IPAddress, on link: Int32?, forwarding: [PortForwardingRule] = [], hasFlows: Bool,
     fenceUntil: Instant
   ) {
     let old = remainders[address]
@@ -49,7 +55,12 @@ struct ReleasedAddresses {
   /// Hands the address to a new lease, and returns whether that inherits tracked flows.
   mutating func reclaim(_ address: IPAddress) throws(HostNetworkError) -> Bool {
     try removeFromLinks([address])
-    return remainders.remove(address)?.hasFlows ?? false
+    return forget(address)
+  }
+
+  /// Like `reclaim`, for an address that the lease has already added.
+  mutating func forget(_ address: IPAddress) -> Bool {
+    remainders.remove(address)?.hasFlows ?? false
   }
 
   /// Tries every address, even after a failure.
@@ -70,21 +81,22 @@ struct ReleasedAddresses {
   mutating func expedite() { deadline = .immediately }
 
   /// Takes one bounded step, and forgets the addresses that need no fence at `time`.
+  /// The sources `inUse` keep their fence, because a rule may still give them to new flows.
   /// - Parameter isFenced: whether the rules are known to prevent new flows.
-  mutating func clean(at time: Instant, isFenced: Bool, log: GuardLogger) {
+  mutating func clean(at time: Instant, isFenced: Bool, inUse: [IPAddress] = [], log: GuardLogger) {
     let configured = remainders.filter { $1.link != nil }.map(\.0)
     let isRemoved = log.attempt { () throws(HostNetworkError) in
       try removeFromLinks(configured.prefix(Limits.addressesPerStep))
     }
     if isRemoved, configured.count > Limits.addressesPerStep { return expedite() }
-    if remainders.values.contains(where: { $0.forwarding != nil }) { return expedite() }
-    let tracked = remainders.filter { $1.hasFlows }.map(\.0)
+    if remainders.values.contains(where: { !$0.forwarding.isEmpty }) { return expedite() }
+    let tracked = remainders.filter { $1.hasFlows && !inUse.contains($0) }.map(\.0)
     var delay = Limits.cleanupDelay
     do throws(HostNetworkError) {
       if !tracked.isEmpty, try !kernel.deleteTrackedFlows(of: tracked) {
         delay = Limits.timeSlice
       } else if isFenced {
-        remainders.updateAll { $1.hasFlows = false }
+        for address in tracked { remainders[address]?.hasFlows = false }
       }
     } catch {
       log.writeOnce("a released load balancer stays blocked for this host's containers: \(error)")

@@ -7,9 +7,8 @@ struct SegmentListener {
   private(set) var failure: String?
 
   mutating func update(for channels: [GuardChannel], in kernel: any HostNetwork) {
-    let wanted = channels.filter(\.isPlaced).flatMap(\.placements).map {
-      (address: $0.address, link: $0.link)
-    }
+    let placed = channels.filter(\.isPlaced).flatMap { $0.placements + ($0.update?.added ?? []) }
+    let wanted = placed.map { (address: $0.address, link: $0.link) }
     guard failure != nil || !wanted.elementsEqual(subscribed, by: ==) else { return }
     do throws(HostNetworkError) {
       try kernel.listen(for: wanted)

@@ -12,12 +12,16 @@ struct TrafficCheck {
   func linkWithoutForwarding(for channel: GuardChannel) throws(HostNetworkError)
     -> HostObservation.Link?
   {
-    guard let rule = channel.forwarding, let first = channel.placements.first else { return nil }
+    // Direct mode sends a frame on before it reaches routing or another firewall.
+    let translating = channel.forwarding.filter { !$0.isDirect }
+    guard !translating.isEmpty, let first = channel.placements.first else { return nil }
     guard first.address.family == .v4 else {
       return try queries.value(of: .forwardingV6, on: nil) ?? 0 == 0 ? first.link : nil
     }
-    guard try queries.value(of: .forwardingV4, on: first.link) ?? 0 != 0 else { return first.link }
-    for target in rule.targets {
+    for link in [first.link] + translating.compactMap(channel.sourceLink) {
+      if try queries.value(of: .forwardingV4, on: link) ?? 0 == 0 { return link }
+    }
+    for target in translating.flatMap(\.targets) {
       guard let index = try queries.route(to: target.address), index != first.link.index,
         let link = host.links[index], host.copies(of: target.address).isEmpty
       else { continue }
@@ -37,8 +41,46 @@ struct TrafficCheck {
         backends: [])
       if let problem = try firewallProblem(traffic) { return problem }
     }
-    guard let rule = channel.forwarding, !rule.targets.isEmpty, let first = channel.placements.first
-    else { return nil }
+    for rule in channel.forwarding where !rule.isDirect && !rule.targets.isEmpty {
+      if let problem = try problem(of: rule, at: channel.placements[0]) { return problem }
+    }
+    return nil
+  }
+
+  /// One list for each rule that has targets, without their traffic.
+  func backends(of channel: GuardChannel) throws(HostNetworkError) -> [[BackendObservation]] {
+    var lists: [[BackendObservation]] = []
+    for rule in channel.forwarding where !rule.targets.isEmpty {
+      var list: [BackendObservation] = []
+      for target in rule.targets { list.append(try observe(target, of: rule, on: channel)) }
+      lists.append(list)
+    }
+    return lists
+  }
+
+  private func observe(
+    _ target: PortForwardingRule.Target, of rule: PortForwardingRule, on channel: GuardChannel
+  ) throws(HostNetworkError) -> BackendObservation {
+    var seen = BackendObservation(rule.listener, target)
+    seen.isLocal = !host.copies(of: target.address).isEmpty
+    if seen.isLocal {
+      guard rule.isDirect else { return seen }
+      seen.problem =
+        "\(target.address) is on a host of the load balancer, which direct mode cannot serve; "
+        + "move the backend, or use --mode nat"
+    } else if rule.isDirect {
+      seen.problem = try kernel.directProblem(of: target, on: channel.placements[0].link)
+    } else if let route = try queries.route(to: target.address) {
+      seen.isOffSourceLink = channel.sourceLink(of: rule).map { $0.index != route } ?? false
+    } else {
+      seen.problem = "this host has no route to \(target.address); see ip route"
+    }
+    return seen
+  }
+
+  private func problem(of rule: PortForwardingRule, at first: AddressPlacement)
+    throws(HostNetworkError) -> String?
+  {
     for target in rule.targets where try queries.route(to: target.address) != nil {
       // A backend that gets no new connections may be blocked on purpose.
       let active = rule.targets.indices.filter { rule.buckets.contains(UInt8($0)) }
@@ -47,7 +89,8 @@ struct TrafficCheck {
           to: first.address, port: rule.port, isUDP: rule.isUDP, on: first.link.name,
           backends: active.isEmpty ? rule.targets : active.map { rule.targets[$0] }))
     }
-    return "this host has no route to any backend of \(first.address); see ip route"
+    return
+      "this host has no route to any backend of \(first.address) \(rule.listener); see ip route"
   }
 
   private func firewallProblem(_ traffic: ServiceTraffic) throws(HostNetworkError) -> String? {

@@ -1,0 +1,34 @@
+import Determinism
+
+/// When to scan the tracked flows: periodically, and soon after a rule change, but within a fixed
+/// share of the time.
+struct ScanSchedule {
+  private(set) var beganAt = Instant.immediately
+  private var periodicAt = Instant.distantFuture
+  private var isRequested = false
+  /// Set during a pass.
+  private var stepAt: Instant?
+  /// When the work done so far is within the budget again.
+  private var repaidAt = Instant.immediately
+
+  var isInPass: Bool { stepAt != nil }
+
+  var deadline: Instant {
+    if let stepAt { return stepAt }
+    guard isRequested else { return max(periodicAt, repaidAt) }
+    return beganAt + max(Limits.scanSpacing, repaidAt.since(beganAt + Limits.scanCredit))
+  }
+
+  mutating func request() { isRequested = true }
+
+  mutating func beginPass(at now: Instant, repeats: Bool) {
+    (beganAt, isRequested) = (now, false)
+    periodicAt = repeats ? now + Limits.scanPeriod : .distantFuture
+  }
+
+  mutating func recordStep(from start: Instant, to end: Instant, isLast: Bool) {
+    let cost = min(end.since(start), Limits.scanStepCost)
+    repaidAt = min(max(repaidAt, start) + cost * Limits.scanTimeDivisor, end + Limits.maxScanPause)
+    stepAt = isLast ? nil : end + Limits.scanStepPause
+  }
+}
