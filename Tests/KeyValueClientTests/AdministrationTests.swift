@@ -31,8 +31,8 @@ struct AdministrationTests {
         "DELETE /v1/users/a%2Fb%20%252F%3F", #"POST /v1/users/a%20b/grant {"role":"r/\""}"#,
         #"POST /v1/roles/r%2F1/permit {"access":"write","key_b64":"/w=="}"#,
         #"POST /v1/roles/r/forbid {"prefix":""}"#, #"POST /v1/addresses/fd00%3A%3A1/move {"to":2}"#,
-        #"POST /v1/addresses {"address":"10.0.0.5","policy":"pool","interval":"2000ms","#
-          + #""fall":1,"nodes":[2]}"#,
+        #"POST /v1/addresses {"address":"10.0.0.5","policy":"pool","nodes":[2],"#
+          + #""interval":"2s","fall":1}"#,
       ])
   }
 

@@ -45,13 +45,6 @@ extension ServiceAddressDefinition {
     return result
   }
 
-  /// The first setting that requires feature level 5, for an error message.
-  package var level5Setting: String? {
-    if balancers.count > 1 { return "more than one balancer on an address" }
-    if let key = balancers.first?.level5Keys.first { return "the balancer's field \(key)" }
-    return level5Keys.first.map { "the field \($0)" }
-  }
-
   /// Parses a unicast, non-loopback address. A prefix length is ignored, because the address is
   /// always configured as /32 or /128.
   package static func ipAddress(_ text: String) -> IPAddress? {

@@ -104,7 +104,9 @@ extension ServiceAddressDefinition.Balancer {
       // The value is copied into an HTTP request, so it must not be able to end the header.
       try require(
         (1...Limits.textBytes).contains(host.utf8.count)
-          && host.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-._:[]".contains($0)) },
+          && host.allSatisfy {
+            $0.isASCII && ($0.isLetter || $0.isNumber || "-._:[]".contains($0))
+          },
         "backend_check_host", "must be a host name with an optional port, such as example.com")
     }
     let timing = CheckTiming(

@@ -101,7 +101,8 @@ extension Command.Operation {
     switch self {
     case .lease(.grant(let lease?, _)), .lease(.revoke(let lease)): "lease \(lease.number)"
     case .compact(let revision), .raiseRevision(let revision): "revision \(revision.number)"
-    case .service(.define(let definition)): "define \(definition.address)"
+    case .service(.define(let definition)), .service(.redefine(let definition, _)):
+      "define \(definition.address)"
     case .service(.remove(let address)): "remove \(address)"
     case .service(.move(let address, let node)): "move \(address) to node \(node.number)"
     case .service(.drain(let node, let isDrained)):

@@ -1,8 +1,5 @@
 package import BinaryCodec
 package import ClientProtocol
-internal import Determinism
-internal import NetworkTypes
-package import RaftTypes
 
 // Administrative requests that take more than one step.
 extension RequestContext {
@@ -45,54 +42,6 @@ extension RequestContext {
       self.writeAuthChanges(withPassword: rootPassword, options, completion) {
         [.addUser(root, password: $0), .grant(role: root, to: root), .enable]
       }
-    }
-  }
-
-  /// Applies an operation after checking that `member` exists. The state machine has no member list
-  /// and would accept a mistyped ID.
-  package func changeAddresses(
-    _ operation: ServiceAddressOperation, naming member: NodeID, _ options: WriteOptions,
-    _ completion: @escaping Completion<CommandResult>
-  ) {
-    submitStep(.membership, completion) { reply throws(ClientError) in
-      guard case .membership(let view) = reply else { throw .unexpectedReply }
-      guard view.membership.members[member] != nil else {
-        throw .badRequest("node \(member.number) is not a member: see `kvctl member ls`")
-      }
-      self.write(.service(operation), options, completion)
-    }
-  }
-
-  /// Defines a service address (floating IP). Fails if the IP is a node's address or the cluster's
-  /// virtual IP.
-  /// - Parameter specifiesHookFailure: Whether the request sets `hookFailureCounts` explicitly. If
-  ///   not, that option is enabled for an address with a hook, from feature level 4 on.
-  package func defineAddress(
-    _ service: ServiceAddress, specifiesHookFailure: Bool, _ options: WriteOptions,
-    _ completion: @escaping Completion<CommandResult>
-  ) {
-    submitStep(.clusterStatus, completion) { reply throws(ClientError) in
-      guard case .status(let status) = reply else { throw .unexpectedReply }
-      var used = status.nodes.flatMap { node in
-        [node.clientAddress, node.peerAddress].map { ($0, "an address of node \(node.id.number)") }
-      }
-      if let vip = status.vip { used.append((vip.address, "the cluster's own virtual IP")) }
-      for (endpoint, owner) in used {
-        guard let address = HostPort(endpoint[...]).flatMap({ IPAddress($0.host) }),
-          service.addresses.contains(address)
-        else { continue }
-        throw .badRequest("\(address) is \(owner): choose an unused address")
-      }
-      guard service.options.startGrace == nil || status.level >= .addressConditions else {
-        throw .badRequest(
-          "a unit with a network check needs feature \(FeatureLevel.addressConditions): upgrade "
-            + "every node and run kvctl cluster upgrade, or use program:NAME")
-      }
-      var service = service
-      if !specifiesHookFailure {
-        service.options.hookFailureCounts = service.hook != nil && status.level > FeatureLevel(3)
-      }
-      self.write(.service(.define(service)), options, completion)
     }
   }
 

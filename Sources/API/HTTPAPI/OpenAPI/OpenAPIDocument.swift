@@ -26,7 +26,8 @@ struct OpenAPIDocument {
   init(source text: [UInt8] = PackageResources.schemas_json) throws(OpenAPIError) {
     do { source = try JSONTree(parsing: text) } catch { throw OpenAPIError("\(error)") }
     notation = SchemaShorthandExpander(
-      requests: try source.require("requests"), responses: try source.require("responses"))
+      requests: .object(try source.require("requests").members + AddressSchemas.all),
+      responses: try source.require("responses"))
   }
 
   /// Generates the OpenAPI document. Throws if a route, parameter or type is missing from

@@ -59,7 +59,7 @@ extension JSONWriter {
     if let text { value(text) } else { null() }
   }
 
-  private mutating func member(_ name: StaticString, orNull number: UInt64?) {
+  mutating func member(_ name: StaticString, orNull number: UInt64?) {
     self.name(name)
     if let number { value(number) } else { null() }
   }

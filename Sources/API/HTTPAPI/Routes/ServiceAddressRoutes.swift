@@ -1,3 +1,4 @@
+internal import AddressDefinition
 internal import ClientProtocol
 internal import ClientServices
 internal import Determinism
@@ -14,22 +15,37 @@ enum ServiceAddressRoutes {
       lists [service addresses](../guides/ADDRESSES.md), each with its `holder` and per-node \
       status
       """
-    ) { _, _ throws(ClientError) in .submit(.services(.overview), .serviceAddresses) },
+    ) { request, limits throws(ClientError) in
+      try request.serve(limits) {
+        $0.addressOverview($1)
+      } render: { overview, response in
+        response.json.write(overview)
+      }
+    },
     Route(
       .post, "/v1/addresses",
       """
       `{"address":"10.0.0.50","name":"web","policy":"spread"}` creates or updates a service \
       address
-      """, for: .root
+      """, [.ifVersion], for: .root
     ) { request, limits throws(ClientError) in
-      let (service, isExplicit) = try ServiceAddressParser.read(request.body)
+      let definition = try request.definition()
+      let version = try request.parameters.number(.ifVersion)
       return try request.serve(limits, as: .serviceChanged) {
-        $0.defineAddress(service, specifiesHookFailure: isExplicit, request.writeOptions, $1)
+        $0.defineAddress(definition, ifVersion: version, request.writeOptions, $1)
       }
     },
     Route(.delete, "/v1/addresses/{address}", "releases and removes the address") {
-      request, _ throws(ClientError) in
-      .write(.service(.remove(try request.address())), .serviceChanged)
+      request, limits throws(ClientError) in
+      let name = try request.addressOrName()
+      if let address = IPAddress(name) {
+        return .write(.service(.remove(address)), .serviceChanged)
+      }
+      return try request.serve(limits, as: .serviceChanged) { context, completion in
+        context.resolveAddress(name, completion) {
+          context.write(.service(.remove($0)), request.writeOptions, completion)
+        }
+      }
     },
     Route(
       .post, "/v1/addresses/{address}/move",
@@ -38,9 +54,12 @@ enum ServiceAddressRoutes {
       guard let node = try request.number("to"), node > 0 else {
         throw .badRequest(#"the body must be {"to":N}, where N is the ID of the target node"#)
       }
-      let move = ServiceAddressOperation.move(try request.address(), to: NodeID(node))
-      return try request.serve(limits, as: .serviceChanged) {
-        $0.changeAddresses(move, naming: NodeID(node), request.writeOptions, $1)
+      let (name, target) = (try request.addressOrName(), NodeID(node))
+      return try request.serve(limits, as: .serviceChanged) { context, completion in
+        context.resolveAddress(name, completion) {
+          context.changeAddresses(
+            .move($0, to: target), naming: target, request.writeOptions, completion)
+        }
       }
     },
     Route(
@@ -67,11 +86,18 @@ extension Request {
     return NodeID(number)
   }
 
-  fileprivate func address() throws(ClientError) -> IPAddress {
-    guard let address = IPAddress(String(decoding: key, as: UTF8.self)) else {
-      throw .badRequest("the path needs an IP address, such as /v1/addresses/10.0.0.50")
+  fileprivate func addressOrName() throws(ClientError) -> String {
+    let text = String(decoding: key, as: UTF8.self)
+    guard IPAddress(text) != nil || ServiceAddress.isName(text) else {
+      throw .badRequest("the path needs an IP address or a name, such as /v1/addresses/10.0.0.50")
     }
-    return address
+    return text
+  }
+
+  fileprivate func definition() throws(ClientError) -> ServiceAddressDefinition {
+    do { return try ServiceAddressDefinition(json: body) } catch {
+      throw .badRequest(#"invalid body: \#(error); example: {"address":"10.0.0.50"}"#)
+    }
   }
 }
 
@@ -81,12 +107,6 @@ extension ReplyRenderer {
     response.json.beginObject()
     response.json.member("done", true)
     response.json.endObject()
-  }
-
-  fileprivate static let serviceAddresses = ReplyRenderer(.other) {
-    reply, response throws(ClientError) in
-    guard case .services(.overview(let overview)) = reply else { throw .unexpectedReply }
-    response.json.write(overview)
   }
 }
 
@@ -143,7 +163,12 @@ extension JSONWriter {
     member("apart", orNull: service.apart)
     member("failback_ms", orNull: service.failback?.milliseconds)
     name("definition")
-    writeDefinition(of: service)
+    value(document: ServiceAddressDefinition(service).json().utf8)
+    // A string, because JavaScript would round the number.
+    member("version", "\(entry.isLeaving ? ServiceAddress.absentVersion : service.version)")
+    member("removing", entry.isLeaving)
+    name("balancers")
+    writeBalancers(of: status)
     name("history")
     beginArray()
     for past in entry.past {
@@ -174,10 +199,5 @@ extension JSONWriter {
   private mutating func member(_ name: StaticString, orNull text: String?) {
     self.name(name)
     if let text { value(text) } else { null() }
-  }
-
-  private mutating func member(_ name: StaticString, orNull number: UInt64?) {
-    self.name(name)
-    if let number { value(number) } else { null() }
   }
 }

@@ -8,18 +8,15 @@ extension JSONReplyParser {
     _ scanner: inout JSONScanner
   ) throws(JSONError) -> ServiceAddressList {
     var (addresses, nodes) = ([ServiceAddressList.Address]?.none, [ServiceAddressList.Node]())
-    var isVersioned = false
     try members(&scanner) { name, scanner throws(JSONError) in
       switch name {
       case "addresses": addresses = try array(&scanner, of: serviceAddress)
       case "nodes": nodes = try array(&scanner, of: serviceNode)
-      case "versioned": isVersioned = try scanner.readBool()
       default: return false
       }
       return true
     }
-    return ServiceAddressList(
-      addresses: try required(addresses, "addresses"), nodes: nodes, isVersioned: isVersioned)
+    return ServiceAddressList(addresses: try required(addresses, "addresses"), nodes: nodes)
   }
 
   private static func serviceAddress(

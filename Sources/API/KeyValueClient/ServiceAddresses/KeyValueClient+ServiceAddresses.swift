@@ -22,6 +22,7 @@ extension KeyValueClient {
 
   /// Defines a service address if its `version` is unchanged, and otherwise fails with
   /// `compareFailed`. The version `"0"` stands for an undefined address, and nil for any version.
+  /// A version requires feature level 5.
   public func defineServiceAddress(
     _ definition: ServiceAddressDefinition, ifVersion version: String?,
     ifUnknown: UnknownOutcomePolicy = .fail
@@ -61,22 +62,40 @@ extension KeyValueClient {
       guard parse(new.address) == parse(old.address) else {
         throw ClientError.badRequest("\(old.address) cannot change its IP address: add a new one")
       }
-      if !list.isVersioned {
-        for index in new.balancers.indices { new.balancers[index].drained = [] }
-      }
       // An older server lists a removed address as moving, and only a write brings it back.
-      let isListed = entry != nil && (list.isVersioned || entry?.isMoving == false)
+      let isListed = entry != nil && (entry?.version != nil || entry?.isMoving == false)
       if isListed, (try? new.canonical()) != nil, old.differences(to: new).isEmpty { return new }
-      let version = list.isVersioned ? entry?.version ?? "\(ServiceAddress.absentVersion)" : nil
+      let version = entry == nil ? "\(ServiceAddress.absentVersion)" : entry?.version
       do {
-        try await defineServiceAddress(new, ifVersion: version, ifUnknown: .sendAgain)
-        return new
+        return try await store(new, ifSupportedVersion: version)
       } catch {
         guard error.code == .compareFailed, ContinuousClock.now < deadline else { throw error }
       }
       sent = new
       try await Task.sleep(for: .milliseconds(Int.random(in: Limits.conflictPauseMilliseconds)))
     }
+  }
+
+  private func store(_ definition: ServiceAddressDefinition, ifSupportedVersion version: String?)
+    async throws(ClientError) -> ServiceAddressDefinition
+  {
+    if let version {
+      do {
+        try await defineServiceAddress(definition, ifVersion: version, ifUnknown: .sendAgain)
+        return definition
+      } catch {
+        // Older servers, and newer ones below feature level 5, reject the parameter by name.
+        guard error.code == .badRequest, error.message.contains("parameter 'if_version'") else {
+          throw error
+        }
+      }
+    }
+    var plain = (try? definition.canonical()) ?? definition
+    // The default depends on the level, so an explicit value must reach the server.
+    plain.hookFailure = definition.hookFailure
+    for index in plain.balancers.indices { plain.balancers[index].drained = [] }
+    try await defineServiceAddress(plain, ifUnknown: .sendAgain)
+    return plain
   }
 
   /// Removes a service address, given as an IP address or an unambiguous name. It stays in the list

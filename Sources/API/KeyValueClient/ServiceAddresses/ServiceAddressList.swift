@@ -37,7 +37,7 @@ public struct ServiceAddressList: Hashable, Sendable {
     public internal(set) var history: [PastHolder] = []
     /// All settings. Nil for servers that are too old to report them.
     public internal(set) var definition: ServiceAddressDefinition?
-    /// Identifies the definition for compare-and-swap. Nil below feature level 5.
+    /// Identifies the definition for compare-and-swap. Nil for older servers.
     public internal(set) var version: String?
     /// Whether the address is listed only until its holder releases it. False for older servers.
     public internal(set) var isBeingRemoved = false
@@ -76,8 +76,6 @@ public struct ServiceAddressList: Hashable, Sendable {
 
   public let addresses: [Address]
   public let nodes: [Node]
-  /// Whether the cluster supports compare-and-swap of definitions, as it does from feature level 5.
-  public internal(set) var isVersioned = false
 
   /// Finds an entry by its IP address, or by an unambiguous service or balancer name.
   public func address(_ addressOrName: String) throws(ClientError) -> Address {

@@ -1,0 +1,37 @@
+internal import AddressDefinition
+internal import NetworkTypes
+
+/// The request types of service addresses in schema shorthand, generated from the field tables.
+enum AddressSchemas {
+  static var all: [JSONTree.Member] {
+    let balancer = ServiceAddressDefinition.Balancer.fields
+    let flat = balancer.map { (ServiceAddressDefinition.flatKey($0.key) + "?", $0.member.value) }
+    let list: JSONTree = [
+      "$": "Balancer[]", "$maxItems": .literal("\(PortForwardingRule.maxPerAddress)"),
+      "$description": "Balancers in addition to the one that this object's `port` defines, if any.",
+    ]
+    let address = ServiceAddressDefinition.fields.map(\.member) + flat + [("balancers?", list)]
+    return [("ServiceAddress", .object(address)), ("Balancer", .object(balancer.map(\.member)))]
+  }
+}
+
+extension DefinitionField {
+  fileprivate var member: JSONTree.Member {
+    let type =
+      switch kind {
+      case .text, .choice: "string"
+      case .number: "UInt64"
+      case .flag: "boolean"
+      case .duration: "Duration"
+      }
+    var schema: JSONTree = ["$": .string((schemaType ?? type) + (isList ? "[]" : ""))]
+    if case .choice(let names) = kind, schemaType == nil {
+      schema["$enum"] = .array(names.map { .string($0) })
+    }
+    schema["$maxItems"] = maxItems.map { .literal("\($0)") }
+    // Not the keyword `default`: generated clients would send the value where it is not allowed.
+    let notes = [defaultText.map { "Default: \($0)." }, needsLevel5 ? "Feature level 5." : nil]
+    schema["$description"] = .string(([help] + notes.compactMap(\.self)).joined(separator: " "))
+    return (isRequired ? key : key + "?", schema)
+  }
+}
