@@ -36,7 +36,7 @@ extension KernelTests {
     }
 
     /// Moves the host's `eth0` and addresses to the bridge `lan`. br_netfilter is on by default.
-    private static func addBridge(to host: LabHost) throws {
+    static func addBridge(to host: LabHost) throws {
       try host.ip(
         "link add lan up type bridge mcast_snooping 0",
         "address flush dev eth0", "link set eth0 master lan",

@@ -82,7 +82,7 @@ package final class InterfaceAddresses {
     }
   }
 
-  private func route(to address: IPAddress, from source: IPAddress? = nil) throws(NetworkError)
+  func route(to address: IPAddress, from source: IPAddress? = nil) throws(NetworkError)
     -> NetlinkReply?
   {
     do {

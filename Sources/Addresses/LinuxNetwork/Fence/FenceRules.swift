@@ -29,7 +29,7 @@ struct FenceRules {
   ]
   static let unlessCopiedComment = "any length matches, except in a reloaded copy"
 
-  private static let loopback = ByteOrder.host(UInt16(772))  // ARPHRD_LOOPBACK
+  static let loopback = ByteOrder.host(UInt16(772))  // ARPHRD_LOOPBACK
   private static let bridge = Array("bridge".utf8) + [UInt8](repeating: 0, count: 10)
 
   let inet: NFTable
@@ -45,13 +45,6 @@ struct FenceRules {
   private func tables(for family: IPAddress.Family) -> [NFTable] { family == .v4 ? tables : [inet] }
 
   // MARK: Tables
-
-  func deleteTables(in batch: inout NFTablesBatch) {
-    for table in tables {
-      batch.table = table
-      batch.deleteTable()
-    }
-  }
 
   func addTables(in batch: inout NFTablesBatch) {
     batch.table = arp
@@ -113,6 +106,9 @@ struct FenceRules {
       addCheck(
         to: "postrouting", family.loadSource, family, Self.full,
         ifClosed: [.go(to: "closed_out")], in: &batch)
+      // Direct mode forwards packets without changing their destination.
+      batch.addRule(
+        to: "postrouting", routed, family.loadDestination, [.dispatch(by: family.set(Self.open))])
       // This host's own neighbor solicitations also have an input interface, but unlike any routed
       // packet they have a hop limit of 255.
       let exceptNDP: [NFTablesExpression] =

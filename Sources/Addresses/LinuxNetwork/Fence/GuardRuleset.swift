@@ -23,6 +23,7 @@ package final class GuardRuleset {
   private(set) var full: Set<IPAddress> = []
   /// The load balancers in NAT mode.
   private(set) var balancers: [LoadBalancerRules.ID: LoadBalancerRules] = [:]
+  let direct: DirectRuleset
   private var leases: FenceLeases
   private var inventories: [NFTable: NFTableInventory] = [:]
   private var latency = NetlinkLatencyTracker()
@@ -36,6 +37,7 @@ package final class GuardRuleset {
     monitor = try RulesetMonitor(ignoring: socket)
     rules = FenceRules(of: monitor.id)
     leases = FenceLeases(rules)
+    direct = DirectRuleset(of: monitor.id)
     var resolution = timespec()
     guard clock_getres(CLOCK_MONOTONIC_COARSE, &resolution) == 0 else {
       throw .system("read the kernel's timer resolution", errno)
@@ -58,7 +60,7 @@ package final class GuardRuleset {
     monitor.update()
     guard monitor.state == .unknown else { return monitor.state == .untouched }
     var matches = true
-    for table in rules.tables where matches {
+    for table in rules.tables + direct.tables where matches {
       matches = try inventories[table, default: .init()].matches(table, by: socket)
     }
     monitor.state = matches ? .untouched : .modified
@@ -90,6 +92,9 @@ package final class GuardRuleset {
     if replacing || fenced.isEmpty || entries.isEmpty {
       try replaceTables(fenced: newFenced, full: newFull)
     } else {
+      try direct.removeAll(where: { !newFull.contains($0.address) }, commit: commitDirect)
+      // A port that changes its mode must not reach this host's own service in between.
+      try setDirectBalancers(of: entries.filter { full.contains($0.address) })
       let kept = Set(wanted.lazy.map(\.id))
       for (id, old) in balancers {
         if !kept.contains(id) {
@@ -109,11 +114,41 @@ package final class GuardRuleset {
     }
     (fenced, full) = (newFenced, newFull)
     for new in wanted where new != balancers[new.id] { try setBalancer(new, new.id) }
+    try setDirectBalancers(of: entries)
+    let forwarding = Dictionary(entries.map { ($0.address, $0.forwarding) }, uniquingKeysWith: +)
+    try direct.removeAll(
+      where: { forwarding[$0.address]?.contains($0.rule) != true }, commit: commitDirect)
+  }
+
+  /// Makes the connections of the address's direct load balancers continue on their backends.
+  package func restoreDirectFlows(_ flows: [FlowOverride], of address: IPAddress)
+    throws(NetworkError)
+  {
+    try direct.restore(flows, of: address, commit: commitDirect)
+  }
+
+  private func setDirectBalancers(of entries: [Entry]) throws(NetworkError) {
+    for entry in entries {
+      for rule in entry.forwarding where rule.isDirect {
+        try direct.set(rule, of: entry.address, commit: commitDirect)
+      }
+    }
+  }
+
+  /// Never throws `unsupported`, which would mean that the kernel has no fence.
+  private func commitDirect(_ batch: inout NFTablesBatch, _ operation: String) throws(NetworkError)
+  {
+    do { try commit(&batch, operation) } catch .unsupported {
+      throw .refused(operation: operation, code: EOPNOTSUPP)
+    }
   }
 
   private func replaceTables(fenced: Set<IPAddress>, full: Set<IPAddress>) throws(NetworkError) {
     var batch = NFTablesBatch(rules.inet)
-    rules.deleteTables(in: &batch)
+    for table in rules.tables + direct.tables {
+      batch.table = table
+      batch.deleteTable()
+    }
     if !fenced.isEmpty {
       rules.addTables(in: &batch)
       rules.update(FenceRules.fenced, from: [], to: fenced, in: &batch)
@@ -128,6 +163,7 @@ package final class GuardRuleset {
     }
     monitor.state = .untouched
     (balancers, leases) = ([:], FenceLeases(rules))
+    direct.recordTablesDeleted()
   }
 
   private func setBalancer(

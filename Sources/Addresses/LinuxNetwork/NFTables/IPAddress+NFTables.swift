@@ -45,7 +45,10 @@ extension IPAddress.Family {
     matchPacket + [.load(.network, offset: self == .v4 ? 12 : 8, count: byteCount)]
   }
 
-  var loadDestination: [NFTablesExpression] {
-    matchPacket + [.load(.network, offset: self == .v4 ? 16 : 24, count: byteCount)]
+  var loadDestination: [NFTablesExpression] { matchPacket + [destination] }
+
+  /// Loads the destination of a packet whose family is already known.
+  var destination: NFTablesExpression {
+    .load(.network, offset: self == .v4 ? 16 : 24, count: byteCount)
   }
 }

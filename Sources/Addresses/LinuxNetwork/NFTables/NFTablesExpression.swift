@@ -7,6 +7,7 @@ struct NFTablesExpression: Sendable {
   enum MetaKey: UInt32 {
     case length = 0  // NFT_META_LEN
     case protocolNumber = 1  // NFT_META_PROTOCOL: the Ethernet type
+    case mark = 3  // NFT_META_MARK
     case inputIndex = 4  // NFT_META_IIF
     case inputType = 8  // NFT_META_IIFTYPE
     case outputType = 9  // NFT_META_OIFTYPE
@@ -34,12 +35,12 @@ struct NFTablesExpression: Sendable {
   let name: String
   private let attributes: [(type: UInt16, value: AttributeValue)]
 
-  private enum AttributeValue: Sendable {
+  enum AttributeValue: Sendable {
     case bytes([UInt8])
     case nest([(type: UInt16, value: AttributeValue)])
   }
 
-  private init(_ name: String, _ attributes: [(type: UInt16, value: AttributeValue)]) {
+  init(_ name: String, _ attributes: [(type: UInt16, value: AttributeValue)]) {
     self.name = name
     self.attributes = attributes
   }
@@ -166,7 +167,7 @@ struct NFTablesExpression: Sendable {
 
   /// Returns the register located `bytes` bytes into register 1. The 16-byte register 1 overlaps
   /// the 4-byte registers that start at NFT_REG32_00 (number 8).
-  private static func register(after bytes: Int) -> AttributeValue {
+  static func register(after bytes: Int) -> AttributeValue {
     bytes == 0 ? .bytes(register) : number(UInt32(8 + bytes / 4))
   }
 
@@ -193,15 +194,15 @@ struct NFTablesExpression: Sendable {
 
   static func go(to chain: String) -> NFTablesExpression { verdict(-4, to: chain) }  // NFT_GOTO
 
-  private static func verdict(_ code: Int32, to chain: String?) -> NFTablesExpression {
+  static func verdict(_ code: Int32, to chain: String?) -> NFTablesExpression {
     var verdict: [(type: UInt16, value: AttributeValue)] = [(1, .bytes(ByteOrder.network(code)))]
     if let chain { verdict.append((2, text(chain))) }
     // A verdict is an immediate value written to register 0 (NFT_REG_VERDICT).
     return NFTablesExpression("immediate", [(1, number(0)), (2, .nest([(2, .nest(verdict))]))])
   }
 
-  private static func number(_ value: UInt32) -> AttributeValue { .bytes(ByteOrder.network(value)) }
-  private static func text(_ value: String) -> AttributeValue { .bytes(Array(value.utf8) + [0]) }
+  static func number(_ value: UInt32) -> AttributeValue { .bytes(ByteOrder.network(value)) }
+  static func text(_ value: String) -> AttributeValue { .bytes(Array(value.utf8) + [0]) }
 
   /// Appends this expression to a rule's expression list, as an NFTA_LIST_ELEM containing
   /// NFTA_EXPR_NAME and NFTA_EXPR_DATA.
