@@ -12,8 +12,9 @@ package final class LinuxHostNetwork: HostNetwork {
   private let monitor: InterfaceMonitor
   private let segments: NetworkSegments
   private let flows: TrackedFlowRemover
-  private let natScanner: NATFlowScanner?
+  private let scanner: FlowScanner?
   private let natRestorer: NATFlowRestorer?
+  private let directBackends: DirectBackendResolver
   private let leftovers: LeftoverRemover
   private let firewall: FirewallInspector
   /// This host's MAC addresses at the last observation. Frames from them are not conflicts.
@@ -31,8 +32,9 @@ package final class LinuxHostNetwork: HostNetwork {
       segments = try NetworkSegments()
     } catch { throw HostNetworkError(error) }
     flows = TrackedFlowRemover(socket)
-    natScanner = ruleset.map { NATFlowScanner($0, socket) }
+    scanner = ruleset.map { FlowScanner($0, socket) }
     natRestorer = ruleset.map { NATFlowRestorer($0, socket) }
+    directBackends = DirectBackendResolver(addresses)
     leftovers = LeftoverRemover(sparing: addresses, socket)
     firewall = FirewallInspector(socket)
   }
@@ -149,16 +151,27 @@ package final class LinuxHostNetwork: HostNetwork {
   }
 
   package func scanFlows() throws(HostNetworkError) -> [FlowScan]? {
-    guard let natScanner else { return [] }
-    do { return try natScanner.step() } catch { throw HostNetworkError(error) }
+    guard let scanner else { return [] }
+    do { return try scanner.step() } catch { throw HostNetworkError(error) }
   }
 
   package func restoreFlows(_ overrides: [FlowOverride], of address: IPAddress)
     throws(HostNetworkError)
   {
     flows.expectFlows(of: [address] + (ruleset?.sources(of: address) ?? []))
-    natScanner?.expectRestoredFlows(of: address)
-    do { try natRestorer?.restore(overrides, of: address) } catch { throw HostNetworkError(error) }
+    scanner?.nat.expectRestoredFlows(of: address)
+    do {
+      try ruleset?.restoreDirectFlows(overrides, of: address)
+      try natRestorer?.restore(overrides, of: address)
+    } catch { throw HostNetworkError(error) }
+  }
+
+  package func directProblem(of backend: PortForwardingRule.Target, on link: Link)
+    throws(HostNetworkError) -> String?
+  {
+    do {
+      return try directBackends.problem(of: backend.address, on: (link.index, link.name))
+    } catch { throw HostNetworkError(error) }
   }
 
   package func removeLeftovers() throws(HostNetworkError) -> [String] {

@@ -141,6 +141,8 @@ extension KernelTests {
           lab.isRefused(from: lab.client) && Self.work(connections), "only new ones fail")
         _ = try lab.client.connect(to: lab.vip, port: 443, within: 3000)
         try lab.check(listener.accept(within: 1000) != nil, "NAT works")
+        try lab.check(
+          lab.scan().backends.map(\.listener.port) == [443, 80, 80], "one scan has both")
         try lab.check(own.accept(within: 0) == nil, "the holder got nothing")
         try lab.install(nat)
         _ = try LabConnection(from: lab.client, to: lab.vip, own)

@@ -10,7 +10,7 @@ final class DirectLab {
   let vip: IPAddress
   private(set) var host: LabHost
   private(set) var holder: VIPHolder
-  private var scanner: DirectFlowScanner
+  private var scanner: FlowScanner
   private let listeners: [TCPSocket]
 
   var client: LabHost { lab.hosts[1] }
@@ -35,7 +35,7 @@ final class DirectLab {
       return try backend.listen(on: vip, port: 80)
     }
     holder = try VIPHolder(vip, on: host)
-    scanner = DirectFlowScanner(holder.ruleset, holder.socket)
+    scanner = FlowScanner(holder.ruleset, holder.socket)
     try install(rule())
     try holder.open()
   }
@@ -93,7 +93,7 @@ final class DirectLab {
   func failOver(to rule: PortForwardingRule, restoring overrides: [FlowOverride]) throws {
     try lab.unplug(host)
     (host, holder) = (spare, try VIPHolder(vip, on: spare))
-    scanner = DirectFlowScanner(holder.ruleset, holder.socket)
+    scanner = FlowScanner(holder.ruleset, holder.socket)
     try install(rule)
     try holder.ruleset.restoreDirectFlows(overrides, of: vip)
     try holder.open()

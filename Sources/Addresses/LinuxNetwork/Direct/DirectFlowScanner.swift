@@ -1,15 +1,15 @@
-package import NetworkTypes
+import Glibc
+import NetworkTypes
 
 /// Reads the flows and counters of the direct load balancers, a bounded step at a time.
-package final class DirectFlowScanner {
+final class DirectFlowScanner {
   /// The scan of one load balancer.
   private struct Progress {
     let balancer: DirectBalancer
     let targets: [UInt32: PortForwardingRule.Target]
-    /// The previous pass's overrides that have not been seen. A listing skips elements when others
+    /// The known overrides that have not been seen yet. A listing skips elements when others
     /// expire meanwhile, so these are looked up singly.
     var unconfirmed: Set<DirectFlow>
-    var isListed = false
     var seen: Set<DirectFlow> = []
     var overridden: Set<DirectFlow> = []
     var connections: [UInt32: UInt64] = [:]
@@ -34,19 +34,19 @@ package final class DirectFlowScanner {
 
   private let ruleset: DirectRuleset
   private let socket: NFTablesSocket
-  private let reader: NFTablesReader
+  private let listing = NetlinkListing("list a direct load balancer's connections")
   private var queue: [DirectBalancer] = []
   private var current: Progress?
   private var scans: [IPAddress: FlowScan] = [:]
   /// By the load balancer's ID.
   private var lastOverridden: [UInt32: Set<DirectFlow>] = [:]
 
-  package init(_ ruleset: GuardRuleset, _ socket: NFTablesSocket) {
-    (self.ruleset, self.socket, reader) = (ruleset.direct, socket, NFTablesReader(socket))
+  init(_ ruleset: GuardRuleset, _ socket: NFTablesSocket) {
+    (self.ruleset, self.socket) = (ruleset.direct, socket)
   }
 
   /// Nil until the pass is complete. After an error, the next call begins a new pass.
-  package func step() throws(NetworkError) -> [FlowScan]? {
+  func step() throws(NetworkError) -> [FlowScan]? {
     if queue.isEmpty, current == nil {
       queue = Array(ruleset.balancers.values.joined())
       let installed = Set(queue.map(\.id))
@@ -66,27 +66,27 @@ package final class DirectFlowScanner {
 
   private func startNext() throws(NetworkError) {
     guard let balancer = queue.popLast().flatMap(ruleset.installedVersion) else { return }
-    try reader.startDump(query(of: balancer, .dump))
+    try listing.start(query(of: balancer, .dump))
     current = Progress(
       balancer: balancer, targets: balancer.backends.reduce(into: [:]) { $0[$1.mark] = $1.target },
-      unconfirmed: lastOverridden[balancer.id] ?? [],
+      unconfirmed: lastOverridden[balancer.id, default: []].union(
+        ruleset.takeRestored(of: balancer)),
       scan: scans.removeValue(forKey: balancer.address) ?? FlowScan(balancer.address))
   }
 
   /// Returns whether the load balancer is finished.
   private func advance(_ progress: inout Progress) throws(NetworkError) -> Bool {
-    if !progress.isListed {
-      for element in try reader.continueDump().flatMap({ NFTablesAttributes($0).list(3) }) {
+    if listing.isActive {
+      for element in try nextReplies(of: progress.balancer).flatMap({
+        NFTablesAttributes($0).list(3)
+      }) {
         if let flow = element.data(1).flatMap(DirectFlow.init(key:)) { progress.record(flow) }
       }
-      progress.isListed = !reader.isDumping
-      guard progress.isListed else { return false }
+      if listing.isActive { return false }
     }
     let balancer = progress.balancer
     for flow in Array(progress.unconfirmed.prefix(Limits.Direct.lookupsPerStep)) {
-      var lookup = query(of: balancer, [])
-      lookup.nest(3) { $0.nest(1) { $0.nest(1) { $0.attribute(1, flow.key) } } }
-      if try reader.get(lookup) != nil { progress.record(flow) }
+      if try exists(flow, in: balancer) { progress.record(flow) }
       progress.unconfirmed.remove(flow)
     }
     guard progress.unconfirmed.isEmpty else { return false }
@@ -98,6 +98,24 @@ package final class DirectFlowScanner {
     }
     ruleset.recordScan(of: balancer, marksInUse: Set(progress.connections.keys))
     (scans[balancer.address], lastOverridden[balancer.id]) = (progress.scan, progress.overridden)
+    return true
+  }
+
+  /// A load balancer's removal must not fail the pass for the others.
+  private func nextReplies(of balancer: DirectBalancer) throws(NetworkError) -> [NetlinkReply] {
+    do { return try listing.next() } catch {
+      guard ruleset.installedVersion(of: balancer) == nil else { throw error }
+      return []
+    }
+  }
+
+  private func exists(_ flow: DirectFlow, in balancer: DirectBalancer) throws(NetworkError) -> Bool
+  {
+    var lookup = query(of: balancer, [])
+    lookup.nest(3) { $0.nest(1) { $0.nest(1) { $0.attribute(1, flow.key) } } }
+    do { _ = try socket.opened().get(lookup, "look up a connection") } catch .refused(_, ENOENT) {
+      return false
+    }
     return true
   }
 

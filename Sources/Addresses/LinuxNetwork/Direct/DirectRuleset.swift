@@ -8,6 +8,8 @@ final class DirectRuleset {
   private(set) var balancers: [IPAddress: [DirectBalancer]] = [:]
   /// Includes deleted tables, which a saved ruleset can bring back.
   private(set) var tables: Set<NFTable> = []
+  /// The flows restored since each load balancer was last scanned, by its ID.
+  private var restored: [UInt32: [DirectFlow]] = [:]
   private var lastID: UInt32 = 0
   /// Starts at a random number, which other programs' marks are unlikely to equal.
   private var lastMark: UInt32
@@ -22,7 +24,11 @@ final class DirectRuleset {
     balancers[balancer.address]?.first { $0.id == balancer.id }
   }
 
-  func recordTablesDeleted() { balancers = [:] }
+  func recordTablesDeleted() { (balancers, restored) = ([:], [:]) }
+
+  func takeRestored(of balancer: DirectBalancer) -> [DirectFlow] {
+    restored.removeValue(forKey: balancer.id) ?? []
+  }
 
   /// Adds or replaces a load balancer. The address must have its full fence.
   func set(_ rule: PortForwardingRule, of address: IPAddress, commit: Commit) throws(NetworkError) {
@@ -44,6 +50,7 @@ final class DirectRuleset {
       }
       try commit(&batch, "remove the direct load balancer of \(address)")
       balancers[address] = new.isEmpty ? nil : new
+      restored[balancer.id] = nil
     }
   }
 
@@ -62,9 +69,11 @@ final class DirectRuleset {
       if !rule.isUDP, own.contains(where: { marks[$0.backend] == nil }) {
         marks = try write(rule, of: address, keeping: own.map(\.backend), commit: commit).marks
       }
-      let elements = own.compactMap { flow in
+      let flows = own.compactMap { flow in
         marks[flow.backend].map { DirectFlow(client: flow.client, port: flow.clientPort, mark: $0) }
-      }.map { NFTablesBatch.Element(key: $0.key) }
+      }
+      restored[balancer.id, default: []] += flows
+      let elements = flows.map { NFTablesBatch.Element(key: $0.key) }
       for start in stride(from: 0, to: elements.count, by: Limits.elementsPerMessage) {
         var batch = NFTablesBatch(hooks(of: address).table)
         batch.add(Array(elements[start...].prefix(Limits.elementsPerMessage)), to: balancer.flows)
