@@ -249,7 +249,7 @@ def define_balancer(cluster: Cluster, *backends: str) -> None:
 
 
 def show_failed_backends(visitor: Visitor, cluster: Cluster) -> None:
-    # Nothing listens on these ports, and a node names only the first four.
+    # Nothing listens on these ports.
     dead = [f"{HOST}:{port}" for port in range(9001, 9006)]
     define_balancer(cluster, *dead)
     visitor.see("#banner[data-level=bad]", "is down on its holder")
@@ -262,7 +262,7 @@ def show_failed_backends(visitor: Visitor, cluster: Cluster) -> None:
     visitor.see(backend(8081), "Active")
     visitor.see(row("balancers", "198.51.100.1:80"), "outside addresses.networks")
     visitor.see(backend(9003), "Down")
-    visitor.see(backend(9004), "Unknown")
+    visitor.see(backend(9004), "Down")
     visitor.inspect("backends-down")
 
 
@@ -273,7 +273,8 @@ def balance_connections(visitor: Visitor, cluster: Cluster) -> None:
     for name, value in enumerate(registrations):
         cluster.put(f"backends/{name}", value)
     visitor.see("#balancers", "4 of 5 backends active")
-    visitor.see_match(backend(8083), r"Active\s+2\s+configured")
+    visitor.see_match(backend(8083), r"Active\s+2\s+configured\s+0\s")
+    visitor.see("#balancers", "backends/2 is malformed")
     visitor.see_match(backend(8084), r"Active\s+3\s+registered")
     visitor.see(backend(8085), "Draining")
     visitor.miss(f"{backend(8084)} button")
@@ -289,6 +290,7 @@ def balance_connections(visitor: Visitor, cluster: Cluster) -> None:
     saved = cluster.request("v1/addresses")["addresses"][-1]["definition"]
     expected = [f"{HOST}:8081=4", f"{HOST}:8082=0", f"{HOST}:8083=2"]
     require((saved["backends"], saved["backend_prefix"]) == (expected, "backends/"), f"{saved}")
+    require(saved["drained"] == [f"{HOST}:8082=1"], f"{saved}")
     visitor.see(_HEALTHY, "All 2 service addresses are up")
 
 
@@ -350,8 +352,8 @@ def work_as_restricted_user(visitor: Visitor, cluster: Cluster) -> None:
     visitor.see("#user", "ann")
     visitor.see("#addresses", _WEB)
     visitor.see(backend(8081), "Active")
-    visitor.see(backend(8085), "Draining")
-    visitor.see("#balancers", "Not listed: 1 registered backend")
+    visitor.see("#balancers", "permission")
+    visitor.miss(backend(8085))
     visitor.see_match(row("request-chart", "writes"), r"\d")
     visitor.miss("main button")
     visitor.inspect("restricted-overview")

@@ -1,111 +1,102 @@
 // A table of backends for each load balancer.
 
-import { get, post } from "./api.js";
-import { assessBackends, isBalancer, maxWeight, parseBackend } from "./backends.js";
+import { countBackends, maxWeight, setWeight, settingsOf } from "./backends.js";
 import { confirmAction, field } from "./dialog.js";
 import { action, actionsCell, badge, byId, cell, make, render } from "./dom.js";
-import { plural } from "./format.js";
-import { serviceHealth } from "./health.js";
+import { number, plural, size } from "./format.js";
 import { user } from "./permissions.js";
 
-const states = {
-  active: ["Active", "good"],
-  draining: ["Draining", "accent"],
-  down: ["Down", "bad"],
-  outside: ["Not allowed", "bad"],
-  unknown: ["Unknown", false],
-};
+const columns = ["Backend", "Status", "Weight", "Source", "Connections", "Sent", "Received"];
 
-export function showBalancers(state) {
-  const balancers = state.services?.addresses.filter(isBalancer) ?? [];
-  byId("balancing").hidden = !balancers.length;
-  render(byId("balancers"), balancers.map((service) => panel(service, state)));
+function statusOf({ state, weight, fallback }) {
+  if (state === "up" && fallback) return ["Unchecked", false];
+  if (state === "up") return weight > 0 ? ["Active", "good"] : ["Draining", "accent"];
+  return {
+    down: ["Down", "bad"], no_return_path: ["No return path", "bad"], pending: ["Pending", false],
+  }[state] ?? ["Unknown", false];
 }
 
-function panel(service, { services, servicesError, isStale }) {
-  const { report, backends } = assessBackends(service, serviceHealth(service, services).reports);
+export function showBalancers({ services, servicesError, isStale }) {
   const isOutdated = isStale || Boolean(servicesError);
-  const unlisted = (report?.total ?? 0) - backends.length;
-  const prefix = service.definition.backend_prefix;
-  return make(
-    "div", { class: "panel", "data-key": service.address },
-    heading(service, report),
-    backends.length > 0 && make(
-      "table", { "aria-label": `Backends of ${service.name}` },
-      make("thead", {}, make(
-        "tr", {}, ["Backend", "Status", "Weight", "Source"].map((name) => make("th", {}, name)),
-        make("th", {}, make("span", { class: "unseen" }, "Actions")))),
-      make("tbody", {}, backends.map((backend) => row(backend, service, isOutdated)))),
-    prefix && unlisted > 0 && make(
-      "p", { class: "note" },
-      `Not listed: ${plural(unlisted, "registered backend")}. This needs read access to ${prefix}`));
+  const panels = (services?.addresses ?? []).flatMap((service) =>
+    service.balancers.map((balancer) => panel(service, balancer, isOutdated)));
+  byId("balancing").hidden = !panels.length;
+  render(byId("balancers"), panels);
 }
 
-function heading({ name, address, definition }, report) {
-  const { port, protocol, backend_check: check, backend_prefix: prefix } = definition;
+function panel(service, balancer, isOutdated) {
+  const { name, port, protocol, backends, warnings } = balancer;
+  const settings = settingsOf(service.definition, balancer);
+  return make(
+    "div", { class: "panel", "data-key": `${service.address} ${protocol}/${port}` },
+    heading(service, balancer, settings),
+    backends.length > 0 && make(
+      "table", { "aria-label": `Backends of ${name}` },
+      make("thead", {}, make(
+        "tr", {}, columns.map((title) => make("th", {}, title)),
+        make("th", {}, make("span", { class: "unseen" }, "Actions")))),
+      make("tbody", {}, backends.map((backend) => row(backend, name, settings, isOutdated)))),
+    warnings.map((warning) => make("p", { class: "note" }, warning)));
+}
+
+function heading({ address, holder, definition: { source } }, balancer, settings) {
+  const { mode, backend_check: check, backend_prefix: prefix } = settings;
+  const { active, total } = countBackends([balancer]);
   const facts = [
-    report
-      ? `${report.active} of ${plural(report.total, "backend")} active, seen from node ${report.node}`
-      : "No node reports on the backends",
+    balancer.reported
+      ? `${active} of ${plural(total, "backend")} active, seen from node ${holder}`
+      : "No report on the backends: it needs a holder and feature level 5",
+    mode === "direct" ? "direct server return" : source && `source ${source}`,
     { none: "no health check", tcp: "TCP check" }[check] ?? `HTTP check ${check}`,
     prefix && `registration under ${prefix}`,
   ];
   const host = address.includes(":") ? `[${address}]` : address;
   return make(
-    "p", {}, make("strong", {}, name),
-    make("span", { class: "host" }, `${host}:${port}/${protocol}`),
+    "p", {}, make("strong", {}, balancer.name),
+    make("span", { class: "host" }, `${host}:${balancer.port}/${balancer.protocol}`),
     make("small", {}, facts.filter(Boolean).join(" · ")));
 }
 
-function row({ endpoint, weight, source, state }, service, isOutdated) {
-  const [label, level] = states[state] ?? states.unknown;
+function row(backend, name, { mode, drained = [] }, isOutdated) {
+  const { endpoint, weight, remark, registered, fallback } = backend;
+  const [label, level] = statusOf(backend);
+  const known = (value, format) => (value === null ? "–" : format(value));
+  const savedWeight = drained.find((text) => text.startsWith(`${endpoint}=`))?.split("=")[1];
   // A registered backend sets its weight in its own key, and would overwrite a change.
-  const canChange = user.isRoot && source === "configured";
+  const canChange = user.isRoot && !registered && !fallback;
   return make(
     "tr", { "data-key": endpoint, "data-stale": isOutdated && "" },
     make("td", { class: "title" }, endpoint),
     cell(
       "Status", isOutdated ? badge(`Was ${label.toLowerCase()}`) : badge(label, level),
-      state === "outside" && make("small", {}, "outside addresses.networks")),
-    cell("Weight", `${weight ?? "–"}`),
-    cell("Source", source),
+      remark !== "" && make("small", {}, remark)),
+    cell("Weight", `${weight}`),
+    cell("Source", (fallback && "fallback") || (registered ? "registered" : "configured")),
+    cell("Connections", known(backend.connections, number)),
+    cell("Sent", known(backend.bytes_to_backend, size)),
+    cell("Received", known(mode === "direct" ? null : backend.bytes_from_backend, size)),
     actionsCell(canChange && [
       weight > 0 && action(
-        "Drain", `Drain backend ${endpoint} of ${service.name}`, () => drain(service, endpoint)),
+        "Drain", `Drain backend ${endpoint} of ${name}`, () => drain(name, endpoint)),
       action(
-        "Set weight", `Set weight of ${endpoint} in ${service.name}`,
-        () => askForWeight(service, endpoint, weight)),
+        "Set weight", `Set weight of ${endpoint} in ${name}`,
+        () => askForWeight(name, endpoint, weight || savedWeight)),
     ]));
 }
 
-const drain = (service, endpoint) => confirmAction({
+const drain = (name, endpoint) => confirmAction({
   title: `Drain ${endpoint}?`,
   text: "It keeps its connections, and gets no new ones until you set a weight again.",
   verb: "Drain",
-  run: () => setWeight(service, endpoint, 0),
+  run: () => setWeight(name, endpoint, 0),
 });
 
-const askForWeight = (service, endpoint, current) => confirmAction({
+const askForWeight = (name, endpoint, current) => confirmAction({
   title: `Set the weight of ${endpoint}`,
   text: "New connections are distributed in proportion to the weights. 0 drains the backend.",
   verb: "Set",
   fields: [
     field("Weight", "weight", { type: "number", min: 0, max: maxWeight, value: current || 1 }),
   ],
-  run: ({ weight }) => setWeight(service, endpoint, Number(weight)),
+  run: ({ weight }) => setWeight(name, endpoint, Number(weight)),
 });
-
-/** Like kvctl, this changes every balancer of that name. */
-async function setWeight({ name }, endpoint, weight) {
-  const matches = (text) => parseBackend(text)?.endpoint === endpoint;
-  // The request replaces the whole definition, which may have changed while the dialog was open.
-  const { addresses } = await get("v1/addresses");
-  const affected = addresses
-    .filter((one) => one.name === name && one.definition.backends?.some(matches));
-  if (!affected.length) throw new Error(`${endpoint} is no longer a backend of ${name}`);
-  for (const { definition } of affected) {
-    const backends = definition.backends
-      .map((text) => (matches(text) ? `${endpoint}=${weight}` : text));
-    await post("v1/addresses", { ...definition, backends });
-  }
-}

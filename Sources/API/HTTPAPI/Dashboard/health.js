@@ -1,6 +1,6 @@
 // Judges the health of the cluster and its services.
 
-import { assessBackends, isBalancer } from "./backends.js";
+import { countBackends } from "./backends.js";
 import { plural, seconds } from "./format.js";
 import { isWitness } from "./state.js";
 
@@ -18,17 +18,17 @@ export function serviceHealth(service, services) {
   const reports = candidates.flatMap(({ node, health }) =>
     health.filter((one) => one.address === address).map((one) => ({ node, ...one })));
   const own = reports.find(({ node }) => node === holder);
-  const { report, failed } = isBalancer(service) ? assessBackends(service, reports) : {};
+  const { total, failed } = countBackends(service.balancers);
   const verdict = (level, label) => ({ level, label, problem: condition.problem, reports });
   if (condition.state === "down") {
     if (!condition.problem) return verdict("accent", "Removing");
     if (!holder) return verdict("bad", "Unassigned");
     if (own?.state !== "failing") return verdict("bad", "Unavailable");
-    return verdict("bad", report?.active === 0 ? "No backends" : "Failing");
+    return verdict("bad", /\b0 of \d+ backends/.test(own.remark) ? "No backends" : "Failing");
   }
   if (condition.state !== "serving") return verdict("warn", "Unknown");
   if (failed) {
-    const problem = `has ${failed} of ${plural(report.total, "backend")} down`;
+    const problem = `has ${failed} of ${plural(total, "backend")} down`;
     return { level: "warn", label: "Degraded", problem, reports };
   }
   if (condition.problem) return verdict("warn", "No standby");

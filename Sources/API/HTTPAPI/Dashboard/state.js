@@ -1,7 +1,6 @@
 // The cluster's state as last reported, kept current from the status stream.
 
 import { get } from "./api.js";
-import { loadRegistrations } from "./backends.js";
 import { subscribe } from "./stream.js";
 import { throttled } from "./throttle.js";
 
@@ -49,9 +48,6 @@ export function trackCluster(onChange) {
     await get("v1/addresses").then(
       (services) => Object.assign(state, { services, servicesError: null }),
       (error) => { state.servicesError = error.message; });
-    publish();
-    if (state.servicesError) return;
-    await loadRegistrations(state.services, state.status.revision);
     publish();
   });
   const refreshClaims = throttled(async () => {
