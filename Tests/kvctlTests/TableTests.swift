@@ -94,7 +94,7 @@ struct TableTests {
   @Test("balancer ls wraps a long list of backends")
   func backends() {
     let backends = (101...120).map { "192.168.100.\($0):8080=2" }
-    let lines = BalancerCommand.List.field("backends", backends.joined(separator: ","))
+    let lines = BalancerReport.field("backends", backends.joined(separator: ","))
     #expect(lines.allSatisfy { $0.count < 80 })
     #expect(backends.allSatisfy { backend in lines.contains { $0.contains(backend) } })
   }

@@ -5,4 +5,6 @@ enum Limits {
   static let inputBytes = 16 << 20
   /// Maximum number of service addresses in each section of `kvctl status`, to fit one screen.
   static let statusAddresses = 5
+  /// The default limit of `balancer drain --wait`, because idle connections may never close.
+  static let drainWait = Duration.seconds(300)
 }

@@ -14,10 +14,11 @@ extension EndToEnd {
     @Test(
       "a definition that would destroy another service needs --yes",
       arguments: [
-        (shop, "balancer add shop-tls 10.0.0.50:443 --backends 10.0.0.4:81"),
+        (shop, "balancer add blog 10.0.0.50:80 --backends 10.0.0.4:81"),
         (shop, "address add 10.0.0.50 --name shop"),
         ("address add 10.0.0.50 --name web --hook notify", "address add 10.0.0.50/24 --name db"),
         ("address add 10.0.0.50", shop),
+        ("address add 10.0.0.50 --group 10.0.0.51", "address add 10.0.0.50"),
         ("address add 10.0.0.50 --name db --nodes 1", "address add 10.0.0.50 --name web"),
       ])
     func rejected(_ first: String, _ second: String) async throws {

@@ -40,6 +40,9 @@ enum ExitHandler {
     case let outputError as CertificateManagementError:
       Terminal.printError(outputError.description)
       exit(Status.failed.rawValue)
+    case let error as DefinitionError:
+      printError(error.message)
+      exit(Status.usage.rawValue)
     case let error as ClientError:
       printError("\(error.code.rawValue): \(error.message)", cause: error.cause)
       exit(Status(error).rawValue)

@@ -28,16 +28,17 @@ struct AddressAddCommand: AsyncParsableCommand {
       """)
 
   @Argument(help: "IP address, such as 10.0.0.50.") var address: String
-  @OptionGroup var options: AddressOptions
-  @Flag(help: "Replace an existing definition, even another service's, without asking.") var yes =
-    false
-  @OptionGroup var connection: ConnectionOptions
+  @OptionGroup var options: DefinitionOptions<AddressFields>
+  @OptionGroup var addition: AdditionOptions
 
   func run() async throws {
-    var definition = ServiceAddressDocument()
-    definition.set("address", address)
+    try await addition.add(AdditionOptions.address(address), dialer: Dialer(), plan)
+  }
+
+  func plan(_ old: ServiceAddressDefinition?) throws -> AdditionPlan {
+    var definition = ServiceAddressDefinition(try AdditionOptions.address(address))
     try options.apply(to: &definition)
-    try await definition.add(connection, isConfirmed: yes, dialer: Dialer())
+    return AdditionPlan(replacing: old, with: definition)
   }
 }
 
@@ -45,71 +46,28 @@ struct AddressSetCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "set", abstract: "Change individual options of a service address.",
     discussion: """
-      All other options stay as they are.
+      All other options stay as they are. Changing --group or --stop-timeout does not interrupt \
+      the service.
 
       Examples:
-        kvctl address set 10.0.0.50 --failback 30s
+        kvctl address set web --failback 30s
         kvctl address set 10.0.0.50 --hook-failure move --clear check
       """)
 
-  @Argument(help: "IP address.") var address: String
-  @OptionGroup var options: AddressOptions
-  @Option(help: ArgumentHelp("Options to remove, such as check,hook.", valueName: "name,…"))
-  var clear: String?
+  @Argument(help: AddressCommand.nameHelp) var address: String
+  @OptionGroup var options: DefinitionOptions<AddressFields>
+  @OptionGroup var clear: ClearOption
   @OptionGroup var connection: ConnectionOptions
+  @OptionGroup var output: OutputOptions
 
   func run() async throws {
     let client = try connection.client(dialer: Dialer())
-    let wanted = try ServiceAddressDocument.address(address)
-    guard
-      let old = try await client.serviceAddresses().addresses.first(where: { $0.address == wanted })
-    else {
-      throw CommandFailure(
-        "\(wanted) is not a service address: see kvctl address ls", status: .negative)
-    }
-    var definition = try ServiceAddressDocument(old)
-    for option in clear?.split(separator: ",") ?? [] { try definition.clear(String(option)) }
+    try await output.report([client.updateServiceAddress(address, edit)], storedIn: client)
+  }
+
+  func edit(_ definition: inout ServiceAddressDefinition) throws {
+    try clear.apply(to: &definition)
     try options.apply(to: &definition)
-    try await definition.storeAndWarn(in: client)
-  }
-}
-
-extension ServiceAddressDocument {
-  /// Stores this service address definition and reports any existing settings that it replaces. On
-  /// a terminal, the user is asked to confirm first. Without a terminal, a definition that would
-  /// destroy another service is rejected.
-  func add(_ connection: ConnectionOptions, isConfirmed: Bool, dialer: Dialer) async throws {
-    let client = try connection.client(dialer: dialer)
-    let address = try Self.address(self["address"] ?? "")
-    var old: ServiceAddressDocument?
-    var destroyed: String?
-    // A deleted address stays listed as moving until its node has released it. If a conflicting
-    // address is in that state, wait, because the conflict may be about to disappear.
-    _ = try await ServiceAddressPoller(client, connection.timeout).until { list in
-      let entry = list.addresses.first { $0.address == address }
-      old = entry.flatMap { try? ServiceAddressDocument($0) }
-      destroyed = isConfirmed || Terminal.isInteractive ? nil : old?.serviceDestroyed(by: self)
-      return destroyed == nil || entry?.isMoving == false
-    }
-    if let destroyed {
-      throw CommandFailure(
-        "\(address) is in use by \(destroyed), which this would destroy: choose another address, "
-          + "change options with kvctl address set, or pass --yes to replace it", status: .usage)
-    }
-    let lost =
-      old?.withoutDefaults().replaced(by: self).filter { !$0.hasPrefix("address ") }
-      .joined(separator: "; ") ?? ""
-    if !lost.isEmpty, !isConfirmed, Terminal.isInteractive {
-      try Terminal.requireConfirmation("\(address) exists. This replaces: \(lost).", toType: "yes")
-    }
-    try await storeAndWarn(in: client)
-    if !lost.isEmpty {
-      Terminal.printError(
-        "replaced \(lost); to change individual options, use `kvctl address set` instead of `add`")
-    }
-  }
-
-  func storeAndWarn(in client: KeyValueClient) async throws {
-    for warning in try await store(in: client) { Terminal.printError("warning: \(warning)") }
+    _ = try definition.canonical()
   }
 }

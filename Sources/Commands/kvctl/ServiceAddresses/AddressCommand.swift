@@ -2,6 +2,7 @@ internal import ArgumentParser
 internal import ClientProtocol
 internal import ClusterAdmin
 internal import Glibc
+internal import JSONText
 internal import KeyValueClient
 internal import RaftTypes
 
@@ -17,6 +18,8 @@ struct AddressCommand: AsyncParsableCommand {
       List.self, AddressAddCommand.self, AddressSetCommand.self, Remove.self, Move.self,
       AddressHistoryCommand.self,
     ], defaultSubcommand: List.self)
+
+  static var nameHelp: ArgumentHelp { "IP address, or an unambiguous service or balancer name." }
 
   struct List: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -61,13 +64,22 @@ struct AddressCommand: AsyncParsableCommand {
           kvctl address rm 10.0.0.50
         """)
 
-    @Argument(help: "IP address.") var address: String
+    @Argument(help: nameHelp) var address: String
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
-      let address = try ServiceAddressDocument.address(address)
-      try await connection.client(dialer: Dialer()).removeServiceAddress(
-        address, ifUnknown: .sendAgain)
+      let client = try connection.client(dialer: Dialer())
+      let found = try await client.serviceAddresses().address(address)
+      let names = found.definition?.balancers.map { $0.name ?? found.name } ?? []
+      guard
+        !names.contains(address) || found.name == address || found.address == address
+          || names.count == 1
+      else {
+        throw CommandFailure(
+          "\(address) is one of several balancers on \(found.address): delete it with kvctl "
+            + "balancer rm, or all of them with kvctl address rm \(found.address)", status: .usage)
+      }
+      try await client.removeServiceAddress(found.address, ifUnknown: .sendAgain)
     }
   }
 
@@ -82,13 +94,13 @@ struct AddressCommand: AsyncParsableCommand {
           kvctl address move 10.0.0.50 --to 2
         """)
 
-    @Argument(help: "IP address.") var address: String
+    @Argument(help: nameHelp) var address: String
     @Option(help: ArgumentHelp("ID of the target node.", valueName: "id")) var to: NodeIDArgument
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
-      let address = try ServiceAddressDocument.address(address)
       let client = try connection.client(dialer: Dialer())
+      let address = try await client.serviceAddresses().address(address).address
       try await client.moveServiceAddress(address, to: NodeID(to.number), ifUnknown: .sendAgain)
       var found: ServiceAddressList.Address?
       func hasMoved(_ list: ServiceAddressList) -> Bool {
@@ -100,7 +112,7 @@ struct AddressCommand: AsyncParsableCommand {
           "\(address) is not on node \(to) yet; run `kvctl address ls` to see why. A witness, "
             + "or a node without addresses.networks, holds no address")
       }
-      guard found?.hook != nil || found?.definition["unit"] != nil else { return }
+      guard found?.hook != nil || found?.definition?.unit != nil else { return }
       // Check after a second that the address is still on the new node. Its hook or systemd unit
       // starts only after the move, and a failure to start makes the address move away again.
       try await Task.sleep(for: .seconds(1))
@@ -126,18 +138,28 @@ struct AddressHistoryCommand: AsyncParsableCommand {
         kvctl address history web
       """)
 
-  @Argument(help: "IP address or service name.") var name: String
+  @Argument(help: "IP address, service name or balancer name.") var name: String
   @OptionGroup var width: WidthOption
   @OptionGroup var connection: ConnectionOptions
+  @OptionGroup var output: OutputOptions
 
   func run() async throws {
     let list = try await connection.client(dialer: Dialer()).serviceAddresses()
-    let found = list.addresses.filter { $0.address == name || $0.name == name }
-    guard !found.isEmpty else {
-      throw CommandFailure(
-        "service address \(name) not found; see kvctl address ls", status: .negative)
+    let service = list.addresses.filter { $0.name == name }
+    let found = service.isEmpty ? [try list.address(name)] : service
+    try output.print(ServiceAddressList.history(of: found, isWide: width.isWide).lines) { json in
+      json.member("addresses", each: found) { json, address in
+        json.member("address", address.address)
+        json.member("name", address.name)
+        json.member("history", each: address.assignments) { json, item in
+          json.member("node", item.node.number)
+          json.member("from_ms", item.from.milliseconds)
+          json.member("until_ms", orNull: item.until?.milliseconds)
+          if let reason = item.reason { json.member("reason", reason.rawValue) }
+          json.member("downtime_ms", orNull: item.downtime.map { UInt64($0.milliseconds) })
+        }
+      }
     }
-    try Printer.print(ServiceAddressList.history(of: found, isWide: width.isWide).lines)
   }
 }
 

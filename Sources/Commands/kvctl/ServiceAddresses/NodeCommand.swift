@@ -71,7 +71,7 @@ struct EndpointsCommand: AsyncParsableCommand {
         kvctl endpoints web --watch
       """)
 
-  @Argument(help: "Service name.") var name: String
+  @Argument(help: "Service or balancer name.") var name: String
   @Flag(help: "Keep running and print the addresses after each change.") var watch = false
   @OptionGroup var connection: ConnectionOptions
   @OptionGroup var output: OutputOptions
@@ -96,6 +96,8 @@ struct EndpointsCommand: AsyncParsableCommand {
 
   private func addresses(_ client: KeyValueClient) async throws -> [String] {
     let list = try await client.settledServiceAddresses()
-    return list.addresses.filter { $0.name == name && list.isServing($0) }.map(\.address)
+    let service = list.addresses.filter { $0.name == name }
+    let balanced = list.addresses.filter { $0.balancers.map(\.name).contains(name) }
+    return (service.isEmpty ? balanced : service).filter(list.isServing).map(\.address)
   }
 }

@@ -86,10 +86,7 @@ extension ServiceAddressList {
     ])
     for address in addresses {
       var last: LogTime?
-      func add(
-        _ node: NodeID, from: LogTime, until: LogTime?, _ reason: AssignmentReason?,
-        _ downtime: Duration?
-      ) {
+      for (node, from, until, reason, downtime) in address.assignments {
         let gap = last.map { "\(from.milliseconds - min($0, from).milliseconds)" }
         table.add([
           address.address, "\(node.number)", from.utc, until?.utc ?? "now",
@@ -97,12 +94,6 @@ extension ServiceAddressList {
           downtime.map { "\($0.milliseconds)ms" } ?? "-",
         ])
         last = until
-      }
-      for past in address.history {
-        add(past.node, from: past.from, until: past.until, past.reason, past.downtime)
-      }
-      if let holder = address.holder, let since = address.since {
-        add(holder, from: since, until: nil, address.reason, address.downtime)
       }
     }
     return table.omitting([isWide ? "FOR" : "UNTIL"])
@@ -112,5 +103,18 @@ extension ServiceAddressList {
   /// clocks.
   private static func age(from start: LogTime, to end: LogTime) -> String {
     NumberFormat.age(milliseconds: end.milliseconds - min(start, end).milliseconds)
+  }
+}
+
+extension ServiceAddressList.Address {
+  typealias Assignment = (
+    node: NodeID, from: LogTime, until: LogTime?, reason: AssignmentReason?, downtime: Duration?
+  )
+
+  /// The past assignments, followed by the current one.
+  var assignments: [Assignment] {
+    let past: [Assignment] = history.map { ($0.node, $0.from, $0.until, $0.reason, $0.downtime) }
+    guard let holder, let since else { return past }
+    return past + [(holder, since, nil, reason, downtime)]
   }
 }

@@ -1,0 +1,63 @@
+internal import ArgumentParser
+internal import ClusterAdmin
+internal import KeyValueClient
+internal import NetworkTypes
+
+/// The options and steps that `address add` and `balancer add` share.
+struct AdditionOptions: ParsableArguments {
+  @Flag(help: "Replace an existing definition, even another service's, without asking.")
+  var yes = false
+  @OptionGroup var connection: ConnectionOptions
+  @OptionGroup var output: OutputOptions
+
+  /// The standard spelling of an address, without a prefix length.
+  static func address(_ text: String) throws(CommandFailure) -> String {
+    guard let address = ServiceAddressDefinition.ipAddress(text) else {
+      throw CommandFailure(
+        "'\(text)' is not an IP address that other hosts can reach", status: .usage)
+    }
+    return "\(address)"
+  }
+
+  /// Stores what `plan` makes of the current definition, and reports the settings that it replaces.
+  func add(
+    _ address: String, dialer: Dialer, _ plan: (ServiceAddressDefinition?) throws -> AdditionPlan
+  ) async throws {
+    let client = try connection.client(dialer: dialer)
+    var stored = try plan(nil)
+    var entry: ServiceAddressList.Address?
+    // An older server lists a removed address as moving until its holder has released it.
+    _ = try await ServiceAddressPoller(client, connection.timeout).until { list in
+      entry = list.addresses.first { $0.address == address && !$0.isBeingRemoved }
+      return entry?.version != nil || entry?.isMoving != true
+    }
+    if let entry, entry.definition == nil {
+      // The server is too old to report definitions.
+      try await client.defineServiceAddress(stored.definition, ifUnknown: .sendAgain)
+    } else {
+      try await client.updateServiceAddress(address, creating: true) { current in
+        stored = try plan(entry == nil && current == .init(address) ? nil : current)
+        _ = try stored.definition.canonical()
+        if !yes { try confirm(stored) }
+        current = stored.definition
+      }
+    }
+    if !stored.replaced.isEmpty {
+      Terminal.printError("replaced \(stored.replaced.joined(separator: "; ")); \(stored.advice)")
+    }
+    try await output.report([stored.definition], storedIn: client)
+  }
+
+  private func confirm(_ plan: AdditionPlan) throws(CommandFailure) {
+    let address = plan.definition.address
+    let lost = plan.replaced.isEmpty ? plan.destroyed : plan.replaced.joined(separator: "; ")
+    if Terminal.isInteractive, let lost {
+      try Terminal.requireConfirmation(
+        "\(address) exists. This replaces: \(lost).\nHint: \(plan.advice).", toType: "yes")
+    } else if let destroyed = plan.destroyed {
+      throw CommandFailure(
+        "\(address) is in use by \(destroyed), which this would destroy: choose another address, "
+          + "or pass --yes to replace it; \(plan.advice)", status: .usage)
+    }
+  }
+}

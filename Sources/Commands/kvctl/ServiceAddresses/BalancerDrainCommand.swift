@@ -1,0 +1,124 @@
+internal import ArgumentParser
+internal import ClientProtocol
+internal import ClusterAdmin
+internal import KeyValueClient
+internal import RaftTypes
+
+struct BalancerDrainCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "drain", abstract: "Send no new connections to a backend.",
+    discussion: """
+      Sets its weight to 0 until kvctl balancer undrain; existing connections continue. --wait \
+      exits with 1 if connections remain, or cannot be counted, after --wait-timeout. The backend \
+      stays drained.
+
+      Examples:
+        kvctl balancer drain web 10.0.0.11:8080 --wait
+      """)
+
+  @OptionGroup var target: BackendArguments
+  @Flag(help: "Wait until the backend has no connections.") var wait = false
+  @Option(help: ArgumentHelp("Longest wait. Implies --wait. Default: 5m.", valueName: "time"))
+  var waitTimeout: DurationArgument?
+  @OptionGroup var connection: ConnectionOptions
+
+  func run() async throws {
+    let client = try connection.client(dialer: Dialer())
+    let list = try await client.serviceAddresses()
+    let hasLevel5 = try await client.status().level >= .addressConditions
+    let found = try await target.change(in: list, client) { $0.drain(target.backend) }
+    if !hasLevel5 {
+      Terminal.printError("warning: below feature level 5, undrain restores the weight as 1")
+    }
+    guard wait || waitTimeout != nil else { return }
+    guard hasLevel5 else {
+      throw CommandFailure(
+        "\(target.backend) is drained, but counting its connections needs feature level 5; see "
+          + "kvctl cluster upgrade")
+    }
+    try await waitUntilIdle(found, client)
+  }
+
+  private func waitUntilIdle(_ found: [BalancerSelection], _ client: KeyValueClient) async throws {
+    let deadline = ContinuousClock.now + (waitTimeout?.duration ?? Limits.drainWait)
+    let monitor = TerminalProgressMonitor()
+    defer { monitor.clear() }
+    while true {
+      var state: String
+      do throws(ClientError) {
+        let count = try await client.serviceAddresses().connections(
+          toDrained: target.backend, of: found)
+        if count == 0 { return }
+        state =
+          count.map { "still has \(NumberFormat.counted($0, "connection"))" }
+          ?? "its connection count is unknown: no holder reports one at weight 0"
+      } catch {
+        // A long wait must outlast an election.
+        guard CommandFailure.Status(error) == .unavailable else { throw error }
+        state = "its connection count is unknown: \(error.message)"
+      }
+      state = "\(target.backend) was drained, but \(state)"
+      guard ContinuousClock.now < deadline else {
+        throw CommandFailure("\(state); see kvctl balancer ls, or repeat to wait longer")
+      }
+      monitor.update(share: nil, state)
+      try await Task.sleep(for: .milliseconds(500))
+    }
+  }
+}
+
+struct BalancerUndrainCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "undrain", abstract: "Restore a drained backend's weight.",
+    discussion: """
+      A backend without a saved weight gets the weight 1.
+
+      Examples:
+        kvctl balancer undrain web 10.0.0.11:8080
+      """)
+
+  @OptionGroup var target: BackendArguments
+  @OptionGroup var connection: ConnectionOptions
+
+  func run() async throws {
+    let client = try connection.client(dialer: Dialer())
+    _ = try await target.change(in: client.serviceAddresses(), client) {
+      $0.undrain(target.backend)
+    }
+  }
+}
+
+struct BackendArguments: ParsableArguments {
+  @Argument(help: BalancerCommand.nameHelp) var name: String
+  @Argument(
+    help: ArgumentHelp("The backend.", valueName: "ip:port"),
+    transform: { LoadBalancerConfig.Backend($0)?.endpoint ?? $0 })
+  var backend: String
+
+  /// Edits the named balancers that list the backend, and returns them.
+  /// - Parameter edit: returns whether the balancer lists the backend.
+  func change(
+    in list: ServiceAddressList, _ client: KeyValueClient,
+    _ edit: (inout ServiceAddressDefinition.Balancer) -> Bool
+  ) async throws -> [BalancerSelection] {
+    let missing = CommandFailure(
+      "\(backend) is not among the configured backends of \(name); to drain a self-registered "
+        + "backend, set its key's value to IP:PORT=0", status: .negative)
+    var found: [BalancerSelection] = []
+    var stored: [ServiceAddressDefinition] = []
+    for var selection in try list.balancers(matching: name) {
+      selection.balancers = selection.balancers.filter { balancer in
+        balancer.backends.contains { LoadBalancerConfig.Backend($0)?.endpoint == backend }
+      }
+      if selection.balancers.isEmpty { continue }
+      stored.append(
+        try await client.updateServiceAddress(selection.definition.address) { current in
+          try selection.edit(in: &current) { if !edit(&$0) { throw missing } }
+        })
+      found.append(selection)
+    }
+    guard !found.isEmpty else { throw missing }
+    _ = try await DefinitionWarnings.print(for: stored, in: client)
+    return found
+  }
+}

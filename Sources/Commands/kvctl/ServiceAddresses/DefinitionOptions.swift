@@ -1,0 +1,101 @@
+internal import ArgumentParser
+internal import ClientProtocol
+internal import KeyValueClient
+
+/// The rows of a field table that a command offers as options.
+protocol OptionFields: Sendable {
+  associatedtype Record: DefinitionRecord
+  static func includes(_ key: String) -> Bool
+}
+
+enum AddressFields: OptionFields {
+  typealias Record = ServiceAddressDefinition
+  static func includes(_ key: String) -> Bool { key != "address" }
+}
+
+/// The settings of its address that a balancer often needs from the start.
+enum BalancerAddressFields: OptionFields {
+  typealias Record = ServiceAddressDefinition
+  static func includes(_ key: String) -> Bool { ["source", "nodes"].contains(key) }
+}
+
+enum BalancerFields: OptionFields {
+  typealias Record = ServiceAddressDefinition.Balancer
+  static func includes(_ key: String) -> Bool {
+    !["name", "port", "protocol", "drained"].contains(key)
+  }
+}
+
+/// One option for each field. ArgumentParser finds options by reflection and fills them by
+/// decoding, so this type implements both from the field table.
+struct DefinitionOptions<Fields: OptionFields>: ParsableArguments, CustomReflectable {
+  private struct Key: CodingKey {
+    let stringValue: String
+    var intValue: Int? { nil }
+    init(stringValue: String) { self.stringValue = stringValue }
+    init?(intValue: Int) { nil }
+  }
+
+  private var values: [(key: String, text: String)] = []
+
+  private static var fields: [DefinitionField<Fields.Record>] {
+    Fields.Record.fields.filter { Fields.includes($0.key) }
+  }
+
+  init() {}
+
+  init(from decoder: any Decoder) throws {
+    let container = try decoder.container(keyedBy: Key.self)
+    for field in Self.fields {
+      let key = Key(stringValue: field.key)
+      let text =
+        field.kind == .flag
+        ? try container.decode(Flag<Bool>.self, forKey: key).wrappedValue ? "true" : nil
+        : try container.decode(Option<String?>.self, forKey: key).wrappedValue
+      if let text { values.append((field.key, text)) }
+    }
+  }
+
+  var customMirror: Mirror {
+    Mirror(self, children: Self.fields.map { (label: $0.key, value: $0.declaration) })
+  }
+
+  func validate() throws {
+    for (key, list) in values where key == "backends" {
+      for text in list.split(separator: ",") where LoadBalancerConfig.Backend(text) == nil {
+        throw ValidationError(
+          "--backends: '\(text)' is not IP:PORT, or IP:PORT=WEIGHT with a weight from 0 to 32")
+      }
+    }
+  }
+
+  func apply(to record: inout Fields.Record) throws {
+    for (key, text) in values {
+      if key == "nodes", let ids = try NodeIDListParser.parse(text, option: "--nodes") {
+        try record.set(key, items: ids.map { "\($0)" })
+      } else {
+        try record.set(key, text: text)
+      }
+    }
+  }
+}
+
+extension DefinitionField {
+  /// `--timeout` is taken: it is every command's request timeout.
+  var optionName: String { key == "timeout" ? "check-timeout" : key.replacing("_", with: "-") }
+
+  fileprivate var declaration: Any {
+    let name = NameSpecification.customLong(optionName)
+    let value: String
+    switch kind {
+    case .flag: return Flag<Bool>(wrappedValue: false, name: name, help: ArgumentHelp(help))
+    case .text: value = "value"
+    case .number: value = "n"
+    case .duration: value = "time"
+    case .choice(let names): value = names.joined(separator: "|")
+    }
+    let text = help + (defaultText.map { " Default: \($0)." } ?? "")
+    return Option<String?>(
+      name: name, help: ArgumentHelp(text, valueName: value + (isList ? ",…" : "")))
+  }
+}

@@ -1,0 +1,34 @@
+internal import ClusterAdmin
+internal import JSONText
+internal import KeyValueClient
+
+extension OutputOptions {
+  /// Warns about definitions that were just stored. With `-o json`, also prints them.
+  func report(_ definitions: [ServiceAddressDefinition], storedIn client: KeyValueClient)
+    async throws
+  {
+    let warnings = try await DefinitionWarnings.print(for: definitions, in: client)
+    try print { json in
+      json.name("addresses")
+      json.beginArray()
+      for definition in definitions {
+        json.value(document: ((try? definition.canonical()) ?? definition).json(nested: true).utf8)
+      }
+      json.endArray()
+      json.member("warnings", warnings)
+    }
+  }
+}
+
+extension DefinitionWarnings {
+  static func print(for definitions: [ServiceAddressDefinition], in client: KeyValueClient)
+    async throws -> [String]
+  {
+    var warnings: [String] = []
+    for definition in definitions {
+      warnings += try await DefinitionWarnings(definition).gather(from: client)
+    }
+    for warning in warnings { Terminal.printError("warning: \(warning)") }
+    return warnings
+  }
+}
