@@ -1,8 +1,11 @@
+import ClientProtocol
 import Determinism
 import Glibc
+import LinuxNetwork
 import NetworkTypes
 import NodeConfig
 import PosixStorage
+import RaftTypes
 import Testing
 
 @testable import ClusterAdmin
@@ -10,6 +13,35 @@ import Testing
 /// The drills `host` and `permissions` of `scripts/trials/runbook` apply these files to a kernel.
 @Suite("The files that kvctl setup writes for addresses")
 struct HostSetupTests {
+  @Test("a standby is told only the flags that it lacks, for addresses that it may hold")
+  func standbyFlags() throws {
+    var service = ServiceAddress(try #require(IPAddress("203.0.113.1")), name: "a", policy: .spread)
+    service.nodes = [NodeID(1)]
+    service.options.unit = ManagedSystemdUnit("web.service", stopSeconds: 3)
+    var permissions = StandbyRequirements.Permissions(networks: [])
+    func flags(_ node: UInt64) -> [String] {
+      StandbyRequirements(of: NodeID(node), for: [service]).flags(beyond: permissions)
+    }
+    #expect(flags(1) == ["--networks", "203.0.113.1/32", "--unit", "web.service"])
+    #expect(flags(2).isEmpty)
+    permissions.networks = [try #require(IPNetwork("203.0.113.0/24"))]
+    permissions.units = ["web.service"]
+    #expect(flags(1).isEmpty)
+  }
+
+  @Test("the routing filter's arguments are rejected, or survive a round trip")
+  func routingArguments() {
+    let families = ["ipv4", "ipv6,ipv4", "", "ipv4,ipv4", "ip"]
+    let names = ["eth0.5", "fifteen-letters", "", "sixteen-letters!", "a b", "%i", "--uid"]
+    for (first, family) in families.enumerated() {
+      for (second, name) in names.enumerated() {
+        let filter = RoutingFilter(arguments: [family, name])
+        #expect((filter != nil) == (first < 2 && second < 2))
+        #expect(RoutingFilter(arguments: filter?.arguments ?? []) == filter)
+      }
+    }
+  }
+
   private func plan(_ interfaces: [(String, Int, Bool)], after text: String = "") -> ForwardingPlan
   {
     ForwardingPlan(

@@ -2,6 +2,9 @@ import Determinism
 
 /// vipguard's timeouts, intervals and size limits.
 enum Limits {
+  /// Bounds the CPU time and log lines spent on a program that keeps deleting the routing filter.
+  static let routingRepairPauseMicroseconds: UInt32 = 100_000
+
   /// How many bytes of replies wait for a kvnode that does not read. The conditions of 256
   /// addresses take 25 kB a second, or 550 kB with the longest reasons. systemd's watchdog restarts
   /// a kvnode after 10 s.

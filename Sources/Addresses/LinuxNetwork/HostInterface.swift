@@ -18,6 +18,17 @@ package enum HostInterface {
     return nil
   }
 
+  /// The interfaces whose subnet overlaps one of `networks`, or with nil, all that have an address.
+  package static func names(on networks: [IPNetwork]?) throws(NetworkError) -> [String] {
+    try InterfaceAddresses(owner: nil).all().filter { entry in
+      let subnet = IPNetwork(entry.address, length: Int(entry.prefixLength))
+      let overlaps = networks?.contains {
+        $0.contains(entry.address) || subnet?.contains($0.address) == true
+      }
+      return !entry.address.isLoopback && overlaps != false
+    }.compactMap { NetworkInterface.name(of: $0.interface) }
+  }
+
   /// Whether the address is configured on an interface of this host. Testing with bind(2) would be
   /// unreliable, because the `ip_nonlocal_bind` sysctl allows binding to any address.
   package static func isAssigned(_ address: IPAddress) -> Bool {

@@ -1,6 +1,7 @@
 import AddressGuard
 import Glibc
 import GuardCore
+import LinuxNetwork
 import NetworkTypes
 
 /// The parsed command-line arguments of vipguard.
@@ -13,6 +14,7 @@ struct CommandLineOptions: Equatable {
     /// Run the named systemd unit for as long as kvnode keeps renewing the lease for it. The
     /// renewals arrive on standard input.
     case hold(String)
+    case filterRouting(RoutingFilter)
     case help, version
   }
 
@@ -36,6 +38,12 @@ struct CommandLineOptions: Equatable {
         return
       case "--hold":
         mode = .hold(try Self.value(of: argument, in: &rest))
+        return
+      case RoutingFilter.flag:
+        guard let filter = RoutingFilter(arguments: Array(rest)) else {
+          throw SystemError(message: "\(argument) takes ipv4, ipv6 or ipv4,ipv6, then interfaces")
+        }
+        mode = .filterRouting(filter)
         return
       case "--clean": wantsClean = true
       case "--socket": socket = try Self.value(of: argument, in: &rest)
@@ -114,6 +122,8 @@ extension CommandLineOptions {
                     [--vip-networks LIST] [--forwarding LIST]
            vipguard --clean [ADDRESS ...]
            vipguard --hold UNIT    used by the units that kvctl setup --unit writes
+           vipguard --no-routing LIST [INTERFACE ...]
+                                   used by the unit of kvctl setup --balancer
            vipguard --version
 
       --socket PATH    Unix socket for kvnode. Only USER and root may connect.

@@ -19,6 +19,7 @@ enum VIPGuard {
       case .help: print(CommandLineOptions.usage)
       case .version: print("vipguard " + String(cString: build_version()))
       case .hold(let unit): try SystemdUnitSupervisor(unit).run()
+      case .filterRouting(let filter): try RoutingFilterDaemon.run(filter)
       case .clean(let addresses): try AddressGuardDaemon.clean(addresses)
       case .serve(let socket, let settings):
         try AddressGuardDaemon.serve(at: socket, settings: settings)

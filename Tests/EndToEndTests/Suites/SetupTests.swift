@@ -51,6 +51,19 @@ extension EndToEnd {
       }
     }
 
+    @Test("a repeated setup reports a change only if it makes one")
+    func changes() async throws {
+      try await Cluster.use(nodes: 1) { cluster in
+        let root = cluster.scratch.path + "/machine"
+        let arguments = setup(in: root, beside: cluster) + ["--plain", "-o", "json"]
+        let backup = ["--backup", root + "/backups"]
+        for (flags, isChanged) in [([], true), ([], false), (backup, true), (backup, false)] {
+          let run = try await cluster.kvctl(arguments + flags)
+          #expect(run.output.contains("\"changed\":\(isChanged)"), "\(run)")
+        }
+      }
+    }
+
     @Test("a failed join with --reset puts the old data back")
     func reset() async throws {
       try await Cluster.use(nodes: 1) { cluster in

@@ -21,6 +21,7 @@ struct NFTablesBatch {
   struct Hook {
     static let prerouting = Hook(number: 0)
     static let input = Hook(number: 1)
+    static let forward = Hook(number: 2)
     static let output = Hook(number: 3)
     static let postrouting = Hook(number: 4)
     static let arpOutput = Hook(number: 1)

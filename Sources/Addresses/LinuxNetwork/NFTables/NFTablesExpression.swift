@@ -9,6 +9,8 @@ struct NFTablesExpression: Sendable {
     case protocolNumber = 1  // NFT_META_PROTOCOL: the Ethernet type
     case mark = 3  // NFT_META_MARK
     case inputIndex = 4  // NFT_META_IIF
+    case inputName = 6  // NFT_META_IIFNAME
+    case outputName = 7  // NFT_META_OIFNAME
     case inputType = 8  // NFT_META_IIFTYPE
     case outputType = 9  // NFT_META_OIFTYPE
     case family = 15  // NFT_META_NFPROTO
@@ -177,6 +179,18 @@ struct NFTablesExpression: Sendable {
     [
       (1, .bytes(register)), (2, .bytes(register)), (3, number(1)), (4, number(8)), (5, number(8)),
     ])
+
+  /// `ct status dnat`: the bit IPS_DST_NAT of NFT_CT_STATUS, which is set in both directions.
+  static let isDestinationTranslated: [NFTablesExpression] = [
+    NFTablesExpression("ct", [(1, .bytes(register)), (2, number(2))]),
+    NFTablesExpression(
+      "bitwise",
+      [
+        (1, .bytes(register)), (2, .bytes(register)), (3, number(4)),
+        (4, .nest([(UInt16(1), .bytes(ByteOrder.host(UInt32(0x20))))])),
+        (5, .nest([(UInt16(1), number(0))])),
+      ]), compare(.unequal, [0, 0, 0, 0]),
+  ]
 
   /// Counts matching packets, for operators who list the ruleset.
   static let count = NFTablesExpression("counter", [])

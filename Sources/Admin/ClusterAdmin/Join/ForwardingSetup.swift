@@ -16,6 +16,18 @@ struct ForwardingSetup {
     ForwardingPlan.families(in: try SysctlFile(path: path))
   }
 
+  /// Whether the kernel now forwards packets that arrive on some interface.
+  static func isForwarding(_ family: IPAddress.Family) throws(CommandFailure) -> Bool {
+    // An interface's IPv6 `forwarding` only selects router behavior in neighbor discovery.
+    let (directory, setting) =
+      family == .v4 ? ("net/ipv4/conf", "forwarding") : ("net/ipv6/conf", "force_forwarding")
+    let names = try SysctlFile.names(in: "/proc/sys/" + directory).filter { $0 != "lo" }
+    let keys = [ForwardingPlan.key(for: family)] + names.map { "\(directory)/\($0)/\(setting)" }
+    return try keys.map(read).contains { ($0 ?? 0) != 0 }
+  }
+
+  var families: [IPAddress.Family] { plan.families }
+
   init(for networks: [IPNetwork]) throws(CommandFailure) {
     let needsIPv6 = networks.contains { $0.address.family == .v6 }
     plan = ForwardingPlan(
@@ -54,10 +66,13 @@ struct ForwardingSetup {
       guard let old = try Self.read(key) else { continue }
       transaction.onUndo { try Self.update(key, to: old) }
     }
-    for interface in plan.interfaces { try Self.update(interface.key, to: interface.acceptRA) }
-    for family in plan.families { try Self.update(ForwardingPlan.key(for: family), to: 1) }
+    func set(_ key: String, to value: Int) throws(CommandFailure) {
+      if try Self.update(key, to: value) { transaction.report("set \(key) to \(value)") }
+    }
+    for interface in plan.interfaces { try set(interface.key, to: interface.acceptRA) }
+    for family in plan.families { try set(ForwardingPlan.key(for: family), to: 1) }
     // Some containers cannot set it, and balancers work without it until an address moves back.
-    try? Self.update(ForwardingPlan.liberalTracking, to: 1)
+    try? set(ForwardingPlan.liberalTracking, to: 1)
   }
 
   /// The sysctls that the kernel overwrites when a host-wide forwarding sysctl changes.
@@ -102,8 +117,10 @@ struct ForwardingSetup {
 
   /// Skips a sysctl whose interface or module is missing. Also skips one that has the value,
   /// because rewriting the IPv6 forwarding sysctl would overwrite that of every interface.
-  private static func update(_ key: String, to value: Int) throws(CommandFailure) {
-    guard let old = try read(key), old != value else { return }
+  @discardableResult
+  private static func update(_ key: String, to value: Int) throws(CommandFailure) -> Bool {
+    guard let old = try read(key), old != value else { return false }
     do { try Sysctl.write(key, value) } catch { throw CommandFailure("\(error)") }
+    return true
   }
 }

@@ -17,6 +17,10 @@ extension MachineSetup {
     /// Members that do not respond.
     package let unreachable: [NodeID]
     package let voters: Int
+    package let wasMember: Bool
+    package let changes: [String]
+    /// The flags that this machine lacks to hold its service addresses. Nil if that is unknown.
+    package let standbyFlags: [String]?
   }
 
   /// Joins a cluster that uses TLS. The certificates obtained with the single-use token are kept if
@@ -136,6 +140,7 @@ extension MachineSetup {
     }
     _ = rename(RootPassword(in: directory).file, RootPassword(in: aside).file)
     transaction.onUndo { try moveBack(aside, to: existing.data, keeping: before) }
+    transaction.report("moved \(existing.data) to \(aside)")
     monitor.warn("the old data is in \(aside); it may have writes that the joined cluster lacks")
   }
 
@@ -230,6 +235,7 @@ extension MachineSetup {
           found, peerAddress: "\(peer)", clientAddress: "\(client)", as: targetRole)
       } else if hasMoved == true {
         try await cluster.moveMember(node, peerAddress: "\(peer)", clientAddress: "\(client)")
+        transaction.report("registered the new address of node \(id)")
       }
     } catch {
       transaction.isCommitted = (error as? ClientError)?.outcome == .unknown
@@ -250,11 +256,27 @@ extension MachineSetup {
     while goal == .learner, .now < end, try await waitForResponse().hasLeader == false {
       try await Task.sleep(for: .milliseconds(100))
     }
-    let latest = (try? await cluster.status()) ?? status
+    return await result(for: node, as: goal, in: cluster, (try? await cluster.status()) ?? status)
+  }
+
+  private func result(
+    for node: NodeID, as goal: MemberStatus, in cluster: KeyValueClient, _ latest: ClusterStatus
+  ) async -> JoinResult {
+    var flags: [String]?
+    do {
+      flags =
+        isWitness || goal == .learner
+        ? []
+        : try ServiceAddressHostSetup.missingFlags(
+          for: await StandbyRequirements(of: node, in: cluster), configuration.path)
+    } catch {
+      monitor.warn("cannot tell whether this machine is a standby (\(error)); see kvctl address ls")
+    }
     let unreachable = latest.nodes.filter { !$0.reachable && $0.id != node }.map(\.id)
     return JoinResult(
       node: node, status: goal, unreachable: unreachable,
-      voters: latest.nodes.count { $0.standing == .voter })
+      voters: latest.nodes.count { $0.standing == .voter }, wasMember: existing != nil,
+      changes: transaction.changes, standbyFlags: flags)
   }
 
   /// Returns the member status that the node should reach. Setup never promotes or demotes an

@@ -25,6 +25,8 @@ package struct MachineSetup {
     package var networks: String?
     package var units: [String] = []
     package var enablesForwarding = false
+    /// Whether the host may route other traffic than the balancers'. If nil, that is unchanged.
+    package var allowsRouting: Bool?
     package var guardProgram = "/usr/bin/vipguard"
 
     package init() {}
@@ -37,6 +39,7 @@ package struct MachineSetup {
   let client: HostPort
   let peer: HostPort
   let configuration: NodeConfigFileEditor
+  let isWitness: Bool
   let hasOwnVIP: Bool
   let monitor: any ProgressMonitor
   let dialer: Dialer
@@ -58,17 +61,19 @@ package struct MachineSetup {
     self.transaction = transaction
     directory = try Self.checked(directory: options.data, "--data")
     configuration = try NodeConfigFileEditor(at: options.configuration)
-    hasOwnVIP = options.vip != nil || options.isWitness
+    isWitness = try configuration.isWitness(with: options)
+    hasOwnVIP = options.vip != nil || isWitness
     hosting = ServiceAddressHostSetup(
       units: options.units, enablesForwarding: options.enablesForwarding,
-      program: options.guardProgram, transaction: transaction)
+      allowsRouting: options.allowsRouting, program: options.guardProgram,
+      transaction: transaction, monitor: monitor)
     try AdvertisedAddress.check(client.host)
     var chosen = try NodeConfigFileEditor.virtualAddress(
       options.vip ?? "none", forHost: client.host)
     if let backups = options.backups {
       chosen.append((.backupTo, try Self.checked(directory: backups, "--backup")))
     }
-    if options.isWitness {
+    if isWitness {
       chosen.append((.nodeWitness, "on"))
     } else {
       chosen += try configuration.serviceNetworks(options.networks, forHost: client.host)
@@ -190,6 +195,7 @@ package struct MachineSetup {
     let directories = [directory] + (revised[.backupTo].map { [$0] } ?? [])
     if SystemdController.isPresent { try await transaction.recordRunning(SystemdController.unit) }
     for path in directories { try prepare(path) }
+    if existing == nil { transaction.report("created node \(id) in \(directory)/n\(id)") }
     if existing == nil, !isNewCluster {
       transaction.recordNewNode(in: "\(directory)/n\(id)")
     }
@@ -224,6 +230,9 @@ package struct MachineSetup {
     for unit in [SystemdController.guardUnit, SystemdController.unit] {
       try await transaction.recordStopped(unit)
     }
+    if restarting, try await SystemdController.state(of: SystemdController.unit) != .inactive {
+      transaction.report("restarted \(SystemdController.unit)")
+    }
     if restarting { transaction.onUndo { try await SystemdController.stop() } }
     if withGuard {
       // kvnode needs vipguard to hand its addresses over.
@@ -243,6 +252,8 @@ package struct MachineSetup {
   /// kvnode runs as.
   func prepare(_ path: String) throws(CommandFailure) {
     transaction.recordDirectory(path)
+    let before = SavedFilePermissions(of: path)
+    defer { if SavedFilePermissions(of: path) != before { transaction.report("prepared \(path)") } }
     let parents = sequence(first: FilePath(path)) {
       $0.components.count > 1 ? $0.removingLastComponent() : nil
     }

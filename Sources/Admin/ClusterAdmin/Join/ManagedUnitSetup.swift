@@ -13,6 +13,10 @@ struct ManagedUnitSetup {
   private static let systemd = "/etc/systemd/system"
   private static let notice = ServiceAddressHostSetup.notice
 
+  static func isAllowed(_ unit: String) -> Bool {
+    access("\(systemd)/\(SystemdUnitPaths.supervisor(of: unit)).socket", F_OK) == 0
+  }
+
   func check(_ units: [String]) async throws(CommandFailure) {
     for unit in units where try await !SystemdController.isInstalled(unit) {
       throw CommandFailure("--unit \(unit) is not installed; nothing was changed", status: .usage)
@@ -71,6 +75,7 @@ struct ManagedUnitSetup {
       unlink(SystemdUnitPaths.path(of: unit))
     }
     try await SystemdController.control("start", socket)
+    transaction.report("started \(socket)")
   }
 
   /// The supervisor maintains the drop-ins too, but runs only once the unit has an address.
@@ -82,6 +87,9 @@ struct ManagedUnitSetup {
     let former: [String]
     do throws(SystemError) { former = try dropIns.restrictedNames() } catch {
       throw CommandFailure(error.description)
+    }
+    if Set(former) != Set(inspection.restrictedNames) {
+      transaction.report("updated the drop-ins of the members of \(unit)")
     }
     try await transaction.changeUnitFiles { () throws(CommandFailure) in
       for (name, text) in files {

@@ -37,6 +37,28 @@ struct NodeConfigFileEditor {
     }
   }
 
+  /// Whether the node is a witness, by `options` or by an earlier setup. Throws if it would also
+  /// have settings with which a witness does not start.
+  func isWitness(with options: MachineSetup.Options) throws(CommandFailure) -> Bool {
+    guard options.isWitness || base[.nodeWitness] == "on" else { return false }
+    let holdsAddresses = [options.vip, options.networks].contains { ($0 ?? "none") != "none" }
+    guard !holdsAddresses, !options.enablesForwarding, options.units.isEmpty else {
+      throw CommandFailure(
+        "this machine is a witness, which holds no address: omit --vip, --networks, --balancer "
+          + "and --unit, or delete node.witness from \(path); nothing was changed", status: .usage)
+    }
+    let keys: [ConfigurationKey] = [.nodePreferred, .vipAddress, .addressesNetworks]
+    let conflicts = keys.filter { base[$0] != nil }.map {
+      $0 == .nodePreferred ? $0.rawValue : $0.section
+    }
+    guard conflicts.isEmpty else {
+      throw CommandFailure(
+        "a witness cannot lead or hold addresses: delete \(conflicts.joined(separator: " and ")) "
+          + "from \(path); nothing was changed", status: .usage)
+    }
+    return true
+  }
+
   func revised(with values: SettingValues) throws(CommandFailure) -> ConfigurationFile {
     guard let file = base.merging(values) else {
       let key = values.first { base.merging([$0]) == nil } ?? values[0]

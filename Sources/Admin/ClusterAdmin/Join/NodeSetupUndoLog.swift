@@ -13,6 +13,8 @@ package final class NodeSetupUndoLog {
   var isCommitted = false
   /// Describes a change that a rollback cannot revert. Appended to the rollback's message.
   var note: String?
+  /// What differs from before this run, for the operator.
+  package private(set) var changes: [String] = []
   private var undoActions: [() async throws -> Void] = []
   /// Whether setup changed anything other than directories. A successful rollback is reported only
   /// in that case.
@@ -65,19 +67,31 @@ package final class NodeSetupUndoLog {
     undoActions.append(action)
   }
 
+  func report(_ change: String) { changes.append(change) }
+
   // MARK: Files
 
-  /// Writes a file, and creates its directory if that is missing.
+  /// Writes a file unless it has this text, and creates its directory if that is missing.
   func write(_ text: String, to path: String) throws(CommandFailure) {
+    guard (try? TextFileReader.contents(of: path)) != text else { return }
     let directory = FilePath(path).removingLastComponent().string
     recordDirectory(directory)
     mkdir(directory, 0o755)
     try recordFile(path)
     try ClusterCreation.write(text, to: path)
+    report("wrote \(path)")
+  }
+
+  func remove(_ path: String) throws(CommandFailure) {
+    try recordFile(path)
+    guard unlink(path) == 0 else {
+      throw CommandFailure("cannot remove \(path): \(Errno(rawValue: errno))")
+    }
+    report("removed \(path)")
   }
 
   /// Records a file's state for rollback. Call before writing or removing the file.
-  func recordFile(_ path: String) throws(CommandFailure) {
+  private func recordFile(_ path: String) throws(CommandFailure) {
     guard let permissions = SavedFilePermissions(of: path) else {
       return onUndo {
         guard access(path, F_OK) == 0, unlink(path) != 0 else { return }
@@ -144,6 +158,7 @@ package final class NodeSetupUndoLog {
   /// before starting the unit.
   func recordStopped(_ unit: String) async throws(CommandFailure) {
     guard try await SystemdController.state(of: unit) == .inactive else { return }
+    report("started \(unit)")
     onUndo {
       try await SystemdController.control("stop", unit)
       // Ignore errors: `reset-failed` fails if systemd has already unloaded the unit, and then
@@ -156,7 +171,9 @@ package final class NodeSetupUndoLog {
   func enable(_ unit: String) async throws(CommandFailure) {
     let wasEnabled = try await SystemdController.isEnabled(unit)
     try await SystemdController.control("enable", unit)
-    if !wasEnabled { onUndo { try await SystemdController.control("disable", unit) } }
+    guard !wasEnabled else { return }
+    onUndo { try await SystemdController.control("disable", unit) }
+    report("enabled \(unit)")
   }
 
   /// Runs `change`, which edits systemd unit files, followed by `systemctl daemon-reload`. A

@@ -1,5 +1,6 @@
 internal import AdminSupport
 internal import Glibc
+internal import NetworkTypes
 internal import NodeConfig
 internal import PosixStorage
 
@@ -9,9 +10,11 @@ struct ServiceAddressHostSetup {
   /// The systemd units that the cluster is allowed to start on this host.
   let units: [String]
   let enablesForwarding: Bool
+  let allowsRouting: Bool?
   /// The path of vipguard.
   let program: String
   let transaction: NodeSetupUndoLog
+  let monitor: any ProgressMonitor
 
   static let notice = "# Written by kvctl setup.\n"
 
@@ -40,7 +43,7 @@ struct ServiceAddressHostSetup {
     let options = try Self.guardOptions(from: path)
     // Before vipguard's options, so that a rollback revokes --forwarding first. Otherwise vipguard
     // would enable forwarding again.
-    if enablesForwarding { try ForwardingSetup(for: options.networks).apply(in: transaction) }
+    if enablesForwarding { try await enableForwarding(for: options.networks) }
     for unit in units { try await unitSetup.allow(unit) }
     let text = options.text(forwarding: try ForwardingSetup.enabledFamilies())
     guard (try? TextFileReader.contents(of: GuardEnvironmentFile.path)) != text else {
@@ -51,6 +54,29 @@ struct ServiceAddressHostSetup {
     }
     try transaction.write(text, to: GuardEnvironmentFile.path)
     return true
+  }
+
+  /// The flags of `kvctl setup` that this host lacks, given the configuration file at `path`.
+  static func missingFlags(for requirements: StandbyRequirements, _ path: String)
+    throws(CommandFailure) -> [String]
+  {
+    var permissions = StandbyRequirements.Permissions(
+      networks: try guardOptions(from: path).networks)
+    permissions.forwarding = try ForwardingSetup.enabledFamilies()
+    permissions.units = requirements.units.filter(ManagedUnitSetup.isAllowed)
+    return requirements.flags(beyond: permissions)
+  }
+
+  private func enableForwarding(for networks: [IPNetwork]) async throws(CommandFailure) {
+    let forwarding = try ForwardingSetup(for: networks)
+    let routed = try await RoutingFilterSetup(program: program, transaction: transaction)
+      .apply(for: forwarding.families, networks: networks, allowsRouting: allowsRouting)
+    try forwarding.apply(in: transaction)
+    guard allowsRouting == nil, !routed.isEmpty else { return }
+    let names = routed.map { $0 == .v4 ? "IPv4" : "IPv6" }.joined(separator: " and ")
+    monitor.warn(
+      "\(names) forwarding was already enabled, so this host routes whatever its firewall allows; "
+        + "unless it is a router, run kvctl setup --balancer --routing off")
   }
 
   private static func guardOptions(

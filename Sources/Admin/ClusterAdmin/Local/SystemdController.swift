@@ -27,8 +27,7 @@ enum SystemdController {
     guard !paths.isEmpty || access(dropIn, F_OK) == 0 else { return }
     try await transaction.changeUnitFiles { () throws(CommandFailure) in
       if paths.isEmpty {
-        try transaction.recordFile(dropIn)
-        unlink(dropIn)
+        try transaction.remove(dropIn)
       } else {
         try transaction.write(
           "# Written by kvctl setup.\n[Unit]\nRequiresMountsFor=\(paths)\n\n"

@@ -37,6 +37,7 @@ struct MemberJoinCommand: AsyncParsableCommand {
     help: ArgumentHelp(
       "Path to the kvnode binary. Default: next to kvctl, then in PATH.", valueName: "path"))
   var kvnode: String?
+  @OptionGroup var output: OutputOptions
 
   func validate() throws {
     guard clientPort > 0, peerPort > 0, clientPort != peerPort else {
@@ -66,7 +67,8 @@ struct MemberJoinCommand: AsyncParsableCommand {
     do {
       try await launcher.waitUntilResponding(node)
       try await MemberAdmission.admit(
-        node.file, ConnectionOptions.parse(["--endpoints", "\(issuer)"]), dialer: dialer)
+        node.file, ConnectionOptions.parse(["--endpoints", "\(issuer)"]), output.format,
+        dialer: dialer)
     } catch {
       await launcher.undo()
       throw error

@@ -2,6 +2,7 @@ internal import ArgumentParser
 internal import Certificates
 internal import ClusterAdmin
 internal import FoundationEssentials
+internal import JSONText
 internal import KeyValueClient
 internal import RaftTypes
 
@@ -22,6 +23,7 @@ struct MemberTokenCommand: AsyncParsableCommand {
   @Option(help: "ID of the new node, or of a member that lost its disk. Default: the next ID.")
   var node: NodeIDArgument?
   @OptionGroup var connection: ConnectionOptions
+  @OptionGroup var output: OutputOptions
 
   func run() async throws {
     let dialer = Dialer()
@@ -47,6 +49,19 @@ struct MemberTokenCommand: AsyncParsableCommand {
     let taken = try members.map(\.id.number) + own.certificateDirectory.pendingNodeIDs(at: Date())
     let number = node?.number ?? (taken.max() ?? 0) + 1
     let token = try own.certificateDirectory.makeToken(for: number, at: address, Date())
-    try Printer.print((own.isInstalled ? "kvctl setup --join " : "kvnode join ") + token.text)
+    let command = (own.isInstalled ? "kvctl setup --join " : "kvnode join ") + token.text
+    // The token is useful without this advice, which setup repeats after the join.
+    let flags = try? await StandbyRequirements(of: NodeID(number), in: client)
+      .flags(beyond: .init(newMachineBeside: Endpoint(address)?.host ?? ""))
+    let json = JSONWriter.object {
+      $0.member("node", number)
+      $0.member("token", token.text)
+      $0.member("command", command)
+      if let flags { $0.member("standby_flags", flags) }
+    }
+    try Printer.print(as: output.format, json: json, [command])
+    guard own.isInstalled, output.format != .json, let flags, !flags.isEmpty else { return }
+    Terminal.printError(
+      "for a witness, add --witness; for a standby, add \(flags.joined(separator: " "))")
   }
 }

@@ -1,6 +1,7 @@
 internal import ArgumentParser
 internal import ClusterAdmin
 internal import ClusterBootstrap
+internal import JSONText
 internal import RaftTypes
 
 struct MemberTrimCommand: AsyncParsableCommand {
@@ -21,6 +22,7 @@ struct MemberTrimCommand: AsyncParsableCommand {
       valueName: "dir"))
   var secret: String?
   @OptionGroup var connection: ConnectionOptions
+  @OptionGroup var output: OutputOptions
 
   func run() async throws {
     let dialer = Dialer()
@@ -28,10 +30,16 @@ struct MemberTrimCommand: AsyncParsableCommand {
       try dialer.encrypt(ClientCertificates(rootOf: ClusterSecretDirectory(secret).loadCA()))
     }
     InterruptSignal.watch()
+    var changes: [String] = []
     try await MembershipPlan.trim(above: NodeID(last.number))
       .run(connection.configuration(dialer: dialer), monitor: TerminalProgressMonitor()) {
-        try Printer.print($0)
+        changes.append($0)
+        if output.format != .json { try Printer.print($0) }
       }
-    try Printer.print("no member has an ID above \(last.number)")
+    let json = JSONWriter.object {
+      $0.member("changed", !changes.isEmpty)
+      $0.member("changes", changes)
+    }
+    try Printer.print(as: output.format, json: json, ["no member has an ID above \(last.number)"])
   }
 }

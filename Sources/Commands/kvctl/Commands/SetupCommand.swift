@@ -69,6 +69,9 @@ struct SetupCommand: AsyncParsableCommand {
       """, valueName: "name"))
   var unit: [String] = []
   @Flag(help: "Enable IP forwarding, which balancers need.") var balancer = false
+  @Option(
+    help: "With --balancer: whether the host also routes between its networks. Default: as before.")
+  var routing: Routing?
   @Option(help: ArgumentHelp("Make continuous backups in this directory.", valueName: "dir"))
   var backup: String?
   @Option(
@@ -96,6 +99,9 @@ struct SetupCommand: AsyncParsableCommand {
   var config = InstalledNode.configuration
   @Option(help: ArgumentHelp("Parent directory of the node's data directory.", valueName: "dir"))
   var data = "/var/lib/quoin"
+  @OptionGroup var output: OutputOptions
+
+  enum Routing: String, ExpressibleByArgument, CaseIterable { case on, off }
 
   func validate() throws {
     let isHost = host.map { Endpoint(host: $0, port: 1).isUsable && Endpoint($0) == nil }
@@ -121,6 +127,7 @@ struct SetupCommand: AsyncParsableCommand {
         unit.allSatisfy { ManagedSystemdUnit.fullName($0) != nil },
         "--unit must be a name such as haproxy.service."
       ),
+      (routing == nil || balancer, "--routing needs --balancer."),
       (at == nil || restore != nil, "--at needs --restore."),
       (
         cluster == nil && !ignoreRunning || restore != nil,
@@ -145,10 +152,10 @@ struct SetupCommand: AsyncParsableCommand {
       guard let host else {
         throw CommandFailure("a new cluster needs --host, this machine's address", status: .usage)
       }
-      let lines = try await NodeSetupUndoLog.run(monitor: TerminalProgressMonitor()) {
+      let report = try await NodeSetupUndoLog.run(monitor: TerminalProgressMonitor()) {
         try await create(on: host, $0, dialer: dialer)
       }
-      return try Printer.print(lines)
+      return try report.print(as: output.format)
     }
     let token = JoinToken(join)
     guard token != nil || !join.contains("/") || Endpoint(join) != nil else {
@@ -171,7 +178,22 @@ struct SetupCommand: AsyncParsableCommand {
           try ConnectionOptions.parse(["--endpoints", "\(member)"]).client(dialer: dialer)
         }, as: targetRole)
     }
-    try Printer.print(MembershipChangeWaiter.message(joined.node, reached: joined.status))
+    try print(joined)
+  }
+
+  private func print(_ joined: MachineSetup.JoinResult) throws {
+    var report =
+      joined.wasMember
+      ? SetupReport.repeated(on: joined.node.number, changes: joined.changes)
+      : SetupReport(node: joined.node.number, changes: joined.changes, lines: [])
+    report.lines.append(MembershipChangeWaiter.message(joined.node, reached: joined.status))
+    report.standbyFlags = joined.standbyFlags
+    try report.print(as: output.format)
+    if let flags = joined.standbyFlags, !flags.isEmpty {
+      Terminal.printError(
+        "this machine cannot hold every service address; to make it a standby, run: kvctl setup "
+          + flags.joined(separator: " "))
+    }
     if joined.voters == 2 { Terminal.printError(StatusScreen.twoVotersWarning) }
     for node in joined.unreachable.map(\.number) {
       Terminal.printError(
@@ -188,7 +210,8 @@ struct SetupCommand: AsyncParsableCommand {
     )
     (options.isWitness, options.networks, options.enablesForwarding) = (witness, networks, balancer)
     options.units = unit.compactMap(ManagedSystemdUnit.fullName)
-    if !unit.isEmpty { options.guardProgram = try ProgramLocator.find("vipguard") }
+    options.allowsRouting = routing.map { $0 == .on }
+    if balancer || !unit.isEmpty { options.guardProgram = try ProgramLocator.find("vipguard") }
     return try await MachineSetup(
       client: HostPort(host: host, port: clientPort), peer: HostPort(host: host, port: peerPort),
       options, in: transaction, monitor: TerminalProgressMonitor(), dialer: dialer)
@@ -196,9 +219,8 @@ struct SetupCommand: AsyncParsableCommand {
 
   /// Creates or restores a cluster with this machine as node 1, or updates an existing node's
   /// settings.
-  /// - Returns: The lines to print.
   private func create(on host: String, _ transaction: NodeSetupUndoLog, dialer: Dialer) async throws
-    -> [String]
+    -> SetupReport
   {
     let setup = try await setup(on: host, transaction, dialer: dialer)
     if let existing = setup.existing {
@@ -209,10 +231,7 @@ struct SetupCommand: AsyncParsableCommand {
       }
       InterruptSignal.watch(includingHangup: true)
       try await setup.start(existing.id)
-      return [
-        "this machine is already node \(existing.id), and its settings are up to date; to add "
-          + "machines, run kvctl member token"
-      ]
+      return .repeated(on: existing.id, changes: transaction.changes)
     }
     let client = Endpoint(host: host, port: clientPort)
     let clusterCA = try plain ? nil : ca.map(Self.loadCA) ?? .generate()
@@ -233,12 +252,14 @@ struct SetupCommand: AsyncParsableCommand {
     if !plain {
       lines.append("each token is valid once, for one hour; to create more, run kvctl member token")
     }
-    guard restorer != nil else { return lines }
+    let report = SetupReport(
+      node: 1, changes: transaction.changes, lines: lines, joinTokens: entries)
+    guard restorer != nil else { return report }
     let settings = try LocalCluster.configuration(at: config)
     let warning = BackedUpState.offSiteWarning(
       directory: settings[.backupTo], command: settings[.backupCommand])
     if let warning { Terminal.printError(warning) }
-    return lines
+    return report
   }
 
   /// Loads the backup given by `--restore`, or returns nil without that option. Throws if the

@@ -19,11 +19,14 @@ extension MemberAdmission {
   }
 
   /// Makes this machine's new node a voter.
-  static func admit(_ file: BasicNodeConfiguration, _ connection: ConnectionOptions, dialer: Dialer)
+  static func admit(
+    _ file: BasicNodeConfiguration, _ connection: ConnectionOptions, _ format: OutputFormat,
+    dialer: Dialer
+  )
     async throws
   {
     try await MemberAdmission(
       node: NodeID(file.id), peer: "\(file.peer)", client: "\(file.client)", targetRole: .voter
-    ).run(connection, MembershipWaitOptions.parse([]), .simple, dialer: dialer)
+    ).run(connection, MembershipWaitOptions.parse([]), format, dialer: dialer)
   }
 }
