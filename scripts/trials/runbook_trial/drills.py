@@ -16,9 +16,11 @@ from fault_drill import FaultDrill
 from host_drill import HostDrill
 from interference_drill import InterferenceDrill
 from nspawn import Failed, Machine, prepare_network, wait_until
+from pair_drill import PairDrill
 from permission_drill import PermissionDrill
 from placement_drill import PlacementDrill
 from protocol_drill import ProtocolDrill
+from routing_drill import RoutingDrill
 from runbook import PASSWORD, Runbook, expect, rejected
 from service_cluster import ServiceCluster
 from service_drill import ServiceDrill
@@ -38,6 +40,8 @@ _INSTALL = "apt install ./quoin_*.deb"
 _SERVICE_DRILLS: dict[str, Callable[[ServiceCluster, int], None]] = {
     "host": lambda cluster, _: HostDrill(cluster).run(),
     "permissions": lambda cluster, _: PermissionDrill(cluster).run(),
+    "routing": lambda cluster, _: RoutingDrill(cluster).run(),
+    "pair": lambda cluster, _: PairDrill(cluster).run(),
     "upgrade": lambda cluster, _: UpgradeDrill(cluster).run(),
     "basics": lambda cluster, _: ServiceDrill(cluster).run(),
     "units": lambda cluster, _: UnitDrill(cluster).run(),

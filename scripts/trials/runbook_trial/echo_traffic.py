@@ -1,40 +1,44 @@
 """Backends and clients for the balancer drills; each runs in a machine's network namespace.
 
-usage: echo_traffic.py serve PORT... | echo_traffic.py connect|send HOST PORT COUNT SOURCE...
+usage: echo_traffic.py serve PORT[=NAME]...
+       echo_traffic.py connect|send|idle HOST PORT COUNT SOURCE...
 
-The client keeps its TCP connections (connect) or UDP flows (send) busy. For each line on standard
-input it prints, as JSON, how many of them then complete an exchange, by backend.
+The client keeps its TCP connections (connect) or UDP flows (send) busy, or its TCP connections
+silent (idle). For each line on standard input it prints, as JSON, how many of them then complete
+an exchange, by the backend's name or port. It never reconnects.
 """
 
 import asyncio
 import collections
 import contextlib
+import functools
 import json
 import random
+import resource
 import socket
 import sys
 from collections.abc import Awaitable, Callable
 
-# Returns the backend's port; nothing if the request was lost. Raises OSError once it is broken.
+# Returns the backend's name; nothing if the request was lost. Raises OSError once it is broken.
 Exchange = Callable[[], Awaitable[bytes]]
 
 
-async def _echo(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-    port = writer.get_extra_info("sockname")[1]
+async def _echo(name: str, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
     with contextlib.suppress(OSError):
         while await reader.readline():
-            writer.write(f"{port}\n".encode())
+            writer.write(f"{name}\n".encode())
     writer.close()
 
 
-async def _serve(port: int) -> None:
+async def _serve(argument: str) -> None:
+    port, name = int(argument.partition("=")[0]), argument.rpartition("=")[2]
     loop = asyncio.get_running_loop()
     datagrams = socket.socket(socket.AF_INET6, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK)
     datagrams.bind(("::", port))
-    async with await asyncio.start_server(_echo, None, port, backlog=2000):
+    async with await asyncio.start_server(functools.partial(_echo, name), None, port, backlog=2000):
         while True:
             sender = (await loop.sock_recvfrom(datagrams, 16))[1]
-            await loop.sock_sendto(datagrams, b"%d" % port, sender)
+            await loop.sock_sendto(datagrams, name.encode(), sender)
 
 
 async def _open_tcp(host: str, port: int, source: str) -> Exchange:
@@ -85,16 +89,27 @@ async def _keep_busy(flows: list[Exchange]) -> None:
         print(json.dumps(alive), flush=True)
 
 
+async def _keep_idle(flows: list[Exchange]) -> None:
+    while await asyncio.to_thread(sys.stdin.readline):
+        tasks = {asyncio.ensure_future(exchange()): exchange for exchange in flows}
+        done, _ = await asyncio.wait(tasks, timeout=30)
+        alive = [task for task in done if not task.exception()]
+        flows = [tasks[task] for task in alive]
+        names = (task.result().decode().strip() for task in alive)
+        print(json.dumps(collections.Counter(names)), flush=True)
+
+
 async def _main(mode: str, *words: str) -> None:
     if mode == "serve":
-        await asyncio.gather(*(_serve(int(port)) for port in words))
+        await asyncio.gather(*(_serve(port) for port in words))
         return
     host, port, count, *sources = words
-    open_flow = {"connect": _open_tcp, "send": _open_udp}[mode]
-    await _keep_busy(
+    open_flow = {"connect": _open_tcp, "idle": _open_tcp, "send": _open_udp}[mode]
+    await (_keep_idle if mode == "idle" else _keep_busy)(
         [await open_flow(host, int(port), sources[n % len(sources)]) for n in range(int(count))]
     )
 
 
 if __name__ == "__main__":
+    resource.setrlimit(resource.RLIMIT_NOFILE, (16384, 16384))
     asyncio.run(_main(*sys.argv[1:]))

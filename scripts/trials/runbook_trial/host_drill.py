@@ -17,7 +17,7 @@ find etc -type f -exec md5sum {} + | sort -k2
 grep . proc/sys/net/ipv?/conf/*/forwarding proc/sys/net/ipv4/conf/all/accept_redirects
 grep -s . proc/sys/net/ipv6/conf/*/accept_ra proc/sys/net/netfilter/nf_conntrack_tcp_be_liberal
 systemctl show -p Id,ActiveState,UnitFileState,DropInPaths,NeedDaemonReload \
-  quoin-kvnode quoin-vipguard web quoin-hold-web.socket
+  quoin-kvnode quoin-vipguard quoin-no-routing web quoin-hold-web.socket
 xargs -0 </proc/$(systemctl show -p MainPID --value quoin-vipguard)/cmdline
 """
 

@@ -63,14 +63,70 @@ def isolation(one: "Machine", of: Iterable["Machine"]) -> contextlib.AbstractCon
     return partition(*((one, other) for other in others), *((other, one) for other in others))
 
 
-class Machine:
+class NetworkHost:
+    """A network namespace on a bridge. It has no disk, and runs programs of the real host."""
+
+    def __init__(self, name: str, address: str) -> None:
+        self.name = name
+        self.address = address
+        self._ports: list[str] = []
+
+    def connect(self, mac: str | None = None) -> None:
+        _host("ip", "netns", "add", self.name)
+        # A new namespace inherits the real host's IPv4 settings.
+        self.network_shell("ip link set lo up; echo 0 >/proc/sys/net/ipv4/ip_forward")
+        self._add_link(self.name, "eth0", self.address, *(("address", mac) if mac else ()))
+        self.network_shell("ip route add 10.0.0.0/16 dev eth0")
+
+    def _add_link(self, port: str, link: str, address: str, *options: str) -> None:
+        site = SITES[int(address.split(".")[2])]
+        _host("ip", "link", "add", port, "up", "master", site, "type", "veth",
+              "peer", link, *options, "netns", self.name)  # fmt: skip
+        self._ports.append(port)
+        self.network_shell(f"ip address add {address}/24 dev {link}; ip link set {link} up")
+
+    def disconnect(self) -> None:
+        while self._ports:
+            _host("ip", "link", "delete", self._ports.pop())
+        _host("ip", "netns", "delete", self.name)
+
+    @contextlib.contextmanager
+    def in_network(self, *words: object) -> Iterator["subprocess.Popen[str]"]:
+        """Runs a program of the real host in this machine's network namespace."""
+        with subprocess.Popen(
+            ["nsenter", f"--net=/run/netns/{self.name}", *map(str, words)],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            text=True,
+        ) as process:
+            try:
+                yield process
+            finally:
+                process.kill()
+
+    def network_shell(self, commands: str) -> str:
+        with self.in_network("bash", "-ec", commands) as shell:
+            output = shell.communicate()[0]
+        if shell.returncode != 0:
+            raise Failed(f"{self.name}: {commands} exited with {shell.returncode}")
+        return output
+
+    def accept_direct(self, address: str) -> None:
+        """Makes it a backend of a balancer in direct mode."""
+        self.network_shell(
+            "cd /proc/sys/net/ipv4/conf/all; echo 1 >arp_ignore; echo 2 >arp_announce; "
+            f"ip address add {address}/32 dev lo"
+        )
+
+
+class Machine(NetworkHost):
     """`shared` is mounted at /mnt/offsite."""
 
     def __init__(
         self, name: str, address: str, image: pathlib.Path, work: pathlib.Path, shared: pathlib.Path
     ) -> None:
-        self.name = name
-        self.address = address
+        super().__init__(name, address)
+        self._has_inside_link = False
         self._image = image
         self._home = work / name
         self.root = self._home / "root"
@@ -85,7 +141,9 @@ class Machine:
         """Starts it, on a new disk unless it has one."""
         if not self.root.exists():
             self._make_disk()
-        self._make_network()
+        self.connect()
+        if self._has_inside_link:
+            self.add_inside_link()
         self.cgroup.mkdir()
         command = [
             "systemd-nspawn", "--quiet", "--boot", "--register=no", "--keep-unit",
@@ -129,15 +187,14 @@ class Machine:
         # As Debian's installer writes it.
         (self.root / "etc/hosts").write_text(f"127.0.0.1 localhost\n127.0.1.1 {self.name}\n")
 
-    def _make_network(self) -> None:
-        _host("ip", "netns", "add", self.name)
-        site = SITES[int(self.address.split(".")[2])]
-        _host("ip", "link", "add", self.name, "up", "master", site, "type", "veth",
-              "peer", "eth0", "netns", self.name)  # fmt: skip
-        _host("ip", "-n", self.name, "address", "add", f"{self.address}/24", "dev", "eth0")
-        for link in ("lo", "eth0"):
-            _host("ip", "-n", self.name, "link", "set", link, "up")
-        _host("ip", "-n", self.name, "route", "add", "10.0.0.0/16", "dev", "eth0")
+    @property
+    def inside_address(self) -> str:
+        return self.address.replace("10.0.0.", "10.0.1.")
+
+    def add_inside_link(self) -> None:
+        """Connects eth1 to the second bridge, until the machine is destroyed."""
+        self._has_inside_link = True
+        self._add_link(f"{self.name}-inside", "eth1", self.inside_address)
 
     def start(self, command: str) -> "subprocess.Popen[str]":
         """Runs a shell command as root, in root's home."""
@@ -164,20 +221,6 @@ class Machine:
         if result.status != 0:
             raise Failed(f"{self.name}: {command} exited with {result.status}:\n{result.text}")
         return result.text
-
-    @contextlib.contextmanager
-    def in_network(self, *words: object) -> Iterator["subprocess.Popen[str]"]:
-        """Runs a program of the real host in this machine's network namespace."""
-        with subprocess.Popen(
-            ["nsenter", f"--net=/run/netns/{self.name}", *map(str, words)],
-            stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE,
-            text=True,
-        ) as process:
-            try:
-                yield process
-            finally:
-                process.kill()
 
     def unit_processes(self, unit: str) -> pathlib.Path:
         """The file in which the kernel lists the processes of a service."""
@@ -224,18 +267,18 @@ class Machine:
         with contextlib.suppress(FileNotFoundError):
             self._set_frozen(True)
         # Before the kill, so that the others see silence and no closed connections.
-        _host("ip", "link", "delete", self.name)
+        self.disconnect()
         if self._nspawn.poll() is None:
             os.kill(self._init or self._nspawn.pid, signal.SIGKILL)
         self._nspawn.wait()
         self._nspawn = None
-        _host("ip", "netns", "delete", self.name)
         for directory, _, _ in os.walk(self.cgroup, topdown=False):
             os.rmdir(directory)
 
     def destroy(self) -> None:
         """It is off, and its disk is gone."""
         self.cut_power()
+        self._has_inside_link = False
         if self.root.is_mount():
             _host("umount", self.root)
         shutil.rmtree(self._home, ignore_errors=True)

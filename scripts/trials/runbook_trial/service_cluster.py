@@ -9,9 +9,10 @@ import subprocess
 import sys
 from collections.abc import Iterator, Sequence
 
-from nspawn import Machine, wait_until
+from nspawn import Machine, NetworkHost, wait_until
 from runbook import Runbook, expect
 
+RELEASE = "1b4cc6d"
 SETUP = "Two machines and a witness"
 # The address that the section gives to HAProxy.
 WEB = "10.0.0.80"
@@ -29,7 +30,7 @@ def script(name: str) -> tuple[str, pathlib.Path]:
 
 
 def count_connections(client: "subprocess.Popen[str]") -> dict[str, int]:
-    """How many connections of an echo_traffic.py client work, by backend port."""
+    """How many connections of an echo_traffic.py client work, by backend."""
     assert client.stdin and client.stdout
     print(file=client.stdin, flush=True)
     counts: dict[str, int] = json.loads(client.stdout.readline() or "{}")
@@ -67,6 +68,15 @@ class ServiceCluster:
     def wait_for_all_nodes(self) -> None:
         self.wait_for("kvctl status", "can lose 1 more")
 
+    def wait_for_standby(self, address: str) -> None:
+        def has_standby() -> bool:
+            listed = json.loads(self.witness.must("kvctl --timeout 20s address ls -o json"))
+            entry = next(entry for entry in listed["addresses"] if entry["address"] == address)
+            condition = entry["condition"]
+            return condition["state"] == "serving" and bool(condition["standbys"])
+
+        wait_until(f"a standby for {address}", has_standby)
+
     def hosts_with(self, address: str) -> list[Machine]:
         running = [host for host in self.hosts if host.is_on]
         return [host for host in running if f" {address}/" in host.run("ip address").text]
@@ -97,7 +107,7 @@ class ServiceCluster:
         wait_until(f"{address} on {host.name}", lambda: self.hosts_with(address) == [host])
 
     @contextlib.contextmanager
-    def traffic(self, machine: Machine, *words: object) -> Iterator["subprocess.Popen[str]"]:
+    def traffic(self, machine: NetworkHost, *words: object) -> Iterator["subprocess.Popen[str]"]:
         with machine.in_network(*script("echo_traffic.py"), *words) as process:
             yield process
 

@@ -40,7 +40,7 @@ class ServiceDrill:
         expect(run(f"kvctl address add 10.0.0.81/24 {options}"), "absent is missing")
         rejected(self._witness, "kvctl address add 10.0.0.82", "only one service address")
         rejected(self._witness, "kvctl address add 10.0.0.84 --unit haproxy", "only one service")
-        rejected(self._witness, "kvctl address set 10.0.0.80 --stop-timeout 2s", "be changed")
+        run("kvctl address set web --stop-timeout 2s")
         run("kvctl address set 10.0.0.81 --clear hook --failback 5s")
         self._wait_for("kvctl status", "10.0.0.81 is down on its holder")
         if self._holder("10.0.0.81") is not self._holder("10.0.0.82"):

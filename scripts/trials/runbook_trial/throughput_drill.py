@@ -1,4 +1,4 @@
-"""A balancer's throughput against that of HAProxy in TCP mode, on the same holder."""
+"""The throughput of NAT and direct mode, against the last release and HAProxy in TCP mode."""
 
 import json
 import re
@@ -6,14 +6,26 @@ import statistics
 import subprocess
 from collections.abc import Callable
 
-from nspawn import Failed, wait_until
-from service_cluster import WEB, ServiceCluster
+from nspawn import Failed, Machine, wait_until
+from service_cluster import RELEASE, ServiceCluster
 
-_ROUNDS, _SECONDS = 5, 3
+_ROUNDS, _SECONDS = 15, 1
 _HTTP, _BULK = 8080, 5201
 # HAProxy's ports are the backend's, plus this when it uses splice(2).
 _SPLICE = 1
-_BALANCERS = {_HTTP: "10.0.0.101", _BULK: "10.0.0.102"}
+_RELEASED = f"NAT of {RELEASE}"
+# An address for each port, because the release allows no more.
+_BALANCERS = {
+    name: {_HTTP: f"10.0.0.{number}", _BULK: f"10.0.0.{number + 1}"}
+    for name, number in ((_RELEASED, 101), ("NAT", 103), ("direct", 105))
+}
+# The least ratio of the first path's throughput to the second's.
+_TARGETS = (
+    ("NAT", _RELEASED, 0.95),
+    ("direct", "NAT", 1),
+    ("NAT", "HAProxy", 1),
+    ("NAT", "HAProxy, splice", 1),
+)
 _PROXY = """
 listen proxy{listen}
     bind :{listen}
@@ -22,12 +34,14 @@ listen proxy{listen}
     {option}
     server backend {server}:{port}
 """
-_BACKEND = f"""
+_DEFAULTS = """
 defaults
     mode http
     timeout client 10s
     timeout server 10s
     timeout connect 10s
+"""
+_BACKEND = f"""
 frontend backend
     bind :{_HTTP}
     http-request return status 200 content-type text/plain string ok
@@ -39,62 +53,83 @@ class ThroughputDrill:
         self._cluster = cluster
 
     def run(self) -> None:
-        cluster, server = self._cluster, self._cluster.server
-        options = {0: "", _SPLICE: "option splice-request\n    option splice-response"}
-        cluster.create(
-            "".join(
-                _PROXY.format(listen=port + offset, option=option, server=server.address, port=port)
-                for port in _BALANCERS
-                for offset, option in options.items()
-            )
-        )
-        cluster.install(server, "haproxy")
-        (server.root / "etc/haproxy/haproxy.cfg").write_text(_BACKEND)
-        server.must("systemctl restart haproxy")
-        for host in cluster.hosts:
-            host.must("kvctl setup --balancer")
-        holder = cluster.holder(WEB)
-        for port, address in _BALANCERS.items():
-            # iperf3 would take a health check for a client.
-            backend = f"--backends {server.address}:{port} --backend-check none"
-            cluster.witness.must(f"kvctl balancer add port{port} {address}:{port} {backend}")
-        for address in _BALANCERS.values():
-            cluster.holder(address)
-            cluster.move(address, holder)
-        history = cluster.witness.must("kvctl address history web").count("\n")
-        slower = [
-            unit
-            for unit, port, measure in (
-                ("Gbit/s", _BULK, self._bulk),
-                ("requests/s", _HTTP, self._wrk),
-                ("connections/s", _HTTP, lambda *to: self._wrk(*to, "-H", "Connection: close")),
-            )
-            if not self._compare(unit, port, measure)
+        self._create()
+        before = self._assignments()
+        misses = [
+            *self._compare("Gbit/s", _BULK, self._bulk),
+            *self._compare("requests/s", _HTTP, self._wrk),
+            *self._compare(
+                "connections/s", _HTTP, lambda *to: self._wrk(*to, "-H", "Connection: close")
+            ),
         ]
-        is_together = all(cluster.holder(address) is holder for address in _BALANCERS.values())
-        if cluster.witness.must("kvctl address history web").count("\n") != history:
-            raise Failed("HAProxy's address moved under load")
-        if not is_together:
-            raise Failed("a balancer's address moved under load")
-        if slower:
-            raise Failed(f"the balancer is slower than HAProxy in {slower}")
+        if self._assignments() != before:
+            raise Failed("an address was reassigned under load")
+        if misses:
+            raise Failed(f"too slow: {misses}")
 
-    def _compare(self, unit: str, port: int, measure: Callable[[str, int], float]) -> bool:
-        """Whether the balancer is at least as fast. The direct path shows the generator's limit."""
+    def _create(self) -> None:
+        """Each version is a cluster of one node, and HAProxy has a host without Quoin's rules."""
+        cluster, server = self._cluster, self._cluster.server
+        current, released, proxy = cluster.nodes
+        if not cluster.can_install(RELEASE):
+            raise Failed(f"needs {RELEASE} in git, and its binaries in QUOIN_RELEASED")
+        released.must("dpkg --purge quoin")
+        cluster.install(released, RELEASE)
+        options = {0: "", _SPLICE: "option splice-request\n    option splice-response"}
+        listeners = "".join(
+            _PROXY.format(listen=port + offset, option=option, server=server.address, port=port)
+            for port in (_HTTP, _BULK)
+            for offset, option in options.items()
+        )
+        for machine, text in ((proxy, listeners), (server, _BACKEND)):
+            cluster.install(machine, "haproxy")
+            (machine.root / "etc/haproxy/haproxy.cfg").write_text(_DEFAULTS + text)
+            machine.must("systemctl restart haproxy")
+        for host in cluster.hosts:
+            host.must(f"kvctl setup --host {host.address} --balancer")
+        for address in _BALANCERS["direct"].values():
+            server.accept_direct(address)
+        self._add(released, _RELEASED)
+        self._add(current, "NAT")
+        self._add(current, "direct", "--mode direct")
+
+    def _add(self, host: Machine, path: str, options: str = "") -> None:
+        for port, address in _BALANCERS[path].items():
+            # iperf3 would take a health check for a client.
+            backend = f"--backends {self._cluster.server.address}:{port} --backend-check none"
+            host.must(f"kvctl balancer add at{address} {address}:{port} {backend} {options}")
+            self._cluster.holder(address)
+
+    def _assignments(self) -> list[int]:
+        lists = (json.loads(host.must("kvctl address ls -o json")) for host in self._cluster.hosts)
+        return [entry["since_ms"] for listed in lists for entry in listed["addresses"]]
+
+    def _compare(self, unit: str, port: int, measure: Callable[[str, int], float]) -> list[str]:
+        """Returns the missed targets. Ratios are taken within a round, which cancels slow drift."""
         print(f"==> {unit}: median (range) of {_ROUNDS} alternating runs", flush=True)
-        paths = {
-            "direct": (self._cluster.server.address, port),
-            "balancer": (_BALANCERS[port], port),
-            "HAProxy": (WEB, port),
-            "HAProxy, splice": (WEB, port + _SPLICE),
-        }
-        rounds = [{name: measure(*to) for name, to in paths.items()} for _ in range(_ROUNDS)]
-        medians = {}
-        for name in paths:
+        proxy = self._cluster.nodes[2].address
+        paths = [
+            ("no balancer", self._cluster.server.address, port),
+            *((name, addresses[port], port) for name, addresses in _BALANCERS.items()),
+            ("HAProxy", proxy, port),
+            ("HAProxy, splice", proxy, port + _SPLICE),
+        ]
+        rounds = [
+            {name: measure(host, to) for name, host, to in (paths[::-1] if number % 2 else paths)}
+            for number in range(_ROUNDS)
+        ]
+        for name in rounds[0]:
             runs = [figures[name] for figures in rounds]
-            medians[name] = statistics.median(runs)
-            print(f"    {name:16}{medians[name]:10.1f} ({min(runs):.1f} to {max(runs):.1f})")
-        return medians["balancer"] >= max(medians["HAProxy"], medians["HAProxy, splice"])
+            print(
+                f"    {name:16}{statistics.median(runs):10.1f} ({min(runs):.1f} to {max(runs):.1f})"
+            )
+        misses = []
+        for path, base, least in _TARGETS:
+            low, ratio, high = statistics.quantiles(run[path] / run[base] for run in rounds)
+            print(f"    {path} / {base}: {ratio:.2f} (quartiles {low:.2f}, {high:.2f})", flush=True)
+            if ratio < least:
+                misses.append(f"{path} against {base} in {unit}")
+        return misses
 
     def _generate(self, *words: object) -> str:
         with self._cluster.client.in_network(*words) as generator:

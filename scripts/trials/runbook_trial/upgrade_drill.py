@@ -9,9 +9,8 @@ from collections.abc import Iterator
 from nspawn import Failed, Machine, wait_until
 from overlap_observer import Observations
 from runbook import expect
-from service_cluster import HOST_NAME_FRONTEND, WEB, ServiceCluster, script
+from service_cluster import HOST_NAME_FRONTEND, RELEASE, WEB, ServiceCluster, script
 
-_RELEASE = "1b4cc6d"
 _VIP, _BALANCER = "10.0.0.100", "10.0.0.101"
 _PROGRAMS = ("kvnode", "vipguard")
 
@@ -22,7 +21,7 @@ def _property(machine: Machine, program: str, name: str) -> int:
 
 def _is_released(machine: Machine, program: str) -> bool:
     """Whether the running process, rather than the installed file, is that of the release."""
-    return _RELEASE in machine.must(f"/proc/{_property(machine, program, 'MainPID')}/exe --version")
+    return RELEASE in machine.must(f"/proc/{_property(machine, program, 'MainPID')}/exe --version")
 
 
 def _tables(machine: Machine) -> set[str]:
@@ -38,8 +37,8 @@ class UpgradeDrill:
 
     def run(self) -> None:
         cluster = self._cluster
-        if not cluster.can_install(_RELEASE):
-            print(f"skipped: needs {_RELEASE} in git, and its binaries in QUOIN_RELEASED")
+        if not cluster.can_install(RELEASE):
+            print(f"skipped: needs {RELEASE} in git, and its binaries in QUOIN_RELEASED")
             return
         with contextlib.ExitStack() as stack:
             stack.enter_context(cluster.traffic(cluster.server, "serve", 8081))
@@ -55,7 +54,7 @@ class UpgradeDrill:
         cluster = self._cluster
         for node in cluster.nodes:
             node.must("dpkg --purge quoin")
-            cluster.install(node, _RELEASE)
+            cluster.install(node, RELEASE)
         cluster.create(HOST_NAME_FRONTEND)
         for host in cluster.hosts:
             host.must(f"kvctl setup --balancer --vip {_VIP}")
@@ -104,7 +103,7 @@ class UpgradeDrill:
 
     def _roll_back(self, node: Machine) -> None:
         with self._step("Roll back", node, *_PROGRAMS):
-            node.must(f"dpkg --install {_RELEASE}/*.deb")
+            node.must(f"dpkg --install {RELEASE}/*.deb")
 
     @contextlib.contextmanager
     def _step(self, title: str, node: Machine, *released: str) -> Iterator[None]:
@@ -114,7 +113,7 @@ class UpgradeDrill:
         yield
         self._wait_for_service()
         if tuple(name for name in _PROGRAMS if _is_released(node, name)) != released:
-            raise Failed(f"exactly {released} should be of {_RELEASE}")
+            raise Failed(f"exactly {released} should be of {RELEASE}")
         self._move_everything(node)
         for host in self._cluster.hosts:
             self._check_tables(host)
