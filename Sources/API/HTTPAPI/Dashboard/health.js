@@ -31,6 +31,10 @@ export function serviceHealth(service, services) {
     const problem = `has ${failed} of ${plural(total, "backend")} down`;
     return { level: "warn", label: "Degraded", problem, reports };
   }
+  // Below feature level 5, and for hidden registrations, only the remark names failed backends.
+  if (/:\d+ (down|outside|does not answer)\b/.test(own?.remark)) {
+    return { level: "warn", label: "Degraded", problem: `has ${own.remark}`, reports };
+  }
   if (condition.problem) return verdict("warn", "No standby");
   return { level: moving ? "accent" : "good", label: moving ? "Moving" : "Healthy", reports };
 }
