@@ -107,7 +107,9 @@ let deterministicTargets: [Target] = [
     external: ["CPrefetch"]),
   library("Sources/Storage/Backups", base + ["EntryFormat", "WriteAheadLog", "KeyValueStore"]),
   library("Sources/API/ClientProtocol", base + ["NetworkTypes"]),
-  library("Sources/API/ClientServices", base + ["ClientProtocol", "NetworkTypes"]),
+  library("Sources/API/AddressDefinition", base + ["ClientProtocol", "JSONText", "NetworkTypes"]),
+  library(
+    "Sources/API/ClientServices", base + ["AddressDefinition", "ClientProtocol", "NetworkTypes"]),
   library("Sources/Addresses/VirtualIP", base + ["NetworkTypes", "ClientProtocol"]),
   library("Sources/Addresses/GuardProtocol", base + ["NetworkTypes"]),
   library("Sources/Addresses/GuardCore", base + ["NetworkTypes", "GuardProtocol"]),
@@ -126,7 +128,10 @@ let ioTargets: [Target] = [
   library("Sources/Storage/PosixStorage", base + ["WriteAheadLog"], external: system),
   library(
     "Sources/API/HTTPAPI",
-    base + ["NetworkTypes", "ClientProtocol", "ClientServices", "JSONText", "LoopEnvironment"],
+    base + [
+      "AddressDefinition", "NetworkTypes", "ClientProtocol", "ClientServices", "JSONText",
+      "LoopEnvironment",
+    ],
     external: nio,
     resources: [
       "page.html", "page.css", "page.js", "access.js", "addresses.js", "api.js", "backends.js",
@@ -142,7 +147,8 @@ let ioTargets: [Target] = [
     base + ["ClientProtocol", "ClientServices", "JSONText", "KeyValueStore"],
     external: http2 + crypto + ["CZlib"]),
   library(
-    "Sources/API/KeyValueClient", base + ["ClientProtocol", "JSONText", "NetworkTypes"],
+    "Sources/API/KeyValueClient",
+    base + ["AddressDefinition", "ClientProtocol", "JSONText", "NetworkTypes"],
     external: http + tls),
   library("Sources/Addresses/LinuxNetwork", ["Determinism", "NetworkTypes"]),
   library(
