@@ -39,7 +39,8 @@ struct Kvctl: AsyncParsableCommand {
         name: "Cluster",
         subcommands: [
           SetupCommand.self, StatusCommand.self, TopCommand.self, MemberCommand.self,
-          LeaderCommand.self, NodeCommand.self, ClusterCommand.self,
+          LeaderCommand.self, NodeCommand.self, ClusterCommand.self, ApplyCommand.self,
+          DumpCommand.self,
         ]),
       CommandGroup(
         name: "Virtual IP",

@@ -34,11 +34,14 @@ package struct ConfigurationFile {
     return errno == EACCES ? "permission denied; run as its owner, or as root" : "it does not exist"
   }
 
-  private static func syntaxProblem(_ error: any Error) -> String {
+  /// Describes an error of the YAML parser without quoting the file.
+  package static func syntaxProblem(_ error: any Error) -> String {
     switch error as? YamlError {
     case .scanner(_, let problem, let mark, _), .parser(_, let problem, let mark, _),
       .composer(_, let problem, let mark, _):
       "invalid YAML at line \(mark.line), column \(mark.column): \(problem)"
+    case .duplicatedKeysInMapping(let keys, let context):
+      "invalid YAML at line \(context.mark.line): the key \(keys.first ?? "") is repeated"
     default: "invalid YAML: \(error)"
     }
   }

@@ -1,0 +1,86 @@
+internal import BinaryCodec
+internal import JSONText
+internal import NodeConfig
+internal import Yams
+
+extension ManifestNode {
+  /// Parses YAML, of which JSON is a subset, and expands aliases and merge keys.
+  init(parsing bytes: Bytes) throws(ManifestError) {
+    let lines = bytes.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
+    for (number, line) in zip(1..., lines) {
+      guard UTF8Text.isWellFormed(line) else {
+        throw ManifestError("the text is not UTF-8; save the file as UTF-8", line: number)
+      }
+      // The YAML parser rejects these too, but reports no line.
+      let scalars = String(decoding: line, as: UTF8.self).unicodeScalars
+      if let scalar = scalars.first(where: Self.isForbidden) {
+        throw ManifestError(
+          "delete the control character \(Self.quoted(String(scalar)))", line: number)
+      }
+    }
+    let root: Yams.Node?
+    do {
+      root = try Yams.compose(yaml: String(decoding: bytes, as: UTF8.self), .basic)
+    } catch {
+      var problem = ConfigurationFile.syntaxProblem(error)
+      if case YamlError.scanner(_, _, let mark, _) = error,
+        lines.dropFirst(mark.line - 1).first?.contains(UInt8(ascii: "\t")) == true
+      {
+        problem += "; use spaces instead of tabs"
+      }
+      throw ManifestError(problem)
+    }
+    guard let root else { throw ManifestError("the file is empty; kvctl dump prints a valid one") }
+    var budget = (values: Limits.values, bytes: Limits.fileBytes)
+    try self.init(root, depth: 0, &budget)
+  }
+
+  private static func isForbidden(_ scalar: Unicode.Scalar) -> Bool {
+    switch scalar.value {
+    case 0x09, 0x0d: false
+    case ..<0x20, 0x7f...0x9f, 0xfffe, 0xffff: true
+    default: false
+    }
+  }
+
+  private init(_ node: Yams.Node, depth: Int, _ budget: inout (values: Int, bytes: Int))
+    throws(ManifestError)
+  {
+    let line = node.mark?.line
+    budget.values -= 1
+    budget.bytes -= node.scalar?.string.utf8.count ?? 0
+    guard budget.values >= 0, budget.bytes >= 0, depth <= Limits.depth else {
+      throw ManifestError(
+        "with its aliases expanded, the file exceeds \(Limits.values) values, "
+          + "\(Limits.fileBytes) bytes or \(Limits.depth) levels of nesting", line: line)
+    }
+    if let scalar = node.scalar {
+      let isNull =
+        scalar.style == .plain && ["", "~", "null", "Null", "NULL"].contains(scalar.string)
+      self.init(isNull ? .null : .text(scalar.string), line: line)
+    } else if let sequence = node.sequence {
+      var items: [ManifestNode] = []
+      for item in sequence { items.append(try Self(item, depth: depth + 1, &budget)) }
+      self.init(.list(items), line: line)
+    } else {
+      var (own, merged, seen) = ([Member](), [Member](), Set<String>())
+      for pair in node.mapping ?? [:] {
+        let key = try Self(pair.key, depth: depth + 1, &budget).text("a key")
+        var value = try Self(pair.value, depth: depth + 1, &budget)
+        value.line = pair.key.mark?.line
+        guard seen.insert(key).inserted else { throw value.error("the key \(key) is repeated") }
+        if key == "<<" { merged = try value.mergedMembers() } else { own.append((key, value)) }
+      }
+      self.init(.mapping(own + merged.filter { seen.insert($0.key).inserted }), line: line)
+    }
+  }
+
+  private func mergedMembers() throws(ManifestError) -> [Member] {
+    switch content {
+    case .mapping(let members): members
+    case .list(let items):
+      try items.map { item throws(ManifestError) in try item.mergedMembers() }.flatMap { $0 }
+    case .null, .text, .literal: throw error("<< must refer to `key: value` pairs")
+    }
+  }
+}

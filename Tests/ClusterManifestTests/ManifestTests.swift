@@ -1,0 +1,75 @@
+import Testing
+
+@testable import ClusterManifest
+
+@Suite("Reading a manifest")
+struct ManifestTests {
+  private static let address = "addresses:\n- address: 10.0.0.1\n"
+  private static let balancer =
+    address + "  balancers:\n  - port: 80\n    backends: [10.1.0.1:80]\n"
+  private static let role = "roles:\n- name: a\n  permissions:\n  - access: read\n"
+  private static let invalid: [(String, String)] = [
+    ("", "the file is empty"), ("# a\n", "the file is empty"), ("{}", "no sections"),
+    ("users:\n", "line 1: users has no value"), ("user: []", "line 1: unknown key \"user\""),
+    ("users: []\nusers: []", "line 1: the key users is repeated"),
+    ("users: []\n---\nroles: []", "line 2, column 1: but found another document"),
+    ("users:\n\t- name: a", "instead of tabs"), ("users: []\n\0", "line 2: delete the control"),
+    ("users:\n- name: a\n  password: b", "line 3: passwords"),
+    ("users:\n- name: a\n- name: a", "line 3: user a is also in the entry at line 2"),
+    ("users:\n- name: a\n  roles: [b]", "line 3: user a has the undefined role b"),
+    (role + "    prefix:\n", "line 5: prefix has no value"), (role, "line 4: a permission needs"),
+    (role + "    start: b\n    end: a", "the key range is empty"),
+    (address + "  failback: 30", "line 3: failback needs a unit"),
+    (address + "  group: [10.9.9.9]", "the cluster's own virtual IP"),
+    (address + "- address: 10.0.0.2\n  source: 10.0.0.1/24", "line 3: 10.0.0.1 is also in"),
+    (address + "  unit: a\n- {address: 10.0.0.2, unit: a}", "line 4: a.service is also in"),
+    (balancer + "    fallback: a", "line 6: fallback must be"),
+    (balancer + "    drained: []", "line 6: drains"),
+    (address + "  group:\n  - 10.0.0.2\n  - 10.0.0", "line 5: group must be"),
+    (String(repeating: "[", count: 20) + String(repeating: "]", count: 20), "levels of nesting"),
+    (String(repeating: "[", count: 2000), "nesting"),
+  ]
+
+  @Test("an error names its line and cause", arguments: invalid)
+  func error(file: String, expected: String) throws {
+    let errors = try StoredCluster().errors(file)
+    #expect(errors.contains(expected))
+  }
+
+  @Test("one run reports the errors of all entries")
+  func allErrors() throws {
+    let errors = try StoredCluster().errors("users:\n- a\n- b\n" + Self.address + "  rise: x")
+    #expect(errors.split(separator: "\n").map { $0.prefix(9).suffix(1) } == ["2", "3", "6"])
+  }
+
+  @Test("aliases cannot multiply a file without bound")
+  func aliases() throws {
+    let levels = (1...12).map {
+      "- &a\($0) [" + String(repeating: "*a\($0 - 1),", count: 9) + "]\n"
+    }
+    let file = "- &a0 " + String(repeating: "x", count: 1000) + "\n" + levels.joined()
+    #expect(try StoredCluster().errors(file).contains("with its aliases expanded"))
+  }
+
+  @Test("CRLF, comments, merge keys, on and yes mean the same as the JSON")
+  func spellings() throws {
+    let yaml = """
+      --- # the site
+      addresses:
+      - address: 10.0.0.1/24
+        name: on
+        policy: spread
+        balancers:
+        - &web {port: 80, backend_prefix: yes, backend_check: /, backend_check_tls: Yes}
+        - <<: *web
+          port: "443"  # TLS
+          backend_check_tls: off
+      """
+    let json = """
+      {\n\t"addresses":[{"address":"10.0.0.1","name":"on","balancers":[
+      \t{"port":80,"backend_prefix":"yes","backend_check":"\\/","backend_check_tls":true},
+      \t{"port":443,"backend_prefix":"yes","backend_check":"/"}]}]}
+      """
+    #expect(try StoredCluster(yaml.replacing("\n", with: "\r\n")).dump == StoredCluster(json).dump)
+  }
+}
