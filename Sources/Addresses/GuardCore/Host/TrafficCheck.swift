@@ -12,7 +12,7 @@ struct TrafficCheck {
   func linkWithoutForwarding(for channel: GuardChannel) throws(HostNetworkError)
     -> HostObservation.Link?
   {
-    // Direct mode sends a frame on before it reaches routing or another firewall.
+    // Direct mode bypasses IP forwarding, and the input and forward chains of other firewalls.
     let translating = channel.forwarding.filter { !$0.isDirect }
     guard !translating.isEmpty, let first = channel.placements.first else { return nil }
     guard first.address.family == .v4 else {
