@@ -174,7 +174,7 @@ struct KernelTests {
       let rules = PortForwardingRule(
         port: 80, isUDP: false, seed: 1, targets: [backend],
         buckets: Array(repeating: 0, count: PortForwardingRule.bucketCount))
-      _ = try harness.send(.forward(rules))
+      _ = try harness.send(.forward([rules]))
       if isHolder { _ = try harness.claim(1, for: .seconds(30)) }
       try IsolatedNetwork.shell(command)
       let isRestored = try harness.run(
