@@ -1,0 +1,92 @@
+import AddressDefinition
+import BinaryCodec
+import ClientProtocol
+import Determinism
+import RaftTypes
+import Testing
+
+@Suite("Random service address definitions")
+struct DefinitionPropertyTests {
+  /// Every field of an address and of a balancer, in canonical form.
+  private static let complete = Array(
+    """
+    {"address":"10.0.0.1","name":"web","policy":"pool","nodes":[2,1],"interface":"eth0",\
+    "check":"tcp://127.0.0.1:1","interval":"2s","timeout":"1500ms","rise":4,"fall":5,"hook":"h",\
+    "hook_failure":"ignore","hook_timeout":"6s","verify_interval":"7s","failback":"8s",\
+    "apart":"db","unit":"u.service","stop_timeout":"9s","start_grace":"11s","group":["10.0.0.2"],\
+    "source":"10.0.1.9","balancer_name":"b","port":53,"protocol":"udp",\
+    "backends":["10.0.1.1:53=0","10.0.1.2:53"],"backend_prefix":"é\\",/","mode":"direct",\
+    "affinity":"client","fallback":"10.0.1.3:53","backend_check":"/up","backend_check_port":81,\
+    "backend_check_tls":true,"backend_check_host":"a.example","backend_check_interval":"12s",\
+    "backend_check_timeout":"13s","backend_check_rise":6,"backend_check_fall":7,\
+    "drained":["10.0.1.1:53=4"],"balancers":[{"port":53,"backend_prefix":"p"}]}
+    """.utf8)
+
+  private func checkRoundTrips(_ service: ServiceAddress) throws {
+    let definition = ServiceAddressDefinition(try ServiceAddress(decoding: service.encoded()[...]))
+    for isNested in [false, true] {
+      let json = Array(definition.json(nested: isNested).utf8)
+      #expect(try ServiceAddressDefinition(json: json[...]).stored() == service)
+    }
+    #expect(try definition.canonical().canonical() == definition.canonical())
+  }
+
+  private func clearSome<Record: DefinitionRecord>(
+    of record: inout Record, _ random: inout SeededRandom
+  ) throws {
+    let share = 1 + random.below(7)
+    for field in Record.fields where !field.isRequired && random.chance(share, in: 8) {
+      try record.clear(field.key)
+    }
+  }
+
+  @Test("every property has a row in its table, and survives being stored")
+  func everyField() throws {
+    let definition = try ServiceAddressDefinition(json: Self.complete[...])
+    let balancer = definition.balancers[0]
+    func missing<Record: DefinitionRecord>(_ record: Record) -> Int {
+      Mirror(reflecting: record).children.count - Record.fields.count { record[$0.key] != nil }
+    }
+    // `unknownMembers` and `balancers` have no row.
+    #expect(missing(definition) == 2 && missing(balancer) == 1)
+    #expect(Array(try definition.canonical().json().utf8) == Self.complete)
+  }
+
+  @Test("any valid subset of the fields survives, and level 4 rejects just what it cannot store")
+  func subsets() throws {
+    let level4 = ClusterStatus(
+      cluster: ClusterID(1, epoch: 1), term: Term(1), leader: nil, revision: Revision(1), vip: nil,
+      nodes: [], canLose: 0, level: FeatureLevel(4))
+    var (random, valid) = (SeededRandom(seed: 1), 0)
+    for _ in 0..<300 {
+      var definition = try ServiceAddressDefinition(json: Self.complete[...])
+      try clearSome(of: &definition, &random)
+      try clearSome(of: &definition.balancers[0], &random)
+      definition.balancers.removeLast(Int(random.below(3)))
+      guard let service = try? definition.stored() else { continue }
+      valid += 1
+      #expect(try definition.canonical() == definition)
+      #expect(((try? level4.validate(service)) == nil) == service.options.needsLevel5)
+      try checkRoundTrips(service)
+    }
+    #expect(valid > 150)
+  }
+
+  @Test("a damaged document is rejected, or survives being stored")
+  func fuzz() throws {
+    var (random, valid) = (SeededRandom(seed: 2), 0)
+    for _ in 0..<2000 {
+      var bytes = Self.complete
+      for _ in 0...random.below(2) {
+        let index = Int(random.below(UInt64(bytes.count)))
+        let other = bytes[Int(random.below(UInt64(bytes.count)))]
+        let byte = random.chance(1, in: 4) ? UInt8(random.below(256)) : other
+        bytes.replaceSubrange(index...index, with: repeatElement(byte, count: Int(random.below(4))))
+      }
+      guard let service = try? ServiceAddressDefinition(json: bytes[...]).stored() else { continue }
+      valid += 1
+      try checkRoundTrips(service)
+    }
+    #expect((20..<1000).contains(valid))
+  }
+}
