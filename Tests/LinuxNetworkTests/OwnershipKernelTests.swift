@@ -54,8 +54,8 @@ extension KernelTests {
             try send(flows: 100)
           }
           try lab.check((1..<100).contains(pauses), "the scan pauses and then finishes")
-          let flows = try NetlinkSocket(.netfilter).dump(BalancedFlow.listRequest, "list flows")
-          try lab.check(flows.allSatisfy { BalancedFlow($0) == nil }, "no flow outlives the tables")
+          let flows = try NetlinkSocket(.netfilter).dump(TrackedFlow.listRequest(), "list flows")
+          try lab.check(flows.allSatisfy { TrackedFlow($0) == nil }, "no flow outlives the tables")
         }
       }
     }

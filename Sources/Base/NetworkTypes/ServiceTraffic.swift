@@ -7,12 +7,14 @@ package struct ServiceTraffic: Hashable, Sendable {
   package let interface: String
   /// The servers that the packets are forwarded to. Empty if this host answers them itself.
   package let backends: [PortForwardingRule.Target]
+  /// The address to which the backends reply.
+  package let source: IPAddress
 
   package init(
     to address: IPAddress, port: UInt16, isUDP: Bool, on interface: String,
-    backends: [PortForwardingRule.Target]
+    backends: [PortForwardingRule.Target], source: IPAddress? = nil
   ) {
     (self.address, self.port, self.isUDP) = (address, port, isUDP)
-    (self.interface, self.backends) = (interface, backends)
+    (self.interface, self.backends, self.source) = (interface, backends, source ?? address)
   }
 }

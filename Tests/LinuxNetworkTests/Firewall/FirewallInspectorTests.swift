@@ -43,6 +43,20 @@ extension KernelTests {
       #expect(results == [false, true])
     }
 
+    @Test("replies that are dropped on their way to the source address are reported")
+    func sourceAddress() async throws {
+      let problems = try await FirewallLab.run { lab in
+        let chain = "type filter hook prerouting priority -300; ip daddr != 10.77.0.100 drop;"
+        try lab.reset(adding: "table ip other { chain raw { \(chain) }; }")
+        let usual = try lab.traffic(to: .routedBackend)
+        let inside = ServiceTraffic(
+          to: usual.address, port: 80, isUDP: false, on: "eth0", backends: usual.backends,
+          source: IPAddress("10.78.0.100"))
+        return try [usual, inside].map(lab.problem)
+      }
+      #expect(problems.map { $0?.hasSuffix("ip daddr 10.78.0.100 accept") } == [nil, true])
+    }
+
     @Test("dropped replies are reported for TCP only")
     func replies() async throws {
       let counts = try await FirewallLab.run { lab in

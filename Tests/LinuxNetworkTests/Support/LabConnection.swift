@@ -8,7 +8,12 @@ struct LabConnection {
 
   /// - Parameter listeners: the sockets at which the connection may arrive.
   init(from host: LabHost, to address: IPAddress, _ listeners: TCPSocket...) throws {
-    client = try NamespaceLab.require(host.connect(to: address, port: 80, within: 3000))
+    let client = try NamespaceLab.require(host.connect(to: address, port: 80, within: 3000))
+    try self.init(client, listeners)
+  }
+
+  init(_ client: TCPSocket, _ listeners: [TCPSocket]) throws {
+    self.client = client
     var accepted: TCPSocket?
     _ = NamespaceLab.wait(upTo: 1000) {
       accepted = listeners.compactMap { $0.accept(within: 0) }.first

@@ -87,7 +87,8 @@ struct TrafficCheck {
       return try firewallProblem(
         ServiceTraffic(
           to: first.address, port: rule.port, isUDP: rule.isUDP, on: first.link.name,
-          backends: active.isEmpty ? rule.targets : active.map { rule.targets[$0] }))
+          backends: active.isEmpty ? rule.targets : active.map { rule.targets[$0] },
+          source: rule.source))
     }
     return
       "this host has no route to any backend of \(first.address) \(rule.listener); see ip route"

@@ -98,7 +98,8 @@ struct FirewallAdvice {
       )
     }
     if backend != nil, hook == .prerouting {
-      return ("\(family) daddr \(address)", "-d \(address)")
+      let destination = drop.packet.phase == .reply ? traffic.source : address
+      return ("\(family) daddr \(destination)", "-d \(destination)")
     }
     let (side, server) = (drop.packet.phase == .reply ? "s" : "d", backend?.address ?? address)
     return (

@@ -24,7 +24,8 @@ final class PacketPathResolver {
     return HypotheticalPacket(
       family: traffic.address.family == .v4 ? .ip : .ip6, isUDP: traffic.isUDP,
       clientInterface: try interface(name: traffic.interface),
-      service: .init(traffic.address, port: traffic.port, via: nil), backend: endpoint)
+      service: .init(traffic.address, port: traffic.port, via: nil), backend: endpoint,
+      translatedSource: endpoint?.interface == nil ? nil : UInt128(leading: traffic.source.bytes))
   }
 
   private func interface(

@@ -66,8 +66,8 @@ struct LoadBalancerRules: Equatable {
     let (before, after) = (old?.elements ?? [], elements)
     for direction in Direction.allCases {
       let set = counters(direction)
-      if old == nil { batch.addSet(set, .plain, key: family.endpointType) }
-      batch.add(Array(after.subtracting(before)), to: set, counting: true)
+      if old == nil { batch.addSet(set, .plain, key: family.endpointType, counting: true) }
+      batch.add(Array(after.subtracting(before)), to: set)
       batch.delete(Array(before.subtracting(after)), from: set)
       batch.addRule(
         to: chain(.account),

@@ -30,13 +30,13 @@ package final class NATFlowScanner {
     (self.ruleset, self.socket, closing) = (ruleset, socket, ClosingFlowResumer(ruleset, socket))
   }
 
-  /// Omits the address from the current pass, which could miss the flows being restored for it.
+  /// Invalidates the current pass, which could miss the flows being restored for it.
   package func expectRestoredFlows(of address: IPAddress) {
     pass?.scans[address] = nil
     known = known.filter { $0.address != address }
   }
 
-  /// Nil until the pass is complete. After that or an error, the next call begins another.
+  /// Nil until a pass has covered every address. After that or an error, another begins.
   package func step() throws(NetworkError) -> [FlowScan]? {
     if pass == nil {
       if ruleset.balancers.isEmpty, known.isEmpty { return [] }
@@ -49,8 +49,9 @@ package final class NATFlowScanner {
       return nil
     }
     for (address, flow) in current.udpOverrides { add(flow, of: address, to: &current) }
-    known = current.balancers
     let installed = Set(ruleset.balancers.keys.lazy.map(\.address))
+    guard installed.isSubset(of: current.scans.keys) else { return nil }
+    known = current.balancers
     return current.scans.values.filter { installed.contains($0.address) }
       .sorted { $0.address < $1.address }
   }
@@ -85,8 +86,9 @@ package final class NATFlowScanner {
   private func mustEnd(_ flow: TrackedFlow, of balancer: LoadBalancerRules?) -> Bool {
     if let balancer { return balancer.evicts(flow.backend) }
     // A removed load balancer's flows would otherwise last as long as any other NAT rule does.
+    // Behind a closed fence, the rules may only be missing until they are repaired.
     return flow.isFullyTranslated && ruleset.full.contains(flow.service.address)
-      && ruleset.full.contains(flow.source.address)
+      && ruleset.full.contains(flow.source.address) && !ruleset.isClosed(flow.service.address)
   }
 
   private func record(_ flow: TrackedFlow, of balancer: LoadBalancerRules, in pass: inout Pass) {

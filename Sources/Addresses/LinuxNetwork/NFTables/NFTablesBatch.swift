@@ -108,11 +108,13 @@ struct NFTablesBatch {
 
   // MARK: Sets
 
-  mutating func addSet(_ name: String, _ kind: SetKind, key: DataType) {
+  /// - Parameter counting: whether each element counts its packets. Ignored before Linux 5.7.
+  mutating func addSet(_ name: String, _ kind: SetKind, key: DataType, counting: Bool = false) {
     let id = UInt32(body.count)
     append(9, .create, kind == .expiring ? nil : .addSet(name)) {
       Self.describeSet(name, id: id, flags: kind.rawValue, key: key, in: &$0)
       if kind == .verdictMap { $0.attribute(6, [0xff, 0xff, 0xff, 0]) }  // NFT_DATA_VERDICT
+      if counting { $0.nest(17) { $0.attribute(1, "counter") } }  // NFTA_SET_EXPR
     }
   }
 
@@ -148,12 +150,10 @@ struct NFTablesBatch {
 
   mutating func delete(set: String) { append(11, [], .deleteSet(set)) { $0.attribute(2, set) } }
 
-  /// - Parameter counting: whether each element counts its packets. Ignored before Linux 5.7.
-  mutating func add(_ elements: [Element], to set: String, counting: Bool = false) {
+  mutating func add(_ elements: [Element], to set: String) {
     changes.append((table, .addElements(elements, set: set)))
     appendElements(12, count: elements.count, set: set) { index, element in
       element.nest(1) { $0.attribute(1, elements[index].key) }
-      if counting { element.nest(7) { $0.attribute(1, "counter") } }
       guard let chain = elements[index].chain else { return }
       element.nest(2) {
         $0.nest(2) { verdict in

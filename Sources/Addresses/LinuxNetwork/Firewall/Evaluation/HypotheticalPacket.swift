@@ -29,6 +29,8 @@ struct HypotheticalPacket {
   let clientInterface: Interface
   let service: Endpoint
   let backend: Endpoint?
+  /// The address that replaces the client's. Nil without SNAT.
+  var translatedSource: UInt128?
   /// Nil if unknown.
   var clientPort: UInt16?
   var phase = Phase.first
@@ -119,6 +121,12 @@ struct HypotheticalPacket {
   private func networkHeader(at offset: Int) -> PartialBits {
     let (protocolOffset, source, length) = family == .ip ? (9, 12, 4) : (6, 8, 16)
     if offset == protocolOffset { return PartialBits(transportProtocol, known: .byte(.max)) }
+    // Until NAT, a reply is still addressed to the translated source.
+    if let translatedSource, phase == .reply, hook == .prerouting, priority < Self.priorities.dnat,
+      offset == source + length
+    {
+      return PartialBits(translatedSource, known: .mask(bytes: length))
+    }
     guard let server else { return .unknown }
     let shift = 8 * (offset - (phase == .reply ? source : source + length))
     return PartialBits(server.address << shift, known: .mask(bytes: length) << shift)
