@@ -17,7 +17,7 @@ extension EndToEnd {
     }
 
     private func stored(_ cluster: Cluster) async throws -> ServiceAddressDefinition {
-      try #require(try await cluster.client().serviceAddresses().address("10.0.0.50").definition)
+      try #require(try await cluster.client.serviceAddresses().address("10.0.0.50").definition)
     }
 
     @Test("balancers share an address, which goes with the last of them")
@@ -41,7 +41,7 @@ extension EndToEnd {
         let rest = try await stored(cluster)
         #expect(rest.balancers.map(\.affinity) == [nil] && rest.source == nil)
         try await run("balancer rm tls", cluster)
-        #expect(try await cluster.client().serviceAddresses().addresses.isEmpty)
+        #expect(try await cluster.client.serviceAddresses().addresses.isEmpty)
       }
     }
 

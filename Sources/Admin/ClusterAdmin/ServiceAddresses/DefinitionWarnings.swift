@@ -38,7 +38,7 @@ package struct DefinitionWarnings {
       .filter { $0.address == address && definition.unit != nil && !list.isServing($0) }
       .map { "for now, \(address) \(list.condition(of: $0).problem)" }
     let hosts = members.filter { eligible.map(\.id).contains($0.id) }
-      .flatMap { [$0.peer, $0.client] }
+      .flatMap { [$0.peerAddress, $0.clientAddress] }
     return nonMembers + problems + absent + waits + backends(onHostsOf: hosts)
   }
 

@@ -139,7 +139,7 @@ struct BalancerCommand: AsyncParsableCommand {
         let others = current.balancers.filter { $0.listener != listener }
         isUnused =
           others.isEmpty && ["unit", "hook", "check", "group"].allSatisfy { current[$0] == nil }
-        // An unused address keeps its balancer to the end, or clients would reach the holder's port.
+        // An unused address keeps its balancer to the end, or clients would reach the holder.
         if !isUnused { current.balancers = others }
       }
       if isUnused {
