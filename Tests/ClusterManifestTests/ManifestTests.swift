@@ -11,6 +11,9 @@ struct ManifestTests {
   private static let invalid: [(String, String)] = [
     ("", "the file is empty"), ("# a\n", "the file is empty"), ("{}", "no sections"),
     ("users:\n", "line 1: users has no value"), ("user: []", "line 1: unknown key \"user\""),
+    ("users:\n- name:\u{a0}a\n  roles: []", "no-break space in line 2"),
+    ("// a\n{\n\"users\": []}", "comment with # in line 1"), ("```yaml\n", "Markdown fence"),
+    (#"{"users": "\ud83d\ude00"}"#, "surrogates"),
     ("users: []\nusers: []", "line 1: the key users is repeated"),
     ("users: []\n---\nroles: []", "line 2, column 1: but found another document"),
     ("users:\n\t- name: a", "instead of tabs"), ("users: []\n\0", "line 2: delete the control"),

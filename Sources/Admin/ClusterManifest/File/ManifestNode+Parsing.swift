@@ -22,17 +22,32 @@ extension ManifestNode {
     do {
       root = try Yams.compose(yaml: String(decoding: bytes, as: UTF8.self), .basic)
     } catch {
-      var problem = ConfigurationFile.syntaxProblem(error)
-      if case YamlError.scanner(_, _, let mark, _) = error,
-        lines.dropFirst(mark.line - 1).first?.contains(UInt8(ascii: "\t")) == true
-      {
-        problem += "; use spaces instead of tabs"
-      }
-      throw ManifestError(problem)
+      throw ManifestError(ConfigurationFile.syntaxProblem(error) + Self.hint(for: error, lines))
     }
     guard let root else { throw ManifestError("the file is empty; kvctl dump prints a valid one") }
     var budget = (values: Limits.values, bytes: Limits.fileBytes)
     try self.init(root, depth: 0, &budget)
+  }
+
+  /// Names a common cause that the parser's message hides. It may notice one a few lines late.
+  private static func hint(for error: any Error, _ lines: [Bytes]) -> String {
+    let end: Int
+    switch error as? YamlError {
+    case .scanner(_, _, let mark, _), .parser(_, _, let mark, _): end = mark.line
+    default: return ""
+    }
+    let hints = [
+      ("\u{a0}", "replace the no-break space"), ("```", "delete the Markdown fence"),
+      (" //", "start the comment with #"), ("\\ud8", "write the character, not its surrogates,"),
+      ("\t", "use spaces instead of tabs"),
+    ]
+    for (number, line) in zip(1..., lines.prefix(end)).suffix(3).reversed() {
+      let text = " " + String(decoding: line, as: UTF8.self).lowercased()
+      if let hint = hints.first(where: { text.contains($0.0) }) {
+        return "; \(hint.1) in line \(number)"
+      }
+    }
+    return ""
   }
 
   private static func isForbidden(_ scalar: Unicode.Scalar) -> Bool {
