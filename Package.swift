@@ -207,6 +207,12 @@ let ioTargets: [Target] = [
       "UnitSupervision",
     ], external: nio + system + ["CProcess"]),
   library(
+    "Sources/Admin/ClusterManifest",
+    base + [
+      "AddressDefinition", "AdminSupport", "ClientProtocol", "JSONText", "KeyValueClient",
+      "KeyValueStore", "NetworkTypes", "NodeConfig",
+    ], external: yaml),
+  library(
     "Sources/Admin/DataTransfer",
     base + ["AdminSupport", "ClientProtocol", "JSONText", "KeyValueClient"], external: system),
   library(
@@ -223,13 +229,14 @@ let ioTargets: [Target] = [
   executable(
     "Sources/Commands/kvctl",
     base + [
-      "AdminSupport", "Backups", "Certificates", "ChildProcesses", "ClientProtocol", "Benchmark",
+      "ClusterManifest", "AdminSupport", "Backups", "Certificates", "ChildProcesses",
+      "ClientProtocol", "Benchmark",
       "ClusterAdmin", "ClusterBootstrap", "CommandSupervision", "DataTransfer", "JSONText",
       "KeyValueClient", "KeyValueStore", "LineOutput", "LinuxNetwork", "NetworkTypes", "NodeConfig",
       "PosixStorage", "WriteAheadLog",
     ], external: arguments + nio + system + ["CBuildInfo", "CProcess"]),
   executable(
-    "Sources/Commands/vipguard", ["AddressGuard", "GuardCore", "NetworkTypes"],
+    "Sources/Commands/vipguard", ["LinuxNetwork", "AddressGuard", "GuardCore", "NetworkTypes"],
     external: ["CBuildInfo"]),
 ]
 
@@ -284,6 +291,8 @@ let testTargets: [Target] = [
   tests("Tests/BaseTypesTests", base + ["EntryFormat"]),
   tests("Tests/JSONTextTests", ["Determinism", "JSONText"]),
   tests("Tests/ClientProtocolTests", base + ["ClientProtocol"]),
+  tests("Tests/AddressDefinitionTests", base + ["AddressDefinition"]),
+  tests("Tests/ClusterManifestTests", base + ["ClusterManifest"]),
   tests("Tests/RaftCoreTests", base + ["RaftCore"]),
   tests("Tests/WriteAheadLogTests", base + ["EntryFormat", "WriteAheadLog"]),
   tests(
