@@ -9,6 +9,8 @@ package struct ServiceTraffic: Hashable, Sendable {
   package let backends: [PortForwardingRule.Target]
   /// The address to which the backends reply.
   package let source: IPAddress
+  /// Whether this host passes the packets on unchanged. `backends` is then empty.
+  package var isDirect = false
 
   package init(
     to address: IPAddress, port: UInt16, isUDP: Bool, on interface: String,

@@ -174,6 +174,36 @@ extension KernelTests {
       }
     }
 
+    @Test("only a firewall's output chain blocks it, and the advice works", arguments: addresses)
+    func firewall(text: String) async throws {
+      try await DirectLab.run(text) { lab in
+        var traffic = ServiceTraffic(to: lab.vip, port: 80, isUDP: false, on: "eth0", backends: [])
+        traffic.isDirect = true
+        func problem(after script: String) throws -> String? {
+          try lab.host.sh(script)
+          let inspector = FirewallInspector(lab.holder.socket)
+          func result() throws -> [String?] {
+            try lab.host.withNamespace { [try inspector.result(for: traffic, at: BootClock.now())] }
+          }
+          _ = NamespaceLab.wait(upTo: 5000) { (try? result()) != nil }
+          return try result()[0]
+        }
+        func block(_ hook: String) -> String {
+          """
+          nft 'table inet other { chain \(hook) { type filter hook \(hook) priority 0; policy drop
+            oif lo accept; meta l4proto icmpv6 accept; ct state established,new accept; }; }'
+          """
+        }
+        for hook in ["input", "forward"] {
+          try lab.check(problem(after: block(hook)) == nil && Self.work(lab.connect()), "it passes")
+        }
+        let advice = try NamespaceLab.require(problem(after: block("output")))
+        try lab.check(lab.isSilent(), "it is blocked")
+        let command = String(advice.drop { $0 != ":" }.dropFirst())
+        try lab.check(problem(after: command) == nil && Self.work(lab.connect()), "it is repaired")
+      }
+    }
+
     @Test("affinity, and a client port that is used again", arguments: addresses)
     func affinity(text: String) async throws {
       try await DirectLab.run(text) { lab in

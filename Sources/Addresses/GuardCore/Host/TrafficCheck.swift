@@ -41,6 +41,13 @@ struct TrafficCheck {
         backends: [])
       if let problem = try firewallProblem(traffic) { return problem }
     }
+    for rule in channel.forwarding where rule.isDirect {
+      let first = channel.placements[0]
+      var traffic = ServiceTraffic(
+        to: first.address, port: rule.port, isUDP: rule.isUDP, on: first.link.name, backends: [])
+      traffic.isDirect = true
+      if let problem = try firewallProblem(traffic) { return problem }
+    }
     for rule in channel.forwarding where !rule.isDirect && !rule.targets.isEmpty {
       if let problem = try problem(of: rule, at: channel.placements[0]) { return problem }
     }

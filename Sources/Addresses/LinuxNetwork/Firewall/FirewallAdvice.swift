@@ -39,7 +39,8 @@ struct FirewallAdvice {
     let (command, destination) =
       drop.base.hook == .forward
       ? ("ufw route", backendNetwork) : ("ufw", "\(backend?.address ?? traffic.address)")
-    return "\(command) prepend allow proto \(transport) to \(destination) port \(port)"
+    let action = drop.base.hook == .output ? "allow out" : "allow"
+    return "\(command) prepend \(action) proto \(transport) to \(destination) port \(port)"
   }
 
   /// The smallest network that has all backends with this port, since ufw cannot match the address

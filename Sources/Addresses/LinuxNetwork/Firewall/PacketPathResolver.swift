@@ -25,7 +25,8 @@ final class PacketPathResolver {
       family: traffic.address.family == .v4 ? .ip : .ip6, isUDP: traffic.isUDP,
       clientInterface: try interface(name: traffic.interface),
       service: .init(traffic.address, port: traffic.port, via: nil), backend: endpoint,
-      translatedSource: endpoint?.interface == nil ? nil : UInt128(leading: traffic.source.bytes))
+      translatedSource: endpoint?.interface == nil ? nil : UInt128(leading: traffic.source.bytes),
+      isDirect: traffic.isDirect)
   }
 
   private func interface(

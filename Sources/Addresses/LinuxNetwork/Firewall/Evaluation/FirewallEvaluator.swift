@@ -53,7 +53,7 @@ struct FirewallEvaluator {
       for hook in packet.path {
         for base in ruleset.baseChains where base.hook == hook {
           guard base.table.family == .inet || base.table.family == packet.family,
-            !base.isNAT || phase == .first
+            !base.isNAT || phase == .first && !packet.isDirect
           else { continue }
           (packet.hook, packet.priority) = (hook, base.priority)
           var run = FirewallEvaluator(ruleset, packet)

@@ -31,6 +31,8 @@ struct HypotheticalPacket {
   let backend: Endpoint?
   /// The address that replaces the client's. Nil without SNAT.
   var translatedSource: UInt128?
+  /// Whether direct mode forwards the packet: untracked, and as this host's output.
+  var isDirect = false
   /// Nil if unknown.
   var clientPort: UInt16?
   var phase = Phase.first
@@ -41,12 +43,14 @@ struct HypotheticalPacket {
   static let priorities: (conntrack: Int32, dnat: Int32, snat: Int32) = (-200, -100, 100)
 
   var path: [FirewallRuleset.Hook] {
+    if isDirect { return phase == .reply ? [] : [.prerouting, .output, .postrouting] }
     if backend?.interface != nil { return [.prerouting, .forward, .postrouting] }
     return phase == .reply ? [.output, .postrouting] : [.prerouting, .input]
   }
 
   var isTracked: Bool {
-    (hook != .prerouting && hook != .output) || priority > Self.priorities.conntrack
+    if isDirect { return false }
+    return (hook != .prerouting && hook != .output) || priority > Self.priorities.conntrack
   }
 
   /// The destination of a request or the source of a reply. Nil in a chain that has the same
@@ -65,12 +69,13 @@ struct HypotheticalPacket {
   private var input: Interface {
     // Whether postrouting sees the input interface depends on the kernel's version.
     if hook == .postrouting { return Interface() }
+    if hook == .output, isDirect { return .absent }
     return phase == .reply ? backend?.interface ?? .absent : clientInterface
   }
 
   private var output: Interface {
     if hook == .prerouting { return .absent }
-    return phase == .reply ? clientInterface : backend?.interface ?? .absent
+    return phase == .reply || isDirect ? clientInterface : backend?.interface ?? .absent
   }
 
   private var transportProtocol: UInt128 { .byte(isUDP ? 17 : 6) }
@@ -94,6 +99,8 @@ struct HypotheticalPacket {
     case .inputName: input.name
     case .outputIndex: output.index
     case .outputName: output.name
+    // NF_CT_STATE_UNTRACKED_BIT.
+    case .connectionState where isDirect && hook != .prerouting: PartialBits(.word(64))
     // NF_CT_STATE_BIT of IP_CT_NEW and IP_CT_ESTABLISHED.
     case .connectionState: PartialBits(.word(phase == .first ? 8 : 2), known: tracked)
     case .connectionStatus: isTracked ? connectionStatus : .unknown
