@@ -288,7 +288,7 @@ extension KernelTests {
         try lab.host.ip("link delete eth0")
         try lab.lab.addInterface("lan7", to: lab.host)
         try lab.host.sh(
-          "for a in 10.77.0.1/24 fd77::1/64 \(lab.vip); do ip address add $a dev lan7 nodad 2>&1; done"
+          "for a in 10.77.0.1/24 fd77::1/64 \(lab.vip); do ip a add $a dev lan7 nodad 2>&1; done"
         )
         try lab.client.ip("neighbour flush all")
         try lab.check(Self.work(lab.connect(20) + connections), "the new interface forwards")

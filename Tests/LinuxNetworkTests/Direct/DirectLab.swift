@@ -30,7 +30,8 @@ final class DirectLab {
       try backend.sh(
         """
         cd /proc/sys/net/ipv4/conf/all; echo 1 > arp_ignore; echo 2 > arp_announce
-        echo 1 > rp_filter; ip address add \(vip) dev lo \(vip.family == .v6 ? "preferred_lft 0" : "")
+        echo 1 > rp_filter
+        ip address add \(vip) dev lo \(vip.family == .v6 ? "preferred_lft 0" : "")
         """)
       return try backend.listen(on: vip, port: 80)
     }
