@@ -54,7 +54,7 @@ enum Limits {
   static let backendWeight: UInt8 = 32
   /// Maximum number of warnings in a load balancer's status, which is sent every second.
   static let balancerWarnings = 8
-  /// Maximum number of addresses that have left a group without the holder's confirmation. It allows
-  /// replacing the whole group several times in a row.
+  /// Maximum number of addresses that have left a group without the holder's confirmation. It
+  /// allows replacing the whole group several times in a row.
   static let retiredAddresses = 64
 }

@@ -15,8 +15,7 @@ package struct PortForwardingRule: Hashable, Sendable {
   /// match the backends' weights within a few percent, and few enough that the bucket table fits in
   /// one netlink message.
   package static let bucketCount = 1024
-  /// The most rules that one address may have. Each delays a takeover by a few milliseconds.
-  package static let maxPerAddress = 16
+  package static var maxPerAddress: Int { Limits.rulesPerAddress }
 
   package let port: UInt16
   package let isUDP: Bool

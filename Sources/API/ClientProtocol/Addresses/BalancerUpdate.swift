@@ -1,7 +1,7 @@
 package import BinaryCodec
 package import NetworkTypes
 
-/// What the holder of an address sends to the other nodes about its load balancers, outside the log.
+/// What the holder of an address sends to other nodes about its load balancers, outside the log.
 /// Updates may be lost, so the holder repeats them. Requires feature level 5.
 package struct BalancerUpdate: Hashable, Sendable {
   package enum Content: Hashable, Sendable {

@@ -4,7 +4,7 @@ internal import NetworkTypes
 
 /// Derives one load balancer's forwarding rule, health and status from the state of its backends.
 ///
-/// A standby's own checks decide its health. Its rule follows the holder's verdicts instead, so that
+/// A standby's own checks decide its health. Its rule follows the holder's verdicts, so that
 /// it hashes connections as the holder did if it takes over.
 struct BackendPool: Sendable {
   /// This host's relation to the load balancer's address.
