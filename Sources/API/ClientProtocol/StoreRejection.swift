@@ -1,5 +1,3 @@
-public import RaftTypes
-
 /// The reason the state machine rejected a request. Deterministic across replicas.
 public enum StoreRejection: Error, Hashable, Sendable {
   /// The requested revision is older than `oldest`, the oldest one retained.
