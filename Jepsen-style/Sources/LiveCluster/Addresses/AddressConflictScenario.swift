@@ -17,9 +17,7 @@ package struct AddressConflictScenario {
     let owner = try await lab.holders(of: [address])[address]
     let load = try lab.reaper.loadProcessors()
     let (startTime, end) = (BootClock.now, ContinuousClock.now + duration)
-    try await lab.client.defineServiceAddress(members: [
-      "address": "\"\(address)\"", "name": "\"taken\"",
-    ])
+    try await lab.client.defineServiceAddress(.init(address, name: "taken"), ifUnknown: .sendAgain)
     while ContinuousClock.now < end {
       try await Task.sleep(for: .milliseconds(250))
       try lab.requireSingleHolders()

@@ -60,12 +60,11 @@ package struct IdleAddressesScenario {
     let leader = try await lab.leadership().leader
     for (index, address) in addresses.enumerated() {
       let holder = onOneNode ? leader : hosts[index % hosts.count]
-      let members = [
-        "address": "\"\(address)\"", "name": "\"web\(index)\"", "failback": #""1s""#,
-        "nodes": "\([holder] + hosts.filter { $0 != holder })",
-      ]
+      let nodes = ([holder] + hosts.filter { $0 != holder }).map { NodeID(UInt64($0)) }
+      let definition = ServiceAddressDefinition(
+        address, name: "web\(index)", nodes: nodes, failback: .seconds(1))
       try await lab.wait("\(address) is defined") {
-        (try? await lab.client.defineServiceAddress(members: members)) != nil
+        (try? await lab.client.defineServiceAddress(definition)) != nil
       }
     }
     try await lab.wait("every address is on its preferred node", within: .seconds(300)) {

@@ -14,9 +14,7 @@ package struct ManyAddressesScenario {
 
   package func run(rounds: Int) async throws {
     for address in addresses {
-      try await lab.client.defineServiceAddress(members: [
-        "address": "\"\(address)\"", "name": "\"web\"",
-      ])
+      try await lab.client.defineServiceAddress(.init(address, name: "web"), ifUnknown: .sendAgain)
     }
     try await lab.settle()
     let firstTerm = try await lab.leadership().term
