@@ -29,7 +29,7 @@ struct RoutingFilterSetup {
       if allowsRouting == false || !isForwarding { filtered.append(family) }
     }
     // On a host that forwards, an interface outside the networks may be a container bridge.
-    let scope = try previous != nil || ForwardingSetup.isForwarding(.v4) ? networks : nil
+    let scope = try ForwardingSetup.isForwarding(.v4) || previous != nil ? networks : nil
     let names: [String]
     do { names = try HostInterface.names(on: scope) } catch { throw CommandFailure("\(error)") }
     let interfaces = (previous?.interfaces ?? []) + names.filter(RoutingFilter.canList)
