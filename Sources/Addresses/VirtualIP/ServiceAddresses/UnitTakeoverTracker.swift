@@ -26,6 +26,8 @@ struct UnitTakeoverTracker: Hashable, Sendable {
     let index: LogIndex
     let at: Instant
     let assignment: UInt64?
+    /// When the latest assignment without the unit began.
+    let lastStart: LogTime?
   }
 
   private struct Survivors: Hashable, Sendable {
@@ -58,10 +60,16 @@ struct UnitTakeoverTracker: Hashable, Sendable {
       if let old, old.unit?.name == unit?.name { record = old }
       record.unit = unit
       if let hold = entry.hold, hold.number != record.first?.assignment { record.first = nil }
+      // An assignment may begin and end within one batch of entries.
+      if entry.hold == nil, let last = entry.past.last, last.from != record.first?.lastStart {
+        record.first = nil
+      }
       let isNew =
         entry.hold == nil && entry.past.isEmpty || old != nil && old?.unit?.name != unit?.name
       if unit != nil, isNew, record.first == nil {
-        record.first = FirstTakeover(index: index, at: now, assignment: entry.hold?.number)
+        record.first = FirstTakeover(
+          index: index, at: now, assignment: entry.hold?.number,
+          lastStart: entry.hold?.since ?? entry.past.last?.from)
       }
       records[entry.service.address] = record
     }
