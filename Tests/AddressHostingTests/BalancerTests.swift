@@ -64,8 +64,10 @@ struct BalancerTests {
     #expect(chosen(by: standby) == [4] && standby.rules == holder.rules)
     standby.answers = { _, _ in false }
     standby.hold(8)
-    standby.wait(.seconds(4))
+    standby.wait(.milliseconds(2900))
     #expect(standby.rules == holder.rules)
+    standby.wait(.milliseconds(100))
+    #expect(chosen(by: standby).isEmpty)
   }
 
   @Test(

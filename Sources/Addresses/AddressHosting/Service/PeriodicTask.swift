@@ -19,6 +19,11 @@ struct PeriodicTask: Sendable {
     guard context.now >= nextDeadline else { return false }
     guard running == nil else {
       cancel(&context)
+      // Clients are sent to a silent backend until `fall` is reached, so the wait counts too.
+      if case .checkBackend = task, let timeout {
+        nextDeadline = context.now + nextDeadline.since(context.now + timeout)
+        reconcile(&context)
+      }
       return true
     }
     running = context.start(task)
