@@ -46,7 +46,7 @@ struct BackendHost: Sendable {
       echo 1 >ipv4/conf/all/arp_ignore; echo 2 >ipv4/conf/all/arp_announce
       echo 1 >ipv4/conf/eth0/arp_notify; echo 1 >ipv6/conf/eth0/ndisc_notify
       ip address add \(ipv6Address)/64 dev eth0 nodad
-      for shared in \(sharedAddresses.joined(separator: " ")); do ip address add $shared dev lo; done
+      for ip in \(sharedAddresses.joined(separator: " ")); do ip address add $ip dev lo; done
       """, in: namespace)
   }
 }

@@ -4,7 +4,7 @@ struct SharedHost: Sendable {
   static let serverPort: UInt16 = 8080
 
   /// Replies to HTTP and UDP on the port in its first argument, and names its process. Further
-  /// arguments are addresses that UDP replies may come from. After SIGTERM it runs on for the seconds
+  /// arguments are addresses for UDP replies. After SIGTERM it runs on for the seconds
   /// in /run/db.linger. It is Perl so that it also runs as a unit on a minimal Debian machine.
   static let serverScript = #"""
     use IO::Socket::IP; use IO::Select;
