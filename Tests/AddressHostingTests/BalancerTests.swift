@@ -105,7 +105,8 @@ struct BalancerTests {
     host.entry.service.options.balancers.append(
       .init(on: host.entry.service.address, port: 443, isUDP: false))
     host.update()
-    #expect(host.health == ServiceHealth(.failing, "tcp/443: 0 of 0 backends active"))
+    #expect(host.health?.remark == "tcp/443: 0 of 0 backends active")
+    #expect(host.health?.state == .failing && host.health?.servedPorts == 1)
     #expect(host.rules.map(\.buckets.isEmpty) == [false, true])
   }
 

@@ -16,7 +16,10 @@ extension ServiceAddressRequest {
       guard let index = report.appliedIndex else { return }
       writer.write(index.number)
       writer.write(report.servesAddresses)
-      for health in report.health.values { writer.write(health.isReconfiguring) }
+      for health in report.health.values {
+        writer.write(health.isReconfiguring)
+        writer.write(health.servedPorts)
+      }
     }
   }
 
@@ -33,8 +36,10 @@ extension ServiceAddressRequest {
       if code == 3 {
         report.appliedIndex = LogIndex(try reader.readUInt64())
         report.servesAddresses = try reader.readBool()
-        for address in report.health.keys where try reader.readBool() {
-          report.health[address]?.isReconfiguring = true
+        for address in report.health.keys {
+          let details = (try reader.readBool(), try reader.readUInt8())
+          guard details != (false, 0) else { continue }
+          _ = report.health.update(address) { ($0.isReconfiguring, $0.servedPorts) = details }
         }
       }
       self = .report(report)

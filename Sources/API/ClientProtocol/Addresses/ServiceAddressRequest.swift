@@ -49,6 +49,9 @@ public struct ServiceHealth: Hashable, Sendable {
   package var blocksTakeover = false
   /// Whether the holder may still use an earlier group or stop timeout. Sent only in reports.
   package var isReconfiguring = false
+  /// If the node is failing only because some load balancers have no backend, the number of the
+  /// others. Sent only in reports.
+  package var servedPorts: UInt8 = 0
 
   public init(_ state: State, _ remark: String = "") {
     self.state = state

@@ -25,12 +25,14 @@ struct AddressBalancers: Sendable {
   /// The worst of the load balancers' health, or nil if there is none.
   var health: ServiceHealth? {
     guard pools.count > 1 else { return pools.first?.health }
-    var summary = HealthSummary()
-    for pool in pools {
-      summary.add(
-        ServiceHealth(pool.health.state, "\(pool.config.listener): \(pool.health.remark)"))
+    let states = pools.map(\.health.state)
+    let worst = [.failing, .unknown].first(where: states.contains) ?? .healthy
+    let remarks = pools.filter { $0.health.state == worst }.map {
+      "\($0.config.listener): \($0.health.remark)"
     }
-    return summary.health
+    var health = ServiceHealth(worst, remarks.joined(separator: "; "))
+    if worst == .failing { health.servedPorts = UInt8(states.count { $0 != .failing }) }
+    return health
   }
 
   mutating func reconcile(

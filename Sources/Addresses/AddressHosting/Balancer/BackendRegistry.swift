@@ -45,6 +45,8 @@ struct BackendRegistry: Sendable {
       guard !known.contains(backend.target) else { continue }
       if backend.address == address {
         ignore("names the balancer's own address")
+      } else if backend.address.family != address.family {
+        ignore("has the wrong IP version")
       } else if balancer.isDirect, backend.port != balancer.port {
         ignore("names another port than \(balancer.port), which direct mode cannot reach")
       } else if balancer.backends.count + backends.count >= LoadBalancerConfig.maxBackends {

@@ -58,10 +58,10 @@ struct GuardedAddresses: Sendable {
   var isOutdated: Bool { channel.handshake.hello != wanted.hello || channel.pendingUpdate != nil }
   var isConfirmed: Bool { channel.uses(wanted.hello) }
 
-  /// Why the holder keeps its earlier group. A rejection evicts no holder: it may be an address
-  /// conflict, with which the next one could claim nothing at all.
+  /// Why the holder keeps its earlier group. This evicts no holder, because the next one
+  /// would probably fail too, and then serve none of the addresses.
   var regroupingProblem: ServiceHealth? {
-    if let violation = wanted.violation { return ServiceHealth(.failing, violation) }
+    if let violation = wanted.violation { return ServiceHealth(.unknown, violation) }
     return channel.updateRejection.map {
       ServiceHealth(.unknown, "cannot change the group: \($0.reason)")
     }

@@ -315,7 +315,9 @@ struct HostedAddress: Sendable {
       summary.add(check.health)
       summary.add(hooks.health)
       summary.add(guarded?.traffic(at: now), ifFalse: .failing)
-      summary.add(balancers.health)
+      var balancing = balancers.health
+      if summary.health.state != .healthy, hold == nil { balancing?.servedPorts = 0 }
+      summary.add(balancing)
     }
     var health = summary.health
     let isFirst = entry?.hold == nil && entry?.past.isEmpty == true

@@ -9,6 +9,8 @@ struct PlacementCandidate: Hashable, Sendable {
   var isLeader = false
   var isDrained = false
   var health = SortedMap<IPAddress, ServiceHealth>()
+  /// The log index that `health` reflects. Nil below feature level 5.
+  var appliedIndex: LogIndex?
   /// When the node became healthy, per address.
   var healthySince = SortedMap<IPAddress, Instant>()
 

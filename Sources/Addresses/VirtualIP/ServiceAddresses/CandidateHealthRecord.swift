@@ -25,6 +25,7 @@ struct CandidateHealthRecord: Hashable, Sendable {
       isContinuous && new.released == report.released
       && new.health.elementsEqual(report.health) {
         $0.0 == $1.0 && $0.1.state == $1.1.state && $0.1.blocksTakeover == $1.1.blocksTakeover
+          && $0.1.servedPorts == $1.1.servedPorts
       }
     (report, at, staleAt) = (new, now, now + timeout)
     guard !isSame else { return false }

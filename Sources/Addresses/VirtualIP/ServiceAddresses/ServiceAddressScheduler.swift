@@ -23,6 +23,7 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
   private var unassignedSince = SortedMap<IPAddress, Instant>()
   /// The last evidence in this term that a holder served each address.
   private var servedAt = SortedMap<IPAddress, Instant>()
+  private var evidence = PlacementEvidence()
   private var takeovers: UnitTakeoverTracker
   private var electedAt = Instant(nanoseconds: 0)
   private var term = Term.zero
@@ -41,6 +42,7 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
   package mutating func update(_ entries: [ServiceAddressEntry], index: LogIndex, at now: Instant) {
     hasChanges = true
     takeovers.update(entries, index: index, at: now)
+    evidence.update(entries, index: index)
     subleases.retain(entries, through: index.number)
     let isAssigned = SortedMap(entries.map { ($0.service.address, $0.hold != nil) })
     proposals.removeAll { address, _ in isAssigned[address] == nil }
@@ -122,7 +124,11 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     nextDeadline = .distantFuture
     hasChanges = false
     guard !entries.isEmpty else { return [] }
-    let candidates = candidates(cluster, at: now)
+    var candidates = candidates(cluster, at: now)
+    if evidence.discardOutdated(in: &candidates, entries) {
+      scheduleWakeup(at: now + times.interval, after: now)
+    }
+    evidence.acceptPartialService(in: &candidates, entries)
     var placement = AddressPlacementPlanner(
       entries, candidates, holders: holders(entries, at: now), at: now)
     let decisions = placement.decisions()
@@ -283,6 +289,7 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
       candidate.isLeader = node == cluster.leader
       candidate.isDrained = cluster.drained.contains(node)
       candidate.health = received.report.health
+      candidate.appliedIndex = received.report.appliedIndex
       candidate.healthySince = received.healthySince
       return candidate
     }

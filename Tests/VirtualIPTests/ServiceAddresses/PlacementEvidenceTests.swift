@@ -1,0 +1,43 @@
+import ClientProtocol
+import NetworkTypes
+import RaftTypes
+import Testing
+
+@testable import VirtualIP
+
+@Suite("Placement when no node is fully healthy")
+struct PlacementEvidenceTests {
+  @Test("a port without backends does not keep the others from moving")
+  func partialService() {
+    var leader = SchedulerHarness { service in
+      service.options.balancers = (1...3).map { .init(on: service.address, port: $0, isUDP: false) }
+    }
+    var partial = ServiceHealth(.failing, "tcp/3: 0 of 1 backends active")
+    partial.servedPorts = 2
+    leader.health = [1: partial, 2: partial, 3: partial]
+    leader.run(seconds: 2)
+    #expect(leader.holder == 1 && leader.condition.state == .down)
+    leader.health[1]?.servedPorts = 1
+    leader.run(seconds: 2)
+    #expect(leader.holder == 2)
+    leader.entries[0].wish = NodeID(3)
+    leader.commit()
+    leader.run(seconds: 2)
+    #expect(leader.holder == 3)
+  }
+
+  @Test("a standby's health under an earlier definition evicts no holder")
+  func outdatedHealth() {
+    var leader = SchedulerHarness()
+    leader.run(seconds: 2)
+    leader.entries[0].service.check = HealthCheck(.program("broken"))
+    leader.commit()
+    leader.health[1] = ServiceHealth(.failing)
+    leader.editReport = { if $0 != 1 { $1.appliedIndex = LogIndex(1) } }
+    leader.run(seconds: 2)
+    #expect(leader.holder == 1 && leader.entries[0].past.isEmpty)
+    leader.editReport = { _, _ in }
+    leader.run(seconds: 2)
+    #expect(leader.holder == 2)
+  }
+}
