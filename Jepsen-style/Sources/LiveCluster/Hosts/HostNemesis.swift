@@ -109,7 +109,15 @@ struct HostNemesis {
   private mutating func loadSavedRules() async throws {
     let flushes = random.chance(2, in: 3)
     steps.append(flushes ? "after a flush" : "over the present rules")
-    try runScript("(echo '\(flushes ? "flush ruleset" : "")'; nft list ruleset) >saved.nft")
+    let save = "(echo '\(flushes ? "flush ruleset" : "")'; timeout 8 nft list ruleset) >saved.nft"
+    do { try runScript(save) } catch {
+      // nft starts over after each renewal, so a slow listing never ends (FIREWALLS.md).
+      steps.append("saved with vipguard paused")
+      excuse(victim.number, ownTraffic: false)
+      cluster.deployment.signal(SIGSTOP, to: "vipguard", on: victim.number)
+      defer { cluster.deployment.signal(SIGCONT, to: "vipguard", on: victim.number) }
+      try runScript(save)
+    }
     try await move()
     // A new namespace stands for a host that boots, before its interfaces exist.
     for load in ["unshare --net nft -f saved.nft", "nft -f saved.nft"] {
