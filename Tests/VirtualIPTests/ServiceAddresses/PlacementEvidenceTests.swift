@@ -5,7 +5,7 @@ import Testing
 
 @testable import VirtualIP
 
-@Suite("Placement when no node is fully healthy")
+@Suite("The evidence that placement accepts")
 struct PlacementEvidenceTests {
   @Test("a port without backends does not keep the others from moving")
   func partialService() {
@@ -24,6 +24,21 @@ struct PlacementEvidenceTests {
     leader.commit()
     leader.run(seconds: 2)
     #expect(leader.holder == 3)
+  }
+
+  @Test("retired settings stay until the holder has applied the change", arguments: [true, false])
+  func confirmation(isLagging: Bool) {
+    var leader = SchedulerHarness()
+    leader.run(seconds: 2)
+    leader.entries[0].hold?.retired = RetiredSettings(at: LogIndex(5))
+    leader.commit()
+    leader.health[1]?.isReconfiguring = !isLagging
+    leader.editReport = { if isLagging { $1.appliedIndex = LogIndex(4) } }
+    leader.run(seconds: 2)
+    #expect(leader.entries[0].hold?.retired != nil)
+    (leader.health[1], leader.editReport) = (ServiceHealth(.healthy), { _, _ in })
+    leader.run(seconds: 1)
+    #expect(leader.holder == 1 && leader.entries[0].hold?.retired == nil)
   }
 
   @Test("a standby's health under an earlier definition evicts no holder")

@@ -77,6 +77,7 @@ struct SchedulerHarness {
   private mutating func apply(_ operation: ServiceAddressOperation) {
     for (i, entry) in entries.enumerated() {
       if case .recall(entry.service.address, _) = operation { entries[i].hold?.isRecalled = true }
+      if case .confirm(entry.service.address, _) = operation { entries[i].hold?.retired = nil }
       guard case .pass(entry.service.address, _, let next) = operation else { continue }
       entries[i].end(at: .zero)
       guard let next else { continue }
