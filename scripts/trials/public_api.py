@@ -36,6 +36,9 @@ class PublicAPI:
             if symbol["kind"]["identifier"] == "swift.typealias"
             and any("renamed" in entry for entry in symbol.get("availability", []))
         }
+        # KeyValueClient re-exports this type, which it used to declare.
+        moved = "ServiceAddressDefinition"
+        self._renamed[f"KeyValueClient.{moved}"] = f"AddressDefinition.{moved}"
 
     def lines(self) -> set[str]:
         lines = {
