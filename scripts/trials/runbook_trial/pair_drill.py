@@ -40,15 +40,16 @@ class PairDrill:
             self._fail_over()
             self._rejoin_witness()
 
+    def _backend_states(self) -> list[str]:
+        listed = json.loads(self._cluster.witness.must("kvctl --timeout 20s balancer ls -o json"))
+        return [backend["state"] for entry in listed["balancers"] for backend in entry["backends"]]
+
     def _fail_over(self) -> None:
         print("==> Both ports survive a power loss, and nothing else is forwarded", flush=True)
         cluster = self._cluster
         cluster.wait_for_all_nodes()
         cluster.wait_for_standby(WEB)
-        wait_until(
-            "the backends",
-            lambda: cluster.witness.run("kvctl balancer ls").text.count("2 of 2") == 2,
-        )
+        wait_until("the backends", lambda: self._backend_states() == ["up"] * 4)
         holder = cluster.holder(WEB)
         with contextlib.ExitStack() as stack:
             counts = {}

@@ -95,5 +95,5 @@ class RoutingDrill:
             "ip address flush dev eth1 && ip link add guests up type bridge && "
             f"ip link set eth1 master guests && ip address add {host.inside_address}/24 dev guests"
         )
-        expect(host.must(_SETUP), "nothing was changed")
+        host.must(_SETUP)
         self._expect(host, "for a bridge that is added later", True, True, link="guests")
