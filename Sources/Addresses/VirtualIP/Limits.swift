@@ -2,6 +2,9 @@ internal import Determinism
 
 /// Limits on what nodes report about service addresses.
 enum Limits {
+  /// How far apart nodes may report a change of backends, however fast their checks are. They read
+  /// registrations twice a second.
+  static let minBackendSkew = TimeSpan.seconds(2)
   /// How long a node may take to apply its assignment before it reports that it cannot serve. The
   /// address is down meanwhile, and status may be wrong for 5 s at most.
   static let assignmentLag = TimeSpan.seconds(2)

@@ -18,6 +18,8 @@ struct PlacementEvidenceTests {
     leader.run(seconds: 2)
     #expect(leader.holder == 1 && leader.condition.state == .down)
     leader.health[1]?.servedPorts = 1
+    leader.run(seconds: 1)
+    #expect(leader.holder == 1, "the other nodes may be about to notice the same")
     leader.run(seconds: 2)
     #expect(leader.holder == 2)
     leader.entries[0].wish = NodeID(3)

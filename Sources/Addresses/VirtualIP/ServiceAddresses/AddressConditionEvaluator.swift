@@ -49,6 +49,8 @@ struct AddressConditionEvaluator {
       condition.problem = "is down on its holder, node \(hold.node.number) (\(health.remark))"
     case .unknown:
       condition.state = .unknown
+      // Standbys do not probe a held group, so they would meet its conflict only when claiming.
+      if health.isReconfiguring { condition.standbys = [] }
       condition.problem =
         "is in an unknown state on its holder, node \(hold.node.number) (\(health.remark))"
     case .healthy:

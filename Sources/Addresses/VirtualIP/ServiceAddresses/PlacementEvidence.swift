@@ -7,6 +7,8 @@ internal import RaftTypes
 struct PlacementEvidence: Hashable, Sendable {
   private var definitions = SortedMap<IPAddress, ServiceAddress>()
   private var changedAt = SortedMap<IPAddress, LogIndex>()
+  /// Since when another node has reported more working ports than the holder.
+  private var outservedSince = SortedMap<IPAddress, Instant>()
 
   mutating func update(_ entries: [ServiceAddressEntry], index: LogIndex) {
     let current = SortedMap(entries.map { ($0.service.address, $0.service) })
@@ -40,19 +42,35 @@ struct PlacementEvidence: Hashable, Sendable {
 
   /// If no node serves all of an address's ports, counts those that serve the most as healthy. One
   /// port without backends must not stop the others from failing over.
-  func acceptPartialService(
-    in candidates: inout [PlacementCandidate], _ entries: [ServiceAddressEntry]
-  ) {
+  ///
+  /// Nodes notice a backend's failure or return up to a check apart, so a holder that still serves
+  /// some port also counts as healthy for that long.
+  /// - Returns: whether such a wait is in progress.
+  mutating func acceptPartialService(
+    in candidates: inout [PlacementCandidate], _ entries: [ServiceAddressEntry], at now: Instant
+  ) -> Bool {
+    let before = outservedSince
+    outservedSince = SortedMap()
+    var isWaiting = false
     for entry in entries where entry.service.options.balancers.count > 1 {
       let address = entry.service.address
-      let eligible = candidates.filter { !$0.isDrained && entry.service.allows($0.node) }
-        .compactMap { $0.health[address] }
-      guard !eligible.contains(where: { $0.state == .healthy }),
-        let most = eligible.map(\.servedPorts).max(), most > 0
-      else { continue }
-      for index in candidates.indices where candidates[index].health[address]?.servedPorts == most {
+      let most = candidates.filter { !$0.isDrained && entry.service.allows($0.node) }
+        .compactMap { $0.health[address] }.map { $0.state == .healthy ? .max : $0.servedPorts }
+        .max()
+      for (index, candidate) in candidates.enumerated() {
+        guard let served = candidate.health[address]?.servedPorts, served > 0 else { continue }
+        if served < most ?? 0 {
+          guard candidate.node == entry.hold?.node else { continue }
+          let since = before[address] ?? now
+          outservedSince[address] = since
+          let skew = entry.service.options.balancers.map { $0.checkInterval + $0.checkTimeout }
+            .max()
+          guard now < since + max(skew ?? .zero, Limits.minBackendSkew) else { continue }
+          isWaiting = true
+        }
         candidates[index].health[address]?.state = .healthy
       }
     }
+    return isWaiting
   }
 }

@@ -125,10 +125,10 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     hasChanges = false
     guard !entries.isEmpty else { return [] }
     var candidates = candidates(cluster, at: now)
-    if evidence.discardOutdated(in: &candidates, entries) {
+    let awaitsReports = evidence.discardOutdated(in: &candidates, entries)
+    if evidence.acceptPartialService(in: &candidates, entries, at: now) || awaitsReports {
       scheduleWakeup(at: now + times.interval, after: now)
     }
-    evidence.acceptPartialService(in: &candidates, entries)
     var placement = AddressPlacementPlanner(
       entries, candidates, holders: holders(entries, at: now), at: now)
     let decisions = placement.decisions()
