@@ -10,7 +10,11 @@ package enum HostInterface {
     let entries = (try? InterfaceAddresses(owner: nil).all()) ?? []
     // Skip /32 and /128 entries. They describe no subnet, and may be floating IPs that Quoin added.
     for entry in entries where !entry.isHost && !entry.address.isLoopback {
-      guard let network = IPNetwork(entry.address, length: Int(entry.prefixLength)),
+      let length = Int(entry.prefixLength)
+      let prefix = entry.address.bytes.enumerated().map { index, byte -> UInt8 in
+        byte & ~(UInt8.max >> max(0, length - 8 * index))
+      }
+      guard let base = IPAddress(bytes: prefix), let network = IPNetwork(base, length: length),
         network.contains(address), let name = NetworkInterface.name(of: entry.interface)
       else { continue }
       return (name, network)
