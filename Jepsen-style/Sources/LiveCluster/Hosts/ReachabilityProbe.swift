@@ -48,7 +48,11 @@ enum ReachabilityProbe {
           continue
         }
         var bytes = [UInt8](repeating: 0, count: 32)
-        if isConnected || recv(entry.fd, &bytes, bytes.count, 0) > 0 { responses[index] = bytes }
+        let count = recv(entry.fd, &bytes, bytes.count, 0)
+        let isRefused = count < 0 && errno == ECONNREFUSED
+        if isConnected || count > 0 || isRefused && requests[index].path.target == .siteSource {
+          responses[index] = bytes
+        }
         pending[index].fd = -1
       }
     }

@@ -39,7 +39,9 @@ enum TestAddress: String, CaseIterable, Sendable {
   var port: UInt16 {
     switch self {
     case .vip: TestNetworkTopology.clientPort
-    case .plain, .groupMember, .siteSource: SharedHost.serverPort
+    case .plain, .groupMember: SharedHost.serverPort
+    // A source address has no service, so the kernel's reset from a closed port is the response.
+    case .siteSource: 9
     case .tcpBalancer, .udpBalancer, .site, .directIPv4, .directIPv6: BackendHost.port
     case .unit: 5432
     }
