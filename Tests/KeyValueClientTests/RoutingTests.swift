@@ -151,6 +151,17 @@ struct RoutingTests {
     #expect(alive.writeCount == 0)
   }
 
+  @Test("a password change waits for its reply until the deadline")
+  func slowPasswordChange() async throws {
+    let slow = try await ScriptedServer.start { _, _ in .hang }
+    let client = KeyValueClient.of([slow], deadline: .seconds(1), replyTimeout: .milliseconds(50))
+    let start = ContinuousClock.now
+    let error = await failure { () throws(ClientError) in
+      try await client.setPassword("secret", ofUser: "ann")
+    }
+    #expect(error?.code == .timeout && ContinuousClock.now - start > .milliseconds(900))
+  }
+
   @Test("an operation that is refused for ever ends at its deadline", .timeLimit(.minutes(1)))
   func deadline() async throws {
     let server = try await ScriptedServer.start { _, _ in

@@ -23,7 +23,7 @@ extension KeyValueClient {
   /// - Parameter rootPassword: creates the user `root` with this password. Ignored if `root`
   ///   exists, and required if it does not.
   public func enableAuthentication(rootPassword: String? = nil) async throws(ClientError) {
-    try await send(
+    try await sendPassword(
       HTTPRequest(post: "/v1/auth/enable") { json in
         if let rootPassword { json.member("password", rootPassword) }
       })

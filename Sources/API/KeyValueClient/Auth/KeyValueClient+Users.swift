@@ -14,7 +14,7 @@ extension KeyValueClient {
   public func addUser(
     _ name: String, password: String?, roles: [String] = []
   ) async throws(ClientError) {
-    try await send(
+    try await sendPassword(
       HTTPRequest(post: "/v1/users") { json in
         json.member("name", name)
         if let password { json.member("password", password) }
@@ -33,7 +33,7 @@ extension KeyValueClient {
 
   /// Changes a user's password, which invalidates the user's tokens.
   public func setPassword(_ password: String, ofUser name: String) async throws(ClientError) {
-    try await send(
+    try await sendPassword(
       HTTPRequest(post: Self.path(user: name) + "/password") { $0.member("password", password) })
   }
 

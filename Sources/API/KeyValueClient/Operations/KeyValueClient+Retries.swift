@@ -120,6 +120,14 @@ extension KeyValueClient {
     try await perform(request, .write(ifUnknown: ifUnknown)) { _ in }
   }
 
+  /// Performs a write for which the server hashes a password, which takes seconds on a busy host.
+  /// It is not resent after a timeout, so giving up before the deadline would gain nothing.
+  func sendPassword(_ request: HTTPRequest) async throws(ClientError) {
+    var slow = request
+    slow.isSlow = true
+    try await send(slow)
+  }
+
   /// If it is time to log in, exchanges the password for a token in a background task. The login
   /// request goes to the node that has just verified the password.
   private func logInIfDue(with credentials: ClientCredentials?, at endpoint: Endpoint) {
@@ -177,8 +185,8 @@ extension KeyValueClient {
     do throws(HTTPTransportError) {
       let connection = try await pool.acquire(
         endpoint, connectTimeout: min(configuration.connectTimeout, remaining))
-      let timeout = max(
-        .milliseconds(1), min(configuration.replyTimeout + request.wait, deadline - .now))
+      let limit = request.isSlow ? remaining : configuration.replyTimeout + request.wait
+      let timeout = max(.milliseconds(1), min(limit, deadline - .now))
       reply = try await exchange(
         request.withServerTimeout(by: timeout), on: connection, within: timeout)
       pool.release(connection)

@@ -18,6 +18,8 @@ package struct HTTPRequest: Sendable {
   package var takesTimeout = true
   /// Extra time allowed for the reply to a blocking request, such as a wait for a lock.
   package var wait: Duration = .zero
+  /// Whether one attempt may use the whole deadline instead of `replyTimeout`.
+  var isSlow = false
 
   package init(
     _ method: Method, _ target: String, headers: [(name: String, value: String)] = [],
