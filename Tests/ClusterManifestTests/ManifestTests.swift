@@ -15,7 +15,8 @@ struct ManifestTests {
     ("// a\n{\n\"users\": []}", "comment with # in line 1"), ("```yaml\n", "Markdown fence"),
     (#"{"users": "\ud83d\ude00"}"#, "surrogates"),
     ("users: []\nusers: []", "line 1: the key users is repeated"),
-    ("users: []\n---\nroles: []", "line 2, column 1: but found another document"),
+    ("users: []\n---\nroles: []", "line 2, column 1: found another document; the file must"),
+    (balancer + "    fallback: [fd00::4]:80", "in quotes in line 6"),
     ("users:\n\t- name: a", "instead of tabs"), ("users: []\n\0", "line 2: delete the control"),
     ("users:\n- name: a\n  password: b", "line 3: passwords"),
     ("users:\n- name: a\n- name: a", "line 3: user a is also in the entry at line 2"),
@@ -52,6 +53,7 @@ struct ManifestTests {
     }
     let file = "- &a0 " + String(repeating: "x", count: 1000) + "\n" + levels.joined()
     #expect(try StoredCluster().errors(file).contains("with its aliases expanded"))
+    #expect(try StoredCluster().errors(file + "- *a12 : 1").contains("with its aliases expanded"))
   }
 
   @Test("CRLF, comments, merge keys, on and yes mean the same as the JSON")

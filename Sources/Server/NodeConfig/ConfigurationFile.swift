@@ -39,7 +39,7 @@ package struct ConfigurationFile {
     switch error as? YamlError {
     case .scanner(_, let problem, let mark, _), .parser(_, let problem, let mark, _),
       .composer(_, let problem, let mark, _):
-      "invalid YAML at line \(mark.line), column \(mark.column): \(problem)"
+      "invalid YAML at line \(mark.line), column \(mark.column): \(problem.trimmingPrefix("but "))"
     case .duplicatedKeysInMapping(let keys, let context):
       "invalid YAML at line \(context.mark.line): the key \(keys.first ?? "") is repeated"
     default: "invalid YAML: \(error)"
@@ -48,6 +48,10 @@ package struct ConfigurationFile {
 
   /// - Parameter path: names the file in errors.
   package init(text: String, path: String = name) throws(ConfigurationError) {
+    let bounds = YAMLBounds(values: Limits.values, bytes: Limits.fileBytes, depth: Limits.depth)
+    if let line = bounds.firstExceedingLine(in: text) {
+      throw .unreadable(file: path, reason: "line \(line): \(bounds.problem)")
+    }
     let document: Yams.Node?
     do {
       document = try Yams.compose(yaml: text)
@@ -61,8 +65,7 @@ package struct ConfigurationFile {
     self.path = path
     self.text = text
     self.root = root
-    // Flatten only two levels. No valid key is nested deeper, and full recursion would let YAML
-    // aliases expand a small file into a huge tree.
+    // Flatten only two levels. No valid key is nested deeper.
     let top = root.map { (key: $0.key.scalar?.string ?? "?", value: $0.value) }
     let nested = top.flatMap { section, value in
       (value.mapping ?? [:]).map { (key: "\(section).\($0.scalar?.string ?? "?")", value: $1) }

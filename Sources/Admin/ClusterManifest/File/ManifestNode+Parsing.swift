@@ -18,15 +18,19 @@ extension ManifestNode {
           "delete the control character \(Self.quoted(String(scalar)))", line: number)
       }
     }
+    let text = String(decoding: bytes, as: UTF8.self)
+    let bounds = YAMLBounds(values: Limits.values, bytes: Limits.fileBytes, depth: Limits.depth)
+    if let line = bounds.firstExceedingLine(in: text) {
+      throw ManifestError(bounds.problem, line: line)
+    }
     let root: Yams.Node?
     do {
-      root = try Yams.compose(yaml: String(decoding: bytes, as: UTF8.self), .basic)
+      root = try Yams.compose(yaml: text, .basic)
     } catch {
       throw ManifestError(ConfigurationFile.syntaxProblem(error) + Self.hint(for: error, lines))
     }
     guard let root else { throw ManifestError("the file is empty; kvctl dump prints a valid one") }
-    var budget = (values: Limits.values, bytes: Limits.fileBytes)
-    try self.init(root, depth: 0, &budget)
+    try self.init(expanding: root)
   }
 
   /// Names a common cause that the parser's message hides. It may notice one a few lines late.
@@ -34,12 +38,14 @@ extension ManifestNode {
     let end: Int
     switch error as? YamlError {
     case .scanner(_, _, let mark, _), .parser(_, _, let mark, _): end = mark.line
+    case .composer(_, let problem, _, _) where problem.contains("another document"):
+      return "; the file must be one document, so delete this ---"
     default: return ""
     }
     let hints = [
       ("\u{a0}", "replace the no-break space"), ("```", "delete the Markdown fence"),
       (" //", "start the comment with #"), ("\\ud8", "write the character, not its surrogates,"),
-      ("\t", "use spaces instead of tabs"),
+      ("\t", "use spaces instead of tabs"), ("]:", "put the IPv6 backend in quotes"),
     ]
     for (number, line) in zip(1..., lines.prefix(end)).suffix(3).reversed() {
       let text = " " + String(decoding: line, as: UTF8.self).lowercased()
@@ -58,30 +64,21 @@ extension ManifestNode {
     }
   }
 
-  private init(_ node: Yams.Node, depth: Int, _ budget: inout (values: Int, bytes: Int))
-    throws(ManifestError)
-  {
+  private init(expanding node: Yams.Node) throws(ManifestError) {
     let line = node.mark?.line
-    budget.values -= 1
-    budget.bytes -= node.scalar?.string.utf8.count ?? 0
-    guard budget.values >= 0, budget.bytes >= 0, depth <= Limits.depth else {
-      throw ManifestError(
-        "with its aliases expanded, the file exceeds \(Limits.values) values, "
-          + "\(Limits.fileBytes) bytes or \(Limits.depth) levels of nesting", line: line)
-    }
     if let scalar = node.scalar {
       let isNull =
         scalar.style == .plain && ["", "~", "null", "Null", "NULL"].contains(scalar.string)
       self.init(isNull ? .null : .text(scalar.string), line: line)
     } else if let sequence = node.sequence {
       var items: [ManifestNode] = []
-      for item in sequence { items.append(try Self(item, depth: depth + 1, &budget)) }
+      for item in sequence { items.append(try Self(expanding: item)) }
       self.init(.list(items), line: line)
     } else {
       var (own, merged, seen) = ([Member](), [Member](), Set<String>())
       for pair in node.mapping ?? [:] {
-        let key = try Self(pair.key, depth: depth + 1, &budget).text("a key")
-        var value = try Self(pair.value, depth: depth + 1, &budget)
+        let key = try Self(expanding: pair.key).text("a key")
+        var value = try Self(expanding: pair.value)
         value.line = pair.key.mark?.line
         guard seen.insert(key).inserted else { throw value.error("the key \(key) is repeated") }
         if key == "<<" { merged = try value.mergedMembers() } else { own.append((key, value)) }
