@@ -64,8 +64,9 @@ struct BalancerCommandTests {
       &definition)
     #expect(definition.timeout == nil && definition.check != nil)
     #expect(definition.balancers.map(\.backendPrefix) == [nil])
-    let typo = try parsed("address set web --clear chek", AddressSetCommand.self)
-    #expect(throws: DefinitionError.self) { try typo.edit(&definition) }
+    #expect(throws: (any Error).self) {
+      try parsed("address set web --clear chek", AddressSetCommand.self)
+    }
   }
 
   @Test("a new name on a new port loses nothing, and can be repeated")
@@ -151,6 +152,25 @@ struct BalancerCommandTests {
     }
     let json = String(decoding: JSONWriter.object(report.write), as: UTF8.self)
     #expect(json.contains(#""connections":5,"bytes_to_backend":null"#))
+  }
+
+  @Test("each balancer of an address shows its own state, and warns about its own backends")
+  func stateOfSeveralPorts() throws {
+    var address = try self.list(weight: 1, connections: 0).addresses[0]
+    let plan = try adding(Self.web, Self.tls)
+    #expect(plan.sideEffect?.hasPrefix("--source also applies to web") == true)
+    var tls = address.balancers[0]
+    (tls.port, tls.backends[0].state) = (443, .up)
+    address.balancers.append(tls)
+    address.definition = plan.definition
+    let list = ServiceAddressList(addresses: [address], nodes: [])
+    let lines = try BalancerReport.all(matching: nil, in: list).flatMap { $0.lines(isWide: true) }
+    #expect(
+      lines.filter { $0.hasPrefix("  state") }
+        == [0, 1].map { "  state     \($0) of 1 backends active" })
+    #expect(
+      DefinitionWarnings(plan.definition).unusableBackends(in: list, notNamedIn: [])
+        == ["tcp/80: backend 10.0.1.4:80 is not active: refused"])
   }
 
   @Test("a backend on a host that may hold the address gets a warning")

@@ -24,7 +24,7 @@ extension EndToEnd {
     func severalPorts() async throws {
       try await Cluster.use(nodes: 1) { cluster in
         try await run(Self.web, cluster)
-        try await run("balancer add tls 10.0.0.50:443 --backends 10.0.1.4:443", cluster)
+        try await run("balancer add tls web:443 --backends 10.0.1.4:443", cluster)
         try await run("balancer set tls --affinity client --source 10.0.1.50", cluster)
         for line in [
           "balancer set 10.0.0.50 --mode direct", "balancer rm 10.0.0.50", "address rm tls",
@@ -83,6 +83,34 @@ extension EndToEnd {
         }
         let definition = try await stored(cluster)
         for (option, value) in changes { #expect(definition[option] == value) }
+      }
+    }
+
+    @Test("an invalid definition exits with 1, a malformed argument with 2, an absent one with 3")
+    func exitStatuses() async throws {
+      try await Cluster.use(nodes: 1) { cluster in
+        try await run("address add 10.0.0.50", cluster)
+        for (line, status) in [
+          ("add 127.0.0.1", 1), ("add 10.0.0.51 --policy x", 1), ("add 10.0.0.51 --rise x", 2),
+          ("add x", 2), ("rm 10.0.0.999", 2), ("set 10.0.0.50 --clear x", 2),
+          ("set 10.0.0.50 --clear backends", 2), ("rm 10.0.0.51", 3), ("rm web", 3),
+        ] {
+          try await run("address " + line, cluster, status: status)
+        }
+      }
+    }
+
+    @Test("a balancer that is added while the last one is removed stays")
+    func additionDuringRemoval() async throws {
+      try await Cluster.use(nodes: 1) { cluster in
+        try await run(Self.web, cluster)
+        async let addition = run("balancer add tls 10.0.0.50:443 --backend-prefix b/", cluster)
+        let deadline = ContinuousClock.now + .seconds(30)
+        while try await stored(cluster).balancers.count < 2 { try #require(.now < deadline) }
+        // The second step of a `balancer rm web` that has seen only web.
+        try await cluster.client.removeServiceAddress("10.0.0.50")
+        _ = try await addition
+        #expect(try await stored(cluster).balancers.map(\.port) == [443])
       }
     }
 

@@ -8,6 +8,8 @@ package struct AdditionPlan {
   package private(set) var destroyed: String?
   /// The settings that would be removed or changed, each with its old value.
   package private(set) var replaced: [String] = []
+  /// The effect on balancers that the command does not name.
+  package private(set) var sideEffect: String?
   /// How to avoid the loss.
   package private(set) var advice = "to change individual options, use kvctl address set"
 
@@ -59,6 +61,13 @@ package struct AdditionPlan {
     for field in ServiceAddressDefinition.fields where field.key != "name" {
       let items = field.items(fresh)
       if !items.isEmpty { try definition.set(field.key, items: items) }
+    }
+    let others = old.balancers.filter { !outgoing.contains($0) && $0.mode != .direct }
+    if let source = fresh.source, source != old.source, !others.isEmpty {
+      sideEffect =
+        "--source also applies to \(others.map(old.name(of:)).joined(separator: ", ")), whose "
+        + "backends must now answer \(source); to undo it, run kvctl address set \(old.address) "
+        + (old.source.map { "--source \($0)" } ?? "--clear source")
     }
     destroyed = outgoing.map(old.name(of:)).first { $0 != name }.map { "the balancer \($0)" }
     replaced = Self.settings(of: old, replacedBy: definition)

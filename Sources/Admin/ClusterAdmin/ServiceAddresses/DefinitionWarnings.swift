@@ -11,20 +11,33 @@ package struct DefinitionWarnings {
     self.definition = (try? definition.canonical()) ?? definition
   }
 
-  package func gather(from cluster: KeyValueClient) async throws -> [String] {
-    let (address, named) = (definition.address, definition.nodes)
+  package static func gather(for all: [ServiceAddressDefinition], from cluster: KeyValueClient)
+    async throws -> [String]
+  {
+    guard !all.isEmpty else { return [] }
     let members = try await cluster.members().members
+      .map { (id: $0.id, endpoints: [$0.peerAddress, $0.clientAddress]) }
+    let list = try await freshHealth(of: all, in: cluster)
+    let warnings = all.flatMap { definition in
+      Self(definition).warnings(in: list, members: members)
+        .map { all.count > 1 ? "\(definition.address): \($0)" : $0 }
+    }
+    guard list.nodes.isEmpty else { return warnings }
+    return warnings + [
+      "addresses.networks is not set on any node; set it with kvctl setup --networks"
+    ]
+  }
+
+  private func warnings(in list: ServiceAddressList, members: [(id: NodeID, endpoints: [String])])
+    -> [String]
+  {
+    let (address, named) = (definition.address, definition.nodes)
     let known = members.map(\.id)
     let nonMembers = named.filter { !known.contains($0) }.map {
       "node \($0.number) is not a member of the cluster, so it cannot hold the address; see "
         + "kvctl member ls"
     }
-    let list = try await freshHealth(in: cluster)
-    guard !list.nodes.isEmpty else {
-      return nonMembers + [
-        "addresses.networks is not set on any node; set it with kvctl setup --networks"
-      ]
-    }
+    guard !list.nodes.isEmpty else { return nonMembers }
     let eligible = list.nodes.filter { named.isEmpty || named.contains($0.id) }
     let problems = eligible.compactMap { node in
       node.health.first { $0.address == address && [.failing, .unable].contains($0.state) }
@@ -37,9 +50,22 @@ package struct DefinitionWarnings {
     let waits = list.addresses
       .filter { $0.address == address && definition.unit != nil && !list.isServing($0) }
       .map { "for now, \(address) \(list.condition(of: $0).problem)" }
-    let hosts = members.filter { eligible.map(\.id).contains($0.id) }
-      .flatMap { [$0.peerAddress, $0.clientAddress] }
-    return nonMembers + problems + absent + waits + backends(onHostsOf: hosts)
+    let hosts = members.filter { eligible.map(\.id).contains($0.id) }.flatMap(\.endpoints)
+    let unusable = unusableBackends(in: list, notNamedIn: problems)
+    return nonMembers + problems + unusable + absent + waits + backends(onHostsOf: hosts)
+  }
+
+  /// A node's health names only one failing balancer, and none that still has an active backend.
+  package func unusableBackends(in list: ServiceAddressList, notNamedIn problems: [String])
+    -> [String]
+  {
+    let balancers = list.addresses.first { $0.address == definition.address }?.balancers ?? []
+    return balancers.flatMap { balancer in
+      balancer.backends.filter { backend in
+        backend.weight > 0 && [.down, .noReturnPath].contains(backend.state)
+          && !problems.contains { $0.contains(" \(backend.endpoint) ") }
+      }.map { "\(balancer.listener): backend \($0.endpoint) is not active: \($0.remark)" }
+    }
   }
 
   /// A holder answers for its own backend locally, so no other node can continue the connection.
@@ -56,16 +82,19 @@ package struct DefinitionWarnings {
 
   /// Waits for fresh health reports, which every node sends several times a second. A node reports
   /// a missing check program only after it has probed a new address for conflicts.
-  private func freshHealth(in cluster: KeyValueClient) async throws -> ServiceAddressList {
-    let hasProgram = definition.check?.hasPrefix("program:") == true
-    let deadline = ContinuousClock.now + (hasProgram ? Limits.firstCheckWait : .zero)
+  private static func freshHealth(of all: [ServiceAddressDefinition], in cluster: KeyValueClient)
+    async throws -> ServiceAddressList
+  {
+    var awaited = Set(all.filter { $0.check?.hasPrefix("program:") == true }.map(\.address))
+    let deadline = ContinuousClock.now + Limits.firstCheckWait
     while true {
       try await Task.sleep(for: .milliseconds(400))
       let list = try await cluster.serviceAddresses()
-      let hasResult = list.nodes.flatMap(\.health).contains {
-        $0.address == definition.address && [.healthy, .failing, .unable].contains($0.state)
+      for health in list.nodes.flatMap(\.health)
+      where [.healthy, .failing, .unable].contains(health.state) {
+        awaited.remove(health.address)
       }
-      if hasResult || list.nodes.isEmpty || ContinuousClock.now >= deadline { return list }
+      if awaited.isEmpty || list.nodes.isEmpty || ContinuousClock.now >= deadline { return list }
     }
   }
 }

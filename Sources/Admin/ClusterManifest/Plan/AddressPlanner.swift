@@ -65,6 +65,9 @@ struct AddressPlanner {
         if !prunes {
           new.balancers.append(undrained)
           plan.unpruned.append("remove \(name)")
+          if let label = balancer.name, entry.definition.balancers.map(\.name).contains(label) {
+            plan.notes.append("\(name) stays, so several balancers are named \(label)")
+          }
         }
         continue
       }

@@ -1,3 +1,5 @@
+package import AddressDefinition
+
 /// The writes that make a cluster match a manifest, in order.
 ///
 /// A plan is a pure function of the two, so an interrupted run is finished by planning again.
@@ -32,6 +34,15 @@ package struct ApplyPlan {
     var errors = ManifestError()
     for step in steps { errors.collect { () throws(ManifestError) in try store.apply(step) } }
     try errors.throwIfAny()
+  }
+
+  /// The final definition of each address that the plan adds or changes.
+  package var definitions: [ServiceAddressDefinition] {
+    var seen = Set<String>()
+    return steps.reversed().compactMap { step -> ServiceAddressDefinition? in
+      guard case .define(let new, _) = step.operation else { return nil }
+      return seen.insert(new.address).inserted ? new : nil
+    }.reversed()
   }
 
   /// The lines that follow those of the steps.

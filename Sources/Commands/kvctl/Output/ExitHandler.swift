@@ -41,8 +41,8 @@ enum ExitHandler {
       Terminal.printError(outputError.description)
       exit(Status.failed.rawValue)
     case let error as DefinitionError:
-      printError(error.message)
-      exit(Status.usage.rawValue)
+      // Scripts see the same result whether kvctl or the server rejects a definition.
+      terminate(ClientError.badRequest(error.message))
     case let error as ClientError:
       printError("\(error.code.rawValue): \(error.message)", cause: error.cause)
       exit(Status(error).rawValue)

@@ -10,20 +10,30 @@ struct AdditionOptions: ParsableArguments {
   @OptionGroup var connection: ConnectionOptions
   @OptionGroup var output: OutputOptions
 
-  /// The standard spelling of an address, without a prefix length.
-  static func address(_ text: String) throws(CommandFailure) -> String {
-    guard let address = ServiceAddressDefinition.ipAddress(text) else {
-      throw CommandFailure(
-        "'\(text)' is not an IP address that other hosts can reach", status: .usage)
-    }
-    return "\(address)"
-  }
-
   /// Stores what `plan` makes of the current definition, and reports the settings that it replaces.
   func add(
     _ address: String, dialer: Dialer, _ plan: (ServiceAddressDefinition?) throws -> AdditionPlan
   ) async throws {
     let client = try connection.client(dialer: dialer)
+    var stored = try await store(address, in: client, plan)
+    if stored.balancers.count > 1 {
+      // A concurrent `balancer rm` may have seen only the other balancer. It then deletes the
+      // address, and a deletion has no compare-and-swap.
+      try await Task.sleep(for: Limits.concurrentRemovalWait)
+      let added = try plan(nil).definition.balancers.map(\.listener)
+      let entry = try await client.serviceAddresses().addresses
+        .first { $0.address == address && !$0.isBeingRemoved }
+      if entry?.definition?.balancers.contains(where: { added.contains($0.listener) }) != true {
+        stored = try await store(address, in: client, plan)
+      }
+    }
+    try await output.report([stored], storedIn: client)
+  }
+
+  private func store(
+    _ address: String, in client: KeyValueClient,
+    _ plan: (ServiceAddressDefinition?) throws -> AdditionPlan
+  ) async throws -> ServiceAddressDefinition {
     var stored = try plan(nil)
     var entry: ServiceAddressList.Address?
     // An older server lists a removed address as moving until its holder has released it.
@@ -45,7 +55,8 @@ struct AdditionOptions: ParsableArguments {
     if !stored.replaced.isEmpty {
       Terminal.printError("replaced \(stored.replaced.joined(separator: "; ")); \(stored.advice)")
     }
-    try await output.report([stored.definition], storedIn: client)
+    if let effect = stored.sideEffect { Terminal.printError("warning: \(effect)") }
+    return stored.definition
   }
 
   private func confirm(_ plan: AdditionPlan) throws(CommandFailure) {

@@ -32,11 +32,11 @@ struct AddressAddCommand: AsyncParsableCommand {
   @OptionGroup var addition: AdditionOptions
 
   func run() async throws {
-    try await addition.add(AdditionOptions.address(address), dialer: Dialer(), plan)
+    try await addition.add(AddressArgument.new(address), dialer: Dialer(), plan)
   }
 
   func plan(_ old: ServiceAddressDefinition?) throws -> AdditionPlan {
-    var definition = ServiceAddressDefinition(try AdditionOptions.address(address))
+    var definition = ServiceAddressDefinition(try AddressArgument.new(address))
     try options.apply(to: &definition)
     return AdditionPlan(replacing: old, with: definition)
   }
@@ -62,6 +62,7 @@ struct AddressSetCommand: AsyncParsableCommand {
 
   func run() async throws {
     let client = try connection.client(dialer: Dialer())
+    let address = try await AddressArgument.existing(address, in: client).address
     try await output.report([client.updateServiceAddress(address, edit)], storedIn: client)
   }
 

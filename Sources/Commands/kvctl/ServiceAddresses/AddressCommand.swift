@@ -69,7 +69,7 @@ struct AddressCommand: AsyncParsableCommand {
 
     func run() async throws {
       let client = try connection.client(dialer: Dialer())
-      let found = try await client.serviceAddresses().address(address)
+      let found = try await AddressArgument.existing(address, in: client)
       let names = found.definition?.balancers.map { $0.name ?? found.name } ?? []
       guard
         !names.contains(address) || found.name == address || found.address == address
@@ -100,7 +100,7 @@ struct AddressCommand: AsyncParsableCommand {
 
     func run() async throws {
       let client = try connection.client(dialer: Dialer())
-      let address = try await client.serviceAddresses().address(address).address
+      let address = try await AddressArgument.existing(address, in: client).address
       try await client.moveServiceAddress(address, to: NodeID(to.number), ifUnknown: .sendAgain)
       var found: ServiceAddressList.Address?
       func hasMoved(_ list: ServiceAddressList) -> Bool {

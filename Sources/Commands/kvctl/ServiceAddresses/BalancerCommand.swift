@@ -1,4 +1,5 @@
 internal import ArgumentParser
+internal import ClientProtocol
 internal import ClusterAdmin
 internal import KeyValueClient
 internal import NetworkTypes
@@ -43,7 +44,18 @@ struct BalancerCommand: AsyncParsableCommand {
     @OptionGroup var addition: AdditionOptions
 
     func run() async throws {
-      try await addition.add(plan(nil).definition.address, dialer: Dialer(), plan)
+      let dialer = Dialer()
+      var resolved = self
+      if let listen = HostPort(endpoint[...]), IPAddress(listen.host) == nil {
+        let list = try await addition.connection.client(dialer: dialer).serviceAddresses()
+        do throws(ClientError) {
+          let host = try list.address(listen.host).address
+          resolved.endpoint = (host.contains(":") ? "[\(host)]" : host) + ":\(listen.port)"
+        } catch {
+          guard error.code == .notFound else { throw error }
+        }
+      }
+      try await addition.add(resolved.plan(nil).definition.address, dialer: dialer, resolved.plan)
     }
 
     func plan(_ old: ServiceAddressDefinition?) throws -> AdditionPlan {
@@ -51,7 +63,7 @@ struct BalancerCommand: AsyncParsableCommand {
         throw CommandFailure(
           "'\(endpoint)' needs an address and a port, as in 10.0.0.101:80", status: .usage)
       }
-      var fresh = ServiceAddressDefinition(try AdditionOptions.address(listen.host), name: name)
+      var fresh = ServiceAddressDefinition(try AddressArgument.new(listen.host), name: name)
       try addressOptions.apply(to: &fresh)
       var balancer = ServiceAddressDefinition.Balancer(
         port: listen.port, transport: udp ? .udp : .tcp)
@@ -143,10 +155,14 @@ struct BalancerCommand: AsyncParsableCommand {
         if !isUnused { current.balancers = others }
       }
       if isUnused {
-        try await client.removeServiceAddress(address, ifUnknown: .sendAgain)
+        // Not sent again: by then, the address may have another balancer.
+        try await client.removeServiceAddress(address)
         try Printer.print("removed \(address) with its last balancer")
       } else if rest.balancers.isEmpty {
         try Printer.print("\(address) stays for its other settings; kvctl address rm deletes it")
+      } else if let source = rest.source {
+        try Printer.print(
+          "the source \(source) stays; kvctl address set \(address) --clear source removes it")
       }
     }
   }

@@ -101,12 +101,17 @@ struct BackendArguments: ParsableArguments {
     in list: ServiceAddressList, _ client: KeyValueClient,
     _ edit: (inout ServiceAddressDefinition.Balancer) -> Bool
   ) async throws -> [BalancerSelection] {
+    let selections = try list.balancers(matching: name)
+    let balancers = selections.flatMap(\.balancers)
+    let advice =
+      balancers.contains { $0.backendPrefix != nil }
+      ? "to drain a self-registered backend, set its key's value to IP:PORT=0"
+      : "they are " + balancers.flatMap(\.backends).joined(separator: ", ")
     let missing = CommandFailure(
-      "\(backend) is not among the configured backends of \(name); to drain a self-registered "
-        + "backend, set its key's value to IP:PORT=0", status: .negative)
+      "\(backend) is not among the configured backends of \(name); \(advice)", status: .negative)
     var found: [BalancerSelection] = []
     var stored: [ServiceAddressDefinition] = []
-    for var selection in try list.balancers(matching: name) {
+    for var selection in selections {
       selection.balancers = selection.balancers.filter { balancer in
         balancer.backends.contains { LoadBalancerConfig.Backend($0)?.endpoint == backend }
       }

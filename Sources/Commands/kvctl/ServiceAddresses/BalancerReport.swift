@@ -26,9 +26,18 @@ struct BalancerReport {
     address.balancers.first { $0.listener == balancer.listener }
   }
 
+  /// The holder's remark covers all balancers of the address, so it fits only a single one.
+  private var state: String? {
+    guard address.balancers.count > 1 else {
+      return list.nodes.first { $0.id == address.holder }?.health
+        .first { $0.address == address.address }?.remark
+    }
+    guard let status, status.isReported else { return nil }
+    let backends = status.backends.filter { !$0.isFallback }
+    return "\(backends.count(where: \.isActive)) of \(backends.count) backends active"
+  }
+
   func lines(isWide: Bool) -> [String] {
-    let health = list.nodes.first { $0.id == address.holder }?.health
-      .first { $0.address == address.address }
     let backends = status?.backends ?? []
     var fields: [(String, String?)] = [
       ("listen", "\(address.address) \(balancer.listener)"),
@@ -37,8 +46,8 @@ struct BalancerReport {
     ]
     fields += ["mode", "affinity", "backends", "drained", "fallback"].map { ($0, balancer[$0]) }
     fields += [
-      ("prefix", balancer.backendPrefix), ("state", health?.remark),
-      ("condition", list.summary(of: address)),
+      ("prefix", balancer.backendPrefix), ("state", state),
+      (address.balancers.count > 1 ? "address" : "condition", list.summary(of: address)),
     ]
     fields += (status?.warnings ?? []).map { ("warning", $0) }
     let remarks = backends.filter { !$0.remark.isEmpty }

@@ -7,15 +7,26 @@ struct ClearOption: ParsableArguments {
 
   var names: [String] { clear.flatMap { $0.split(separator: ",") }.map(String.init) }
 
+  private static func addressField(_ name: String) -> DefinitionField<ServiceAddressDefinition>? {
+    ServiceAddressDefinition.fields.first { [$0.key, $0.optionName].contains(name) }
+  }
+
+  func validate() throws {
+    for name in names where (try? ServiceAddressDefinition.Balancer.field(name)) == nil {
+      guard Self.addressField(name)?.isRequired == false else {
+        throw ValidationError("--clear \(name): there is no such optional setting")
+      }
+    }
+  }
+
   /// An address with one balancer also has that balancer's fields, as in the API.
-  func apply(to definition: inout ServiceAddressDefinition) throws(DefinitionError) {
+  func apply(to definition: inout ServiceAddressDefinition) throws {
     let hasOneBalancer = definition.balancers.count == 1
     for name in names {
-      let key = ServiceAddressDefinition.fields.first { $0.optionName == name }?.key
-      if key != nil || !hasOneBalancer
-        || (try? ServiceAddressDefinition.Balancer.field(name)) == nil
-      {
-        try definition.clear(key ?? name)
+      if let field = Self.addressField(name) {
+        try definition.clear(field.key)
+      } else if !hasOneBalancer {
+        throw ValidationError("--clear \(name) is a balancer's setting: use kvctl balancer set")
       } else if name == "port", names.contains("protocol") {
         definition.balancers = []
       } else if !definition.balancers.isEmpty {

@@ -61,6 +61,17 @@ struct DefinitionOptions<Fields: OptionFields>: ParsableArguments, CustomReflect
   }
 
   func validate() throws {
+    for field in Self.fields where field.kind == .number && !field.isList {
+      for (key, text) in values where key == field.key && UInt64(text) == nil {
+        throw ValidationError("--\(field.optionName): '\(text)' is not a whole number")
+      }
+    }
+    // The released options read a bare number as milliseconds, which few users expect.
+    for field in Self.fields where field.kind == .duration && field.needsLevel5 {
+      for (key, text) in values where key == field.key && UInt64(text) != nil {
+        throw ValidationError("--\(field.optionName) needs a unit, as in \(text)s or \(text)ms")
+      }
+    }
     for (key, list) in values where key == "backends" {
       for text in list.split(separator: ",") where LoadBalancerConfig.Backend(text) == nil {
         throw ValidationError(

@@ -24,10 +24,7 @@ extension DefinitionWarnings {
   static func print(for definitions: [ServiceAddressDefinition], in client: KeyValueClient)
     async throws -> [String]
   {
-    var warnings: [String] = []
-    for definition in definitions {
-      warnings += try await DefinitionWarnings(definition).gather(from: client)
-    }
+    let warnings = try await gather(for: definitions, from: client)
     for warning in warnings { Terminal.printError("warning: \(warning)") }
     return warnings
   }
