@@ -160,6 +160,7 @@ package final class LinuxHostNetwork: HostNetwork {
   {
     flows.expectFlows(of: [address] + (ruleset?.sources(of: address) ?? []))
     scanner?.nat.expectRestoredFlows(of: address)
+    scanner?.prober.add(overrides, of: address)
     do {
       try ruleset?.restoreDirectFlows(overrides, of: address)
       try natRestorer?.restore(overrides, of: address)

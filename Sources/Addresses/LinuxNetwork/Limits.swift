@@ -23,6 +23,13 @@ enum Limits {
   /// How long a restored flow waits for its first packet. It may have closed since it was copied,
   /// so the kernel's five days are too long; TCP keepalives begin after two hours.
   static let restoredTCPSeconds: UInt32 = 3 * 3600
+  /// The pauses before each probe of a restored flow. The first lets the announcements arrive. An
+  /// end in TIME_WAIT responds with a reset only after its peer's reset, or after a minute.
+  static let flowProbeDelays: [TimeSpan] = [.seconds(1), .seconds(1), .seconds(65)]
+  /// Batches of `flowChangesPerStep` flows that await a probe: four full copies.
+  static let flowProbeBatches = 2048
+  /// Batches sent per scan, so that probes do not delay the next copy.
+  static let flowProbeStepsPerPass = 16
   /// The kernel's default for a UDP stream.
   static let restoredUDPSeconds: UInt32 = 120
   /// The most flows that a host copies to standbys. Restoring them delays a takeover.

@@ -3,15 +3,22 @@ package import NetworkTypes
 /// Scans the load balancers of both modes in turn, and merges the results by address.
 package final class FlowScanner {
   package let nat: NATFlowScanner
+  package let prober: RestoredFlowProber
   private let direct: DirectFlowScanner
   private var natScans: [FlowScan]?
+  private var probeSteps = 0
 
   package init(_ ruleset: GuardRuleset, _ socket: NFTablesSocket) {
     (nat, direct) = (NATFlowScanner(ruleset, socket), DirectFlowScanner(ruleset, socket))
+    prober = RestoredFlowProber(ruleset)
   }
 
   /// Nil until the pass is complete. After an error, the next call begins a new pass.
   package func step() throws(NetworkError) -> [FlowScan]? {
+    if probeSteps < Limits.flowProbeStepsPerPass, try prober.step() {
+      probeSteps += 1
+      return nil
+    }
     if natScans == nil { natScans = try nat.step() }
     guard var scans = natScans.take() else { return nil }
     guard let directScans = try direct.step() else {
@@ -28,6 +35,7 @@ package final class FlowScanner {
       scans[index].omitted += scan.omitted + scan.overrides.count - kept.count
       scans[index].backends += scan.backends
     }
+    probeSteps = 0
     return scans
   }
 }

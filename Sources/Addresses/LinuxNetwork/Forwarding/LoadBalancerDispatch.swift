@@ -13,12 +13,15 @@ enum LoadBalancerDispatch {
     var isAfterDNAT: Bool { self == .account || self == .setSource }
   }
 
+  private static let probes = "untrack_probes"
+
   /// These chains switch on connection tracking, so they exist only while a load balancer does.
   static func addHooks(in batch: inout NFTablesBatch) {
     batch.addChain(Stage.screen.rawValue, at: .prerouting, priority: -150)
     batch.addChain(Stage.toBackend.rawValue, type: "nat", at: .prerouting, priority: -100)
     batch.addChain(Stage.account.rawValue, at: .prerouting, priority: -90)
     batch.addChain(Stage.setSource.rawValue, type: "nat", at: .postrouting, priority: 100)
+    addProbeExemption(in: &batch)
     for state in [NFTablesExpression.FlowState.established, .untracked] {
       batch.addRule(to: Stage.screen.rawValue, state.match, [.accept])
     }
@@ -41,7 +44,24 @@ enum LoadBalancerDispatch {
     }
   }
 
+  /// A tracked packet of `RestoredFlowProber` would collide with its flow, and get another port.
+  /// Its sequence and acknowledgment numbers are zero.
+  private static func addProbeExemption(in batch: inout NFTablesBatch) {
+    batch.addChain(probes, at: .output, priority: -300)
+    let isTickle: [NFTablesExpression] = [
+      .load(NFTablesExpression.MetaKey.transport), .compare(.equal, [6]),
+      .load(.transport, offset: 4, count: 4), .compare(.equal, [0, 0, 0, 0]),
+      .load(.transport, offset: 8, count: 4), .compare(.equal, [0, 0, 0, 0]),
+    ]
+    for family in IPAddress.Family.both {
+      batch.addRule(
+        to: probes, isTickle, family.loadSource,
+        [.member(of: family.set(FenceRules.full)), .untrack])
+    }
+  }
+
   static func deleteHooks(in batch: inout NFTablesBatch) {
+    batch.delete(chain: probes)
     for stage in Stage.allCases {
       batch.delete(chain: stage.rawValue)
       for family in IPAddress.Family.both { batch.delete(set: family.set(stage.rawValue)) }
