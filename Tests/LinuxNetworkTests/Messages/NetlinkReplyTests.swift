@@ -31,14 +31,20 @@ struct NetlinkReplyTests {
   func damagedFlows() {
     var message = NetlinkMessage(1 << 8, [], header: [2, 0, 0, 0])
     for tuple: UInt16 in [1, 2] {
-      message.nest(tuple) { $0.nest(1) { $0.attribute(2, [10, 0, 0, 1]) } }
+      message.nest(tuple) {
+        $0.nest(1) { for side: UInt16 in [1, 2] { $0.attribute(side, [10, 0, 0, 1]) } }
+        $0.nest(2) {
+          $0.attribute(1, [6])
+          for side: UInt16 in [2, 3] { $0.attribute(side, [0, 80]) }
+        }
+      }
     }
     message.attribute(3, [0, 0, 0, 0x30])
     var (random, parsed) = (SeededRandom(seed: 18), 0)
     for _ in 0..<5000 {
       var bytes = message.encoded(1)
       bytes[Int(random.below(UInt64(bytes.count)))] = UInt8(random.below(256))
-      guard let flow = NetlinkReply.all(in: bytes)?.first.flatMap(BalancedFlow.init) else {
+      guard let flow = NetlinkReply.all(in: bytes)?.first.flatMap({ TrackedFlow($0) }) else {
         continue
       }
       parsed += 1

@@ -34,7 +34,7 @@ final class HostScriptRunner {
     do {
       switch step {
       case .install(let full, let balancer, let replacing):
-        let rule = balancer ? VIPHolder.forwarding(to: backend, ports: [8080]) : nil
+        let rule = balancer ? [VIPHolder.forwarding(to: backend, ports: [8080])] : []
         let rules = AddressRules(address, isFullFence: full, forwarding: rule)
         try network.install([rules], replacing: replacing)
       case .uninstall: try network.install([], replacing: false)

@@ -63,14 +63,18 @@ struct TrackedFlow {
 
   /// IPCTNL_MSG_CT_DELETE with CTA_TUPLE_ORIG, CTA_ID and CTA_ZONE. Without the tuple, which `init`
   /// requires, it would flush the whole table.
-  func delete(by socket: NFTablesSocket) throws(NetworkError) {
+  var deleteRequest: NetlinkMessage {
     var message = NetlinkMessage(
       1 << 8 | 2, .acknowledge, header: [service.address.family.netfilterNumber, 0, 0, 0])
     for attribute in reply.attributes(after: 4) where [1, 12, 18].contains(attribute.type) {
       message.attribute(attribute.type, Array(attribute.payload))
     }
+    return message
+  }
+
+  func delete(by socket: NFTablesSocket) throws(NetworkError) {
     do {
-      try socket.opened().request([message], "delete a tracked connection")
+      try socket.opened().request([deleteRequest], "delete a tracked connection")
     } catch .refused(_, ENOENT) {
       // The entry has expired.
     }
