@@ -55,6 +55,17 @@ struct ServiceAddressTableTests {
     }
   }
 
+  @Test("a removal of an outdated version leaves the address")
+  mutating func conditionalRemoval() throws {
+    let (first, second) = try (service(1), service(1, group: [2]))
+    #expect(redefine(first) == .serviceChanged)
+    #expect(redefine(second) == .serviceChanged)
+    let outcomes = [first, second, second].map {
+      store.apply(.service(.removeVersion($0.address, $0.version))).outcome
+    }
+    #expect(outcomes == [.refused(.serviceOutdated), .serviceChanged, .refused(.serviceNotFound)])
+  }
+
   @Test("of two changes to the same version, only the first applies")
   mutating func compareAndSwap() throws {
     let (first, second, third) = try (service(1), service(1, group: [2]), service(1, unit: "a"))

@@ -7,6 +7,6 @@ enum Limits {
   static let statusAddresses = 5
   /// The default limit of `balancer drain --wait`, because idle connections may never close.
   static let drainWait = Duration.seconds(300)
-  /// Far longer than `balancer rm` normally takes from reading an address to deleting it.
-  static let concurrentRemovalWait = Duration.milliseconds(500)
+  /// How often `balancer rm` starts again after a concurrent change to the address.
+  static let removalAttempts = 10
 }

@@ -30,7 +30,7 @@ enum CommandKind: CaseIterable {
     case .lease(.revoke): [.revokeLease]
     case .lease(.pass): [.expireLeases]
     case .service(.define): [.defineService]
-    case .service(.remove): [.removeService]
+    case .service(.remove), .service(.removeVersion): [.removeService]
     case .service(.move): [.moveService]
     case .service(.drain): [.drainNode]
     case .service(.recall): [.revokeService]

@@ -28,6 +28,8 @@ public enum ServiceAddressOperation: Hashable, Sendable {
   /// Records that the holder has applied the definition with this log index. Only the leader
   /// proposes this. Requires feature level 5.
   case confirm(IPAddress, LogIndex)
+  /// Like `remove`, if the definition still has this version. Requires feature level 5.
+  case removeVersion(IPAddress, UInt64)
 
   /// The new holder of an address. The fields match those of `AddressAssignment`.
   public struct Assignment: Hashable, Sendable {
@@ -57,12 +59,13 @@ extension ServiceAddressOperation {
     static let reassign: UInt8 = 6
     static let redefine: UInt8 = 7
     static let confirm: UInt8 = 8
+    static let removeVersion: UInt8 = 9
   }
 
   var needsLevel5: Bool {
     switch self {
     case .define(let service): service.options.needsLevel5
-    case .redefine, .confirm: true
+    case .redefine, .confirm, .removeVersion: true
     case .pass(_, _, let next): next?.downtime != nil
     case .remove, .move, .drain, .recall: false
     }
@@ -72,7 +75,7 @@ extension ServiceAddressOperation {
     switch self {
     case .define(let service): 1 + service.encodedSize
     case .redefine(let service, _): 10 + service.encodedSize
-    case .remove, .move, .drain, .recall, .pass, .confirm: 64
+    case .remove, .move, .drain, .recall, .pass, .confirm, .removeVersion: 64
     }
   }
 
@@ -89,6 +92,10 @@ extension ServiceAddressOperation {
       writer.write(WireTag.confirm)
       address.write(to: &writer)
       writer.write(index.number)
+    case .removeVersion(let address, let version):
+      writer.write(WireTag.removeVersion)
+      address.write(to: &writer)
+      writer.write(version)
     case .remove(let address):
       writer.write(WireTag.remove)
       address.write(to: &writer)
@@ -127,6 +134,9 @@ extension ServiceAddressOperation {
     case WireTag.confirm:
       let address = try IPAddress(from: &reader)
       self = .confirm(address, LogIndex(try reader.readUInt64()))
+    case WireTag.removeVersion:
+      let address = try IPAddress(from: &reader)
+      self = .removeVersion(address, try reader.readUInt64())
     case WireTag.remove: self = .remove(try IPAddress(from: &reader))
     case WireTag.move:
       let address = try IPAddress(from: &reader)

@@ -35,6 +35,18 @@ extension RequestContext {
     }
   }
 
+  package func removeAddress(
+    _ address: IPAddress, ifVersion version: UInt64?, _ options: WriteOptions,
+    _ completion: @escaping Completion<CommandResult>
+  ) {
+    guard let version else { return write(.service(.remove(address)), options, completion) }
+    submitStep(.clusterStatus, completion) { reply throws(ClientError) in
+      guard case .status(let status) = reply else { throw .unexpectedReply }
+      try status.requireAddressVersions()
+      self.write(.service(.removeVersion(address, version)), options, completion)
+    }
+  }
+
   /// Defines a service address, after checking it against the members and the feature level.
   package func defineAddress(
     _ definition: ServiceAddressDefinition, ifVersion version: UInt64?, _ options: WriteOptions,
@@ -46,9 +58,7 @@ extension RequestContext {
     }
     submitStep(.clusterStatus, completion) { reply throws(ClientError) in
       guard case .status(let status) = reply else { throw .unexpectedReply }
-      guard version == nil || status.level >= .addressConditions else {
-        throw .badRequest("the parameter 'if_version' \(ClusterStatus.level5Rule)")
-      }
+      if version != nil { try status.requireAddressVersions() }
       do throws(DefinitionError) { try status.validate(service) } catch {
         throw .badRequest(definition.describe(error))
       }
@@ -59,6 +69,14 @@ extension RequestContext {
         service.options.hookFailureCounts = false
       }
       self.write(.service(.define(service)), options, completion)
+    }
+  }
+}
+
+extension ClusterStatus {
+  fileprivate func requireAddressVersions() throws(ClientError) {
+    guard level >= .addressConditions else {
+      throw .badRequest("the parameter 'if_version' \(Self.level5Rule)")
     }
   }
 }

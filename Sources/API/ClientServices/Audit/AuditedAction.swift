@@ -103,7 +103,8 @@ extension Command.Operation {
     case .compact(let revision), .raiseRevision(let revision): "revision \(revision.number)"
     case .service(.define(let definition)), .service(.redefine(let definition, _)):
       "define \(definition.address)"
-    case .service(.remove(let address)): "remove \(address)"
+    case .service(.remove(let address)), .service(.removeVersion(let address, _)):
+      "remove \(address)"
     case .service(.move(let address, let node)): "move \(address) to node \(node.number)"
     case .service(.drain(let node, let isDrained)):
       "\(isDrained ? "drain" : "undrain") node \(node.number)"

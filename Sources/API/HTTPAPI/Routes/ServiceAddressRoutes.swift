@@ -35,15 +35,16 @@ enum ServiceAddressRoutes {
         $0.defineAddress(definition, ifVersion: version, request.writeOptions, $1)
       }
     },
-    Route(.delete, "/v1/addresses/{address}", "releases and removes the address") {
+    Route(.delete, "/v1/addresses/{address}", "releases and removes the address", [.ifVersion]) {
       request, limits throws(ClientError) in
       let name = try request.addressOrName()
-      if let address = IPAddress(name) {
+      let version = try request.parameters.number(.ifVersion)
+      if version == nil, let address = IPAddress(name) {
         return .write(.service(.remove(address)), .serviceChanged)
       }
       return try request.serve(limits, as: .serviceChanged) { context, completion in
         context.resolveAddress(name, completion) {
-          context.write(.service(.remove($0)), request.writeOptions, completion)
+          context.removeAddress($0, ifVersion: version, request.writeOptions, completion)
         }
       }
     },

@@ -84,10 +84,7 @@ extension KeyValueClient {
         try await defineServiceAddress(definition, ifVersion: version, ifUnknown: .sendAgain)
         return definition
       } catch {
-        // Older servers, and newer ones below feature level 5, reject the parameter by name.
-        guard error.code == .badRequest, error.message.contains("parameter 'if_version'") else {
-          throw error
-        }
+        guard error.rejectsVersions else { throw error }
       }
     }
     var plain = (try? definition.canonical()) ?? definition
@@ -104,6 +101,26 @@ extension KeyValueClient {
     _ address: String, ifUnknown: UnknownOutcomePolicy = .fail
   ) async throws(ClientError) {
     try await send(HTTPRequest(.delete, Self.path(address: address)), ifUnknown: ifUnknown)
+  }
+
+  /// Removes a service address, or returns false if it has changed since it was listed. Below
+  /// feature level 5, a change is not detected.
+  package func removeServiceAddress(unchanged entry: ServiceAddressList.Address)
+    async throws(ClientError) -> Bool
+  {
+    if let version = entry.version {
+      var target = RequestTarget("/v1/addresses", name: entry.address)
+      target.add("if_version", bytes: Array(version.utf8)[...])
+      do {
+        try await send(HTTPRequest(.delete, target.text), ifUnknown: .fail)
+        return true
+      } catch {
+        if error.code == .compareFailed { return false }
+        guard error.rejectsVersions else { throw error }
+      }
+    }
+    try await removeServiceAddress(entry.address)
+    return true
   }
 
   /// Moves a service address (a floating IP) to `node`. The move happens as soon as that node is
@@ -140,6 +157,13 @@ extension KeyValueClient {
 
   private static func path(address: String) -> String {
     RequestTarget("/v1/addresses", name: address).text
+  }
+}
+
+extension ClientError {
+  /// Older servers, and newer ones below feature level 5, reject the parameter by name.
+  fileprivate var rejectsVersions: Bool {
+    code == .badRequest && message.contains("parameter 'if_version'")
   }
 }
 

@@ -15,18 +15,7 @@ struct AdditionOptions: ParsableArguments {
     _ address: String, dialer: Dialer, _ plan: (ServiceAddressDefinition?) throws -> AdditionPlan
   ) async throws {
     let client = try connection.client(dialer: dialer)
-    var stored = try await store(address, in: client, plan)
-    if stored.balancers.count > 1 {
-      // A concurrent `balancer rm` may have seen only the other balancer. It then deletes the
-      // address, and a deletion has no compare-and-swap.
-      try await Task.sleep(for: Limits.concurrentRemovalWait)
-      let added = try plan(nil).definition.balancers.map(\.listener)
-      let entry = try await client.serviceAddresses().addresses
-        .first { $0.address == address && !$0.isBeingRemoved }
-      if entry?.definition?.balancers.contains(where: { added.contains($0.listener) }) != true {
-        stored = try await store(address, in: client, plan)
-      }
-    }
+    let stored = try await store(address, in: client, plan)
     try await output.report([stored], storedIn: client)
   }
 

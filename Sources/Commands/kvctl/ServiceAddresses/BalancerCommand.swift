@@ -139,7 +139,14 @@ struct BalancerCommand: AsyncParsableCommand {
 
     func run() async throws {
       let client = try connection.client(dialer: Dialer())
-      let found = try await client.serviceAddresses().balancers(matching: name)
+      for _ in 0..<Limits.removalAttempts where try await remove(with: client) { return }
+      throw CommandFailure("the address of \(name) keeps changing: try again")
+    }
+
+    /// Returns false if a concurrent change has prevented the removal.
+    private func remove(with client: KeyValueClient) async throws -> Bool {
+      let list = try await client.serviceAddresses()
+      let found = try list.balancers(matching: name)
       // An address keeps the name of its first balancer, so a repeated rm would delete another.
       if found[0].definition.name == name, found[0].balancers[0].name ?? name != name {
         throw BalancerSelection.notFound(name)
@@ -155,8 +162,9 @@ struct BalancerCommand: AsyncParsableCommand {
         if !isUnused { current.balancers = others }
       }
       if isUnused {
-        // Not sent again: by then, the address may have another balancer.
-        try await client.removeServiceAddress(address)
+        guard rest == found[0].definition,
+          try await client.removeServiceAddress(unchanged: list.address(address))
+        else { return false }
         try Printer.print("removed \(address) with its last balancer")
       } else if rest.balancers.isEmpty {
         try Printer.print("\(address) stays for its other settings; kvctl address rm deletes it")
@@ -164,6 +172,7 @@ struct BalancerCommand: AsyncParsableCommand {
         try Printer.print(
           "the source \(source) stays; kvctl address set \(address) --clear source removes it")
       }
+      return true
     }
   }
 }

@@ -33,6 +33,11 @@ public struct ServiceAddressTable: Sendable {
       _ = entries.update(address) {
         if $0.hold?.retired?.index == confirmed { $0.hold?.retired = nil }
       }
+    case .removeVersion(let address, let expected):
+      guard entries[address]?.service.version ?? expected == expected else {
+        return .refused(.serviceOutdated)
+      }
+      return apply(.remove(address), at: index, time: time)
     case .remove(let address):
       guard let entry = entries[address] else { return .refused(.serviceNotFound) }
       if entry.hold == nil {
