@@ -134,5 +134,7 @@ class HostDrill:
             set_policy(status)
             before = process()
             machine.must(command)
+            if command == remove and not changes:
+                machine.must("sleep 12")  # Longer than the unit's WatchdogSec.
             if (process() != before) != changes:
                 raise Failed(f"{command} has ignored the policy's exit status {status}")
