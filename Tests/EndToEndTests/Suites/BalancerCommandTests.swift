@@ -104,13 +104,11 @@ extension EndToEnd {
     func additionDuringRemoval() async throws {
       try await Cluster.use(nodes: 1) { cluster in
         try await run(Self.web, cluster)
-        async let addition = run("balancer add tls 10.0.0.50:443 --backend-prefix b/", cluster)
-        let deadline = ContinuousClock.now + .seconds(30)
-        while try await stored(cluster).balancers.count < 2 { try #require(.now < deadline) }
-        // The second step of a `balancer rm web` that has seen only web.
-        try await cluster.client.removeServiceAddress("10.0.0.50")
-        _ = try await addition
-        #expect(try await stored(cluster).balancers.map(\.port) == [443])
+        // The two steps of `balancer rm web`, with the addition between them.
+        let listed = try await cluster.client.serviceAddresses().address("web")
+        try await run("balancer add tls 10.0.0.50:443 --backend-prefix b/", cluster)
+        #expect(try await cluster.client.removeServiceAddress(unchanged: listed) == false)
+        #expect(try await stored(cluster).balancers.map(\.port) == [80, 443])
       }
     }
 
