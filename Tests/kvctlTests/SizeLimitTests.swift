@@ -29,7 +29,10 @@ struct SizeLimitTests {
   private func restore(_ items: [KeyValue], _ client: KeyValueClient) async throws {
     var rest = items[...]
     var reverter = KeyRangeReverter(client, isDryRun: false)
-    try await reverter.run(.all) { rest.popFirst() }
+    try await reverter.run(.all) {
+      rest.popFirst()
+    } preview: { _, _ in
+    }
   }
 
   @Test("a restore splits its transactions by bytes, whatever escapes the values need")
