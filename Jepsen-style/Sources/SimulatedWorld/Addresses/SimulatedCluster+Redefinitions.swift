@@ -95,7 +95,7 @@ extension SimulatedCluster {
     guard let address = managedService?.address else { return }
     redefine(address) { options in
       guard let unit = options.unit else { return }
-      let seconds = [1, 2, 4].filter { $0 != unit.stopSeconds }.pick(&clientRandom)
+      let seconds = [2, 3, 5].filter { $0 != unit.stopSeconds }.pick(&clientRandom)
       options.unit = ManagedSystemdUnit(unit.name, stopSeconds: seconds)
     }
   }
