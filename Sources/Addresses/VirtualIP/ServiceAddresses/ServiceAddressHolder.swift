@@ -163,6 +163,9 @@ package struct ServiceAddressHolder: Hashable, Sendable {
     if found.state == .unknown, known[address]?.refused == assignment {
       // The address is known to be down here, so a healthy node is better.
       health.state = .failing
+    } else if leaderLevel < .addressConditions, state.isOrphaned {
+      // An older leader has no unknown state, and would show the address as served.
+      (health.state, health.remark) = (.unable, "vipguard has exited")
     } else if leaderLevel < .addressConditions {
       // An older leader evicts a holder that omits its health, so no unit could finish starting.
       if found.state == .unknown { health.state = .healthy }
