@@ -184,7 +184,10 @@ struct BackendPool: Sendable {
     if let problem = observation?.problem { return (.down, problem) }
     if config.isDirect, observation == nil { return (.pending, "not resolved yet") }
     let checked = member.monitor?.verdict ?? .up
-    let remedy = "route that address to this cluster or set --source on the backend's network"
+    let remedy =
+      role.source ?? address == address
+      ? "route that address to this cluster or set --source on the backend's network"
+      : "choose a --source on the backend's network, or use --clear source"
     if checked == .noReturnPath && role.isHostSound
       || checked != .down && holderVerdict(of: target) == .noReturnPath
     {
