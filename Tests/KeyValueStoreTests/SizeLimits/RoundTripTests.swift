@@ -59,8 +59,10 @@ struct RoundTripTests {
       ]
     }
     try pair.apply(.command(Command(.rights(administrators)).encoded()[...]))
-    var (kinds, tables) = (Set(CommandKind.allCases), Set(SnapshotTableTag.allCases))
-    for kind in (0..<3).flatMap({ _ in random.shuffled(CommandKind.allCases) }) {
+    let later: [CommandKind] = level < .newest ? [.redefineService, .confirmService] : []
+    let available = CommandKind.allCases.filter { !later.contains($0) }
+    var (kinds, tables) = (Set(available), Set(SnapshotTableTag.allCases))
+    for kind in (0..<3).flatMap({ _ in random.shuffled(available) }) {
       for command in random.commands(kind, on: pair.original) {
         try command.operation.checkSizes()
         let outcome = try pair.apply(.command(command.encoded()[...]))?.outcome
