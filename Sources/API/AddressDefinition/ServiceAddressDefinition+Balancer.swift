@@ -62,7 +62,7 @@ extension ServiceAddressDefinition {
 extension ServiceAddressDefinition.Balancer: DefinitionRecord {
   package static let fields: [DefinitionField<Self>] = [
     .init("name", \.name, "Balancer name, if not the service's.").schema("Label").level5(),
-    .init("port", required: \.port, "Port for clients: 1 to 65535."),
+    .init("port", required: \.port, "Port for clients: 1 to 65535.").schema("Port"),
     .init("protocol", \.transport, "Protocol to forward.").defaults(to: Transport.tcp),
     .init(
       "backends", list: \.backends, LoadBalancerConfig.maxBackends,
@@ -79,6 +79,7 @@ extension ServiceAddressDefinition.Balancer: DefinitionRecord {
         "backend_check_port", "backend_check_tls", "backend_check_host", "backend_check_interval",
         "backend_check_timeout", "backend_check_rise", "backend_check_fall"),
     .init("backend_check_port", \.backendCheckPort, "Port to check, if not the backend's.")
+      .schema("Port")
       .level5(),
     .init("backend_check_tls", \.backendCheckTLS, "Whether an HTTP check uses TLS.")
       .defaults(to: false).level5(),

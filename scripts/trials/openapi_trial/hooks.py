@@ -28,8 +28,8 @@ SEMANTIC_ERRORS = [
     r"^(a )?key must not be empty|^a comparison (needs|must have)|^value cannot be set",
     r"^an address with the policy follow|^interval must be at least|^a member cannot replace",
     r"^the only precondition that|^If-None-Match must be|^the key range is empty",
-    r"^hook_failure, hook_timeout and|^stop_timeout needs|^a balancer needs|^start_grace needs",
-    r"^backends must be at most \d+ distinct",
+    r"\w+ needs (a hook|a unit|a check|a backend_check|an HTTP path)|a balancer needs",
+    r"must list each \w+ once|must have the address's IP version|must (differ from|not also be)",
     # The values of durations, addresses and opaque strings.
     r"ttl (of|must be) at least|a (time|duration) (such as|up to a day)|^a put needs a key",
     r"^address must be a unicast|^(peer|client) must be|expected a check of the node|cursor",

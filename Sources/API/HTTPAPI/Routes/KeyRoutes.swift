@@ -109,6 +109,7 @@ enum KeyRoutes {
       }
       return .longPoll(.awaitChange(query, after: after), renderer.orNotModified)
     }
+    _ = try request.duration(.wait)
     return .submit(
       .read(query, try request.consistency()),
       request.fields.condition.map { renderer.conditioned($0) } ?? renderer)
