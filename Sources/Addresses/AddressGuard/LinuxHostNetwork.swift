@@ -77,7 +77,7 @@ package final class LinuxHostNetwork: HostNetwork {
         return link
       }
       ownHardware = Set(links.compactMap(\.hardware))
-      let entries = try addresses.all().compactMap { entry in
+      let entries = try addresses.exceptOtherGuards().compactMap { entry in
         IPNetwork(entry.address, length: Int(entry.prefixLength)).map {
           HostObservation.Address($0, link: entry.interface, isManaged: entry.isOurs)
         }

@@ -73,6 +73,15 @@ package final class InterfaceAddresses {
     added.remove(AddressOnInterface(address, on: interface))
   }
 
+  /// Omits the addresses of other running guards, which a standby on the same host would otherwise
+  /// remove as stale.
+  package func exceptOtherGuards() throws(NetworkError) -> [ConfiguredAddress] {
+    let entries = try all()
+    let others = Set(entries.compactMap(\.owner).filter { $0 != owner })
+    let running = others.subtracting(try GuardID.dead(among: others))
+    return entries.filter { $0.owner.map(running.contains) != true }
+  }
+
   /// An IPv6 address's local route appears some time after RTM_NEWADDR returns. A client packet
   /// that arrived earlier would be retransmitted only after a second.
   private func waitForLocalRoute(to address: IPAddress) throws(NetworkError) {
