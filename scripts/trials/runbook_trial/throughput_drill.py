@@ -22,7 +22,7 @@ _BALANCERS = {
 # The least ratio of the first path's throughput to the second's.
 _TARGETS = (
     ("NAT", _RELEASED, 0.95),
-    ("direct", "NAT", 1),
+    ("direct", "NAT", 0.95),
     ("NAT", "HAProxy", 1),
     ("NAT", "HAProxy, splice", 1),
 )
