@@ -273,9 +273,9 @@ def balance_connections(visitor: Visitor, cluster: Cluster) -> None:
     for name, value in enumerate(registrations):
         cluster.put(f"backends/{name}", value)
     visitor.see("#balancers", "4 of 5 backends active")
-    visitor.see_match(backend(8083), r"Active\s+2\s+configured\s+0\s")
+    visitor.see_match(backend(8083), r"Active\s+runs on a balancer host\D+2\s+configured\s+0\s")
     visitor.see("#balancers", "backends/2 is malformed")
-    visitor.see_match(backend(8084), r"Active\s+3\s+registered")
+    visitor.see_match(backend(8084), r"Active\s+runs on a balancer host\D+3\s+registered")
     visitor.see(backend(8085), "Draining")
     visitor.miss(f"{backend(8084)} button")
     for port in (8081, 8082):
@@ -286,7 +286,7 @@ def balance_connections(visitor: Visitor, cluster: Cluster) -> None:
     visitor.fill("[name=weight]", "4")
     visitor.inspect("weight")
     visitor.confirm()
-    visitor.see_match(backend(8081), r"Active\s+4")
+    visitor.see_match(backend(8081), r"Active\s+runs on a balancer host\D+4")
     saved = cluster.request("v1/addresses")["addresses"][-1]["definition"]
     expected = [f"{HOST}:8081=4", f"{HOST}:8082=0", f"{HOST}:8083=2"]
     require((saved["backends"], saved["backend_prefix"]) == (expected, "backends/"), f"{saved}")
