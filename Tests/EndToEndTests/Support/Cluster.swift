@@ -134,15 +134,12 @@ final class Cluster: Sendable {
   ) throws {
     let program = try program ?? #require(BinaryPaths.current).kvnode
     let log = "\(scratch.path)/node\(id).log"
+    // The new process would exit if it found the data directory still locked.
+    running.withLock { $0[id] }?.killAndWait()
     let process = try ChildProcess(
       program, ["--config", configuration(id)] + arguments, output: log,
       errors: errors ?? log)
-    let before = running.withLock { running in
-      let before = running[id]
-      running[id] = process
-      return before
-    }
-    before?.killAndWait()
+    running.withLock { $0[id] = process }
   }
 
   func process(_ id: Int) throws -> ChildProcess {
