@@ -1,3 +1,4 @@
+package import Determinism
 package import RaftTypes
 
 /// What the scheduler needs to know about the cluster besides the nodes' reports.
@@ -7,6 +8,8 @@ package struct AddressClusterView: Hashable, Sendable {
   package var members: [NodeID]
   /// The members that acknowledge the leader's heartbeats, and the leader.
   package var responsive: [NodeID]
+  /// The end of each follower's log, as far as the leader knows.
+  package var replicated = SortedMap<NodeID, LogIndex>()
   /// The voters whose failure would cost the quorum.
   package var essential: [NodeID] = []
   /// How many more voters can fail without the cluster losing its quorum.

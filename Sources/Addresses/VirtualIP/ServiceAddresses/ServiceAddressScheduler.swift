@@ -124,6 +124,7 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     nextDeadline = .distantFuture
     hasChanges = false
     guard !entries.isEmpty else { return [] }
+    takeovers.observe(cluster, at: now)
     var candidates = candidates(cluster, at: now)
     let awaitsReports = evidence.discardOutdated(in: &candidates, entries)
     if evidence.acceptPartialService(in: &candidates, entries, at: now) || awaitsReports {

@@ -28,6 +28,8 @@ struct UnitTakeoverTracker: Hashable, Sendable {
     let assignment: UInt64?
     /// When the latest assignment without the unit began.
     let lastStart: LogTime?
+    /// Since when each member has been responsive, with the unit's definition in its log.
+    var informedSince = SortedMap<NodeID, Instant>()
   }
 
   private struct Survivors: Hashable, Sendable {
@@ -91,6 +93,16 @@ struct UnitTakeoverTracker: Hashable, Sendable {
     }
   }
 
+  mutating func observe(_ cluster: AddressClusterView, at now: Instant) {
+    records.updateAll { _, record in
+      guard let first = record.first else { return }
+      let informed = cluster.responsive.filter {
+        cluster.replicated[$0] ?? first.index >= first.index
+      }
+      record.first?.informedSince = SortedMap(informed.map { ($0, first.informedSince[$0] ?? now) })
+    }
+  }
+
   /// The nodes that prevent an assignment of the address.
   func waits(
     for service: ServiceAddress, _ reports: SortedMap<NodeID, CandidateHealthRecord>,
@@ -139,10 +151,12 @@ struct UnitTakeoverTracker: Hashable, Sendable {
     if now < max(first.at, electedAt) + times.sublease, isResponsive || !service.allows(node) {
       return pending
     }
+    guard service.allows(node) else { return nil }
     // Below level 5, a node that serves no addresses cannot say so: it is up, but never reports.
-    let servesNone =
-      cluster.level < .addressConditions && received == nil && isResponsive
-    guard service.allows(node), !servesNone else { return nil }
+    // Nor does a node that has yet to learn of the address.
+    if cluster.level < .addressConditions, received == nil, isResponsive {
+      return now < (first.informedSince[node] ?? now) + times.sublease ? pending : nil
+    }
     return "it does not report: start it, or make sure that the unit is stopped there and list "
       + "only the other nodes with kvctl address set \(service.address) --nodes"
   }
