@@ -43,6 +43,20 @@ struct PlacementEvidenceTests {
     #expect(leader.holder == 1 && leader.entries[0].hold?.retired == nil)
   }
 
+  @Test("a holder that lacks the latest definition stays, but is not shown as serving")
+  func laggingHolder() {
+    var leader = SchedulerHarness()
+    leader.run(seconds: 2)
+    leader.entries[0].service.check = HealthCheck(.program("new"))
+    leader.commit()
+    leader.editReport = { if $0 == 1 { $1.appliedIndex = LogIndex(4) } }
+    leader.run(seconds: 3)
+    #expect(leader.holder == 1 && leader.condition.state == .unknown)
+    leader.editReport = { _, _ in }
+    leader.run(seconds: 1)
+    #expect(leader.condition.state == .serving)
+  }
+
   @Test("a standby's health under an earlier definition evicts no holder")
   func outdatedHealth() {
     var leader = SchedulerHarness()

@@ -43,7 +43,10 @@ package final class ReachabilityObserver {
       let problem =
         switch claim.kind {
         case .standby: obstacle(to: address, on: host)
-        case .serving, .ready: outage(of: address, on: host)
+        case .serving: outage(of: address, on: host)
+        // A node answers readiness requests only for the addresses of the group that it knows.
+        case .ready:
+          outage(of: address, as: host.definitions.first { $0.address == address }, on: host)
         case .forwarding(let listener, let backend):
           backends(of: address, listener, on: host).contains(backend) ? nil : "no client reaches it"
         }
@@ -62,8 +65,10 @@ package final class ReachabilityObserver {
   }
 
   /// Connects to the address and its group. Returns why the host does not serve the client.
-  package func outage(of address: IPAddress, on host: SimulatedHost) -> String? {
-    let service = definition(of: address, on: host)
+  package func outage(
+    of address: IPAddress, as known: ServiceAddress? = nil, on host: SimulatedHost
+  ) -> String? {
+    let service = known ?? definition(of: address, on: host)
     for member in service?.addresses ?? [address] {
       guard host.kernel.resolves(member), host.kernel.accepts(member) else {
         return "it does not answer for \(member)"

@@ -5,18 +5,37 @@ internal import RaftTypes
 
 /// Adjusts the nodes' reported health so that the planner compares like with like.
 struct PlacementEvidence: Hashable, Sendable {
+  private struct Change: Hashable, Sendable {
+    let index: LogIndex
+    let at: Instant
+  }
+
   private var definitions = SortedMap<IPAddress, ServiceAddress>()
-  private var changedAt = SortedMap<IPAddress, LogIndex>()
+  private var changedAt = SortedMap<IPAddress, Change>()
   /// Since when another node has reported more working ports than the holder.
   private var outservedSince = SortedMap<IPAddress, Instant>()
 
-  mutating func update(_ entries: [ServiceAddressEntry], index: LogIndex) {
+  mutating func update(_ entries: [ServiceAddressEntry], index: LogIndex, at now: Instant) {
     let current = SortedMap(entries.map { ($0.service.address, $0.service) })
     for (address, service) in current where definitions[address] ?? service != service {
-      changedAt[address] = index
+      changedAt[address] = Change(index: index, at: now)
     }
     changedAt.removeAll { address, _ in current[address] == nil }
     definitions = current
+  }
+
+  /// A node's health for status. A node that lags behind the log may be healthy only under an
+  /// earlier definition, without the addresses and ports that status shows.
+  func currentHealth(in report: AddressCandidateReport, at now: Instant)
+    -> SortedMap<IPAddress, ServiceHealth>
+  {
+    var health = report.health
+    guard let applied = report.appliedIndex else { return health }
+    for (address, change) in changedAt
+    where applied < change.index && now >= change.at + Limits.assignmentLag {
+      health[address] = ServiceHealth(.unknown, "the node has not applied the latest definition")
+    }
+    return health
   }
 
   /// Ignores a standby's good health under an earlier definition. A change that fails on every node
@@ -28,7 +47,7 @@ struct PlacementEvidence: Hashable, Sendable {
     var isWaiting = false
     for entry in entries {
       let address = entry.service.address
-      guard let change = changedAt[address], let hold = entry.hold, !hold.isRecalled,
+      guard let change = changedAt[address]?.index, let hold = entry.hold, !hold.isRecalled,
         candidates.contains(where: { $0.node == hold.node })
       else { continue }
       for (index, candidate) in candidates.enumerated() where candidate.node != hold.node {

@@ -42,7 +42,7 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
   package mutating func update(_ entries: [ServiceAddressEntry], index: LogIndex, at now: Instant) {
     hasChanges = true
     takeovers.update(entries, index: index, at: now)
-    evidence.update(entries, index: index)
+    evidence.update(entries, index: index, at: now)
     subleases.retain(entries, through: index.number)
     let isAssigned = SortedMap(entries.map { ($0.service.address, $0.hold != nil) })
     proposals.removeAll { address, _ in isAssigned[address] == nil }
@@ -346,7 +346,7 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
       return ServiceAddressOverview.Candidate(
         node: node, isDrained: isDrained,
         heardMillisecondsAgo: received.map { now.since($0.at).milliseconds },
-        health: received?.report.health ?? SortedMap()
+        health: received.map { evidence.currentHealth(in: $0.report, at: now) } ?? SortedMap()
       ).completed(for: entries, isFresh: received?.isFresh(at: now) == true)
     }
     let evaluator = AddressConditionEvaluator(entries, nodes)
