@@ -28,6 +28,7 @@ final class GuardDaemon {
 
   var process: SimulatedProcess? { run?.process }
   var isRunning: Bool { run?.process.isRunning == true }
+  var frozenSince: Instant? { process?.frozenSince }
 
   func boot() {
     guard !isPowered else { return }

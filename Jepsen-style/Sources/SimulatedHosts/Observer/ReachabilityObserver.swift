@@ -14,6 +14,7 @@ package final class ReachabilityObserver {
     let discrepancy: Discrepancy
     let host: Int
     let since: Instant
+    let guardFrozenSince: Instant?
   }
 
   /// The service addresses, as status last showed them.
@@ -27,14 +28,20 @@ package final class ReachabilityObserver {
   }
 
   /// Reports a discrepancy that every sample has shown for longer than the allowed lag.
-  package func sample(_ claims: [StatusClaim], at now: Instant) {
-    let earlier = findings
+  package func sample(
+    _ claims: [StatusClaim], at now: Instant,
+    appliedDefinition: (_ host: Int, IPAddress) -> ServiceAddress?
+  ) {
+    let earlier = findings.filter { !wasInterrupted($0) }
     findings = []
     func record(
       _ discrepancy: Discrepancy, _ host: SimulatedHost, _ text: @autoclosure () -> String
     ) {
       let since = earlier.first { $0.host == host.index && $0.discrepancy == discrepancy }?.since
-      findings.append(Finding(discrepancy: discrepancy, host: host.index, since: since ?? now))
+      findings.append(
+        Finding(
+          discrepancy: discrepancy, host: host.index, since: since ?? now,
+          guardFrozenSince: host.vipguard.frozenSince))
       if now.since(since ?? now) > Limits.statusLag { host.context.reportViolation(text()) }
     }
     for claim in claims {
@@ -45,8 +52,7 @@ package final class ReachabilityObserver {
         case .standby: obstacle(to: address, on: host)
         case .serving: outage(of: address, on: host)
         // A node answers readiness requests only for the addresses of the group that it knows.
-        case .ready:
-          outage(of: address, as: host.definitions.first { $0.address == address }, on: host)
+        case .ready: outage(of: address, as: appliedDefinition(host.index, address), on: host)
         case .forwarding(let listener, let backend):
           backends(of: address, listener, on: host).contains(backend) ? nil : "no client reaches it"
         }
@@ -62,6 +68,15 @@ package final class ReachabilityObserver {
           "harm to containers: those of \(other.context.name) cannot reach \(address)")
       }
     }
+  }
+
+  /// Whether a standby's guard has run between two freezes, too briefly for a sample to see it.
+  private func wasInterrupted(_ finding: Finding) -> Bool {
+    guard case .status(let claim) = finding.discrepancy, claim.kind == .standby,
+      let earlier = finding.guardFrozenSince,
+      let latest = hosts.first(where: { $0.index == finding.host })?.vipguard.frozenSince
+    else { return false }
+    return latest != earlier
   }
 
   /// Connects to the address and its group. Returns why the host does not serve the client.

@@ -1,6 +1,7 @@
 internal import ClientProtocol
 internal import Determinism
 internal import Faults
+internal import KeyValueStore
 internal import NetworkTypes
 internal import RaftCore
 internal import RaftTypes
@@ -13,7 +14,9 @@ extension SimulatedCluster {
   func scheduleObservation() {
     schedule(at: now + .milliseconds(250)) { [unowned self] in
       fleet?.exclusivity.sample([HostFleet.vip] + serviceAddresses.flatMap(\.addresses))
-      fleet?.reachability.sample(nodes.flatMap(statusClaims), at: now)
+      fleet?.reachability.sample(nodes.flatMap(statusClaims), at: now) {
+        nodes[$0].process?.replica.state.store.services.entries[$1]?.service
+      }
       scheduleObservation()
     }
   }
