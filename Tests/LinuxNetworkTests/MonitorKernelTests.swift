@@ -62,7 +62,7 @@ extension KernelTests {
       try await NamespaceLab.run(hosts: 1, text) { lab, vip in
         let host = lab.hosts[0]
         // Duplicate address detection of the link-local address would end with a notification.
-        _ = try NamespaceLab.wait(upTo: 3000) { try host.sh("ip address").contains("fe80") }
+        _ = try NamespaceLab.wait(upTo: 3000) { try host.sh("ip address").contains("ff:fe") }
         try host.ip("address flush dev eth0 scope link")
         let holder = try VIPHolder(standbyFor: vip, on: host)
         let monitor = try host.withNamespace { try InterfaceMonitor(ignoring: holder.addresses) }

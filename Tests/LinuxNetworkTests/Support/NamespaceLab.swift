@@ -53,6 +53,9 @@ final class NamespaceLab {
       try host.withNamespace {
         _ = try Self.ip([
           "link set lo up", "link set eth0 up",
+          // The generated link-local address is tentative for one or two seconds. Without another,
+          // the host could not resolve the next hop of a forwarded packet until then.
+          "address add fe80::\(host.number)/64 dev eth0 nodad",
           "address add 10.77.0.\(host.number)/24 dev eth0",
           "address add fd77::\(host.number)/64 dev eth0 nodad",
         ])
