@@ -73,7 +73,13 @@ extension KernelTests {
           try withExtendedLifetime(socket) { try lab.check(host.clean() == [], "it is skipped") }
         }
         try withExtendedLifetime(VIPProber(of: vip, on: host)) {
-          try lab.check(host.clean().count == 3 && !host.has(vip), "an observer owns nothing")
+          // A packet socket closes on a thread of its own.
+          var removed: [String] = []
+          _ = try NamespaceLab.wait(upTo: 5000) {
+            removed = try host.clean()
+            return !removed.isEmpty
+          }
+          try lab.check(removed.count == 3 && !host.has(vip), "an observer owns nothing")
         }
       }
     }
