@@ -1,4 +1,5 @@
 import ClientProtocol
+import Glibc
 import KeyValueClient
 import Testing
 
@@ -45,6 +46,8 @@ extension EndToEnd {
           at: cluster.endpoint(1), deadline: .seconds(60), replyTimeout: .seconds(60)
         ).enableAuthentication(rootPassword: "secret")
         cluster.killAll()
+        // The marker is written in the background. This test is about a crash that comes first.
+        unlink(cluster.directory(1) + "/users-sign-in")
         try await Self.startAlone(in: cluster)
         for (path, status) in [
           ("/v1/snapshot", 503), ("/v1/cluster/settings", 503), ("/v1/status", 200),
