@@ -54,7 +54,7 @@ struct VIPFlowTests {
       case .claim: "claim"
       case .tickle: "tickle"
       case .release: "release"
-      case .probe, .renew, .announce: nil as String?
+      case .probe, .renew, .announce, .drain, .resume: nil as String?
       }
     }
     #expect(order == ["claim", "tickle", "tickle", "tickle"])

@@ -63,6 +63,7 @@ package struct VIPHost: HostReconciler, Sendable {
       if case .claiming(let term) = channel.phase { context.report(.vip(.refused(term, .busy))) }
       channel.release(&context)
       isReleasing = true
+    case .drain, .resume: break
     case .announce(let term): channel.send(.announce(term), &context)
     case .tickle(let flows): channel.send(.tickle(flows), &context)
     }

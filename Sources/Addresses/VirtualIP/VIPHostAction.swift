@@ -10,6 +10,11 @@ package enum VIPHostAction: Hashable, Sendable {
   case claim(Term, until: Instant)
   /// Extend the lease to this deadline after a quorum acknowledgement. There is no response.
   case renew(Term, until: Instant)
+  /// Finish the requests at the VIP, close its connections and hold back new ones. The result is
+  /// `addressDrained`, unless a release comes first.
+  case drain
+  /// Accept connections again after a drain, because the handover was abandoned.
+  case resume
   /// Release the VIP immediately and reset its connections.
   case release
   /// Repeat the gratuitous ARP or neighbor advertisement.

@@ -27,6 +27,8 @@ package struct Replica: Sendable {
   private var permissions = AuthChangePublisher()
   private var maintenance: StoreMaintenance
   private var fitness: LeaderEligibilityTracker
+  private var handover = LeaderHandover()
+  private var shutdown = ShutdownSequence()
   private var hardStates = HardStateBarrier()
   private var logClock = EntryTimestampClock()
 
@@ -62,6 +64,7 @@ package struct Replica: Sendable {
       settings: settings, core: core, store: store,
       cluster: settings.cluster ?? recovered.snapshot?.cluster,
       readFloor: MonotonicReadBarrier(recovered.commit, at: now), now: now)
+    state.core.defersOwnRemoval = true
     address.publishClaim(&state)
     state.setSupersession(settings.supersession)
     if let snapshot = state.core.snapshot {
@@ -88,8 +91,14 @@ package struct Replica: Sendable {
     handleDeadlines()
     repeat { stepCore() } while hasInputs
     if services.reconcile(&requests, members, &state) { while hasInputs { stepCore() } }
-    address.reconcile(&state)
+    address.reconcile(mayClaim: shutdown.acceptsClients, &state)
     reconcileFitness()
+    if let successor = state.core.successorBeforeRemoval { handover.begin(to: successor, &state) }
+    if handover.isActive { reconcileHandover() }
+    if state.isLeaving {
+      shutdown.reconcile(services, &handover, &state)
+      reconcileHandover()
+    }
     address.reportFailure(&state)
     if permissions.reconcile(&state) { watches.isolationChanged(&state) }
     address.shareFlows(&state)
@@ -104,7 +113,7 @@ package struct Replica: Sendable {
     var next = min(state.core.nextDeadline, requests.nextDeadline, address.nextDeadline)
     next = min(next, fitness.nextDeadline(after: state.now))
     next = min(next, watches.nextDeadline(after: state.now))
-    next = min(next, statuses.nextDeadline, state.stopDeadline ?? .distantFuture)
+    next = min(next, statuses.nextDeadline, handover.nextDeadline, shutdown.nextDeadline)
     next = min(next, snapshots.nextDeadline(&state), permissions.nextDeadline)
     next = min(next, applier.nextDeadline(after: state.now), state.readFloorDeadline)
     return min(next, maintenance.nextDeadline(&state), services.nextDeadline(&state))
@@ -185,7 +194,9 @@ package struct Replica: Sendable {
     case .balancer(let update): services.balancers.handle(update, from: state.settings.id, &state)
     case .serviceExpiryMargin(let slack): services.setExpiryMargin(slack)
     case .timePassed: break
-    case .stop: stop()
+    case .stop: shutdown.begin(services, &state)
+    case .addressDrained: handover.drained(at: state.now)
+    case .clientsDrained: shutdown.clientsDrained(at: state.now)
     }
   }
 
@@ -243,20 +254,13 @@ package struct Replica: Sendable {
     if isNew, state.store.appliedIndex > covered { snapshots.captureNow(&state) }
   }
 
-  /// Begins a graceful shutdown. A leader first transfers leadership, so that the other nodes need
-  /// not wait for an election timeout.
-  private mutating func stop() {
-    guard !state.isStopping else { return }
-    state.stopDeadline = state.now + (state.core.isLeader ? state.settings.stopTimeout : .zero)
-    if state.core.isLeader { state.queue.inputs.append(.transfer(to: nil)) }
-  }
-
   // MARK: Requests handled by other components
 
   private mutating func dispatchDelegatedWork() {
     while let work = requests.takeDelegatedWork() {
       switch work {
       case .snapshot: snapshots.request(&state)
+      case .transfer(let target): handover.begin(to: target, &state)
       case .level(let requestID, let level):
         members.raiseLevel(to: level, requestID, &requests, &state)
       case .status(let requestID):
@@ -435,22 +439,33 @@ package struct Replica: Sendable {
       state.diskIsHung.toggle()
       watches.endUnservableWatches(&state)
     }
-    state.core.isFit =
-      fitness.isFit(at: state.now, diskIsFull: state.diskIsFull) && !services.isDrained
-      && !state.settings.isWitness
-    guard state.core.isLeader, !state.isStopping, state.now >= fitness.backoffUntil else { return }
+    let isHealthy = fitness.isFit(at: state.now, diskIsFull: state.diskIsFull)
+    let isFit = isHealthy && !services.isDrained && !state.settings.isWitness
+    state.core.isFit = isFit && !state.isLeaving
+    guard state.core.isLeader, !handover.isActive, state.now >= fitness.backoffUntil else { return }
     let needsNewTerm = address.isRelinquished(in: state.core.term) && state.core.isAtRest
-    guard state.core.isFit ? needsNewTerm : state.core.hasFitSuccessor && canSuccessorCommit
-    else { return }
+    guard isFit ? needsNewTerm : state.core.hasFitSuccessor && canSuccessorCommit else { return }
     fitness.recordTransfer(at: state.now, backingOff: !state.settings.isWitness)
-    if !state.core.isFit {
+    if !isFit {
       let problem =
         state.settings.isWitness
         ? "the node is a witness" : fitness.problem(at: state.now, diskIsFull: state.diskIsFull)
       state.effects.events.append(.transfersLeadership(reason: problem))
+      // After a failure, waiting for clients would only prolong their outage.
+      if isHealthy, !state.settings.isWitness { return handover.begin(to: nil, &state) }
     }
-    state.queue.inputs.append(.transfer(to: state.core.isFit ? state.settings.id : nil))
+    state.queue.inputs.append(.transfer(to: isFit ? state.settings.id : nil))
     stepCore()
+  }
+
+  private mutating func reconcileHandover() {
+    repeat {
+      while hasInputs { stepCore() }
+      if let outcome = handover.reconcile(address, &state) {
+        requests.transferEnded(outcome, &state)
+      }
+    } while hasInputs
+    if !handover.isActive { state.core.permitOwnRemoval() }
   }
 
   /// Whether a new leader could commit entries. False if this node's disk is stalled or full and
@@ -479,7 +494,7 @@ package struct Replica: Sendable {
       requests.roleChanged(&state)
     }
     members.publishPeers(&state)
-    if let deadline = state.stopDeadline, !state.core.isLeader || state.now >= deadline {
+    if state.isStopping {
       requests.failAll(&state)
       watches.endUnservableWatches(&state)
       state.effects.stopped = true
@@ -494,7 +509,7 @@ extension Replica {
   /// The number of committed entries waiting to be applied.
   package var backlog: Int { mutating get { applier.count } }
   package var leaderHint: LeaderHint? { state.leaderHint }
-  package var isStopping: Bool { state.isStopping }
+  package var isLeaving: Bool { state.isLeaving }
   /// Whether the node is still catching up on the log. Until it has, its store may be older than
   /// data that it has already returned to clients, for example before a restart.
   package var isReplayingLog: Bool { state.isReplayingLog }

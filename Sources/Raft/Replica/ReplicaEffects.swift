@@ -133,6 +133,9 @@ package struct ReplicaEffects: Sendable {
   /// The entries applied in this step. Filled only if `ReplicaSettings.makesBackups` is set.
   package var applied: [Entry] = []
   package var events: [ReplicaEvent] = []
+  /// Whether to close the client listeners and drain all connections. Completes with
+  /// `clientsDrained`.
+  package var drainsClients = false
   /// Whether the process may exit, because the shutdown handover finished or timed out.
   package var stopped = false
   /// The process must end at once, with this reason.

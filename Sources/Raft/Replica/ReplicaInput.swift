@@ -97,6 +97,10 @@ package enum ReplicaInput: Sendable {
   indirect case balancer(BalancerUpdate)
   /// A timer tick that makes the replica check its deadlines.
   case timePassed
-  /// Transfers leadership, if held, and then stops.
+  /// Hands over service addresses and leadership, drains the clients, and then stops.
   case stop
+  /// The result of `VIPHostAction.drain`.
+  case addressDrained
+  /// The result of `ReplicaEffects.drainsClients`.
+  case clientsDrained
 }

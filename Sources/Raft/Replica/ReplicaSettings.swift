@@ -58,5 +58,7 @@ package struct ReplicaSettings: Sendable {
   /// interactive use.
   var statusTimeout: TimeSpan { .milliseconds(250) }
   /// How long a stopping leader waits for its successor.
-  var stopTimeout: TimeSpan { consensus.electionMost * 2 }
+  var stopTimeout: TimeSpan { drainTimeout + consensus.electionMost * 2 }
+  /// How long the replica waits for client connections to drain. The server's own limit is shorter.
+  var drainTimeout: TimeSpan { .milliseconds(2500) }
 }

@@ -36,8 +36,10 @@ package struct ReplicaState: Sendable {
   /// The error returned for requests that need a leader. Set only while this node is suspended
   /// because a disaster recovery has replaced its cluster.
   var supersededError: ClientError?
-  /// The shutdown deadline, set once a stop is requested.
-  var stopDeadline: Instant?
+  /// A shutdown has begun. The node still serves requests, but takes on no new role.
+  var isLeaving = false
+  /// The shutdown has reached its last step, which fails the remaining requests.
+  var isStopping = false
 
   var now: Instant
   var wallClock = LogTime.zero
@@ -47,8 +49,6 @@ package struct ReplicaState: Sendable {
 
   /// The ID of proposals that no client waits for. Client request IDs start at 2^32.
   static let internalRequestID: RequestID = 2
-
-  var isStopping: Bool { stopDeadline != nil }
 
   /// Whether this node knows no leader and is not a member, according to either its own membership
   /// or a member that rejects its connections.

@@ -12,6 +12,8 @@ package import WriteAheadLog
 
 /// Receives a replica's lifecycle events. Called on its event loop.
 package protocol ReplicaLoopDelegate: AnyObject {
+  /// Close the client listeners, drain all connections, and then enqueue `clientsDrained`.
+  func drainClients()
   /// The node has transferred leadership and responded to all requests.
   func stopped()
   /// The node hit a fatal error and must exit.
@@ -136,6 +138,7 @@ where Files: Sendable {
     if !effects.scans.isEmpty { scans.submit(effects.scans) }
     if !effects.applied.isEmpty { onEntriesApplied(effects.applied) }
     for event in effects.events { logEvent(event) }
+    if effects.drainsClients { delegate?.drainClients() }
     guard effects.error != nil || effects.stopped else { return }
     hasStopped = true
     timer?.cancel()

@@ -21,7 +21,7 @@ extension SimulatedCluster {
     case .release:
       releaseLoopbackVIP(at: node)
       resetVIPConnections(at: node.nodeIndex)
-    case .renew, .probe, .announce, .tickle: break
+    case .renew, .probe, .announce, .tickle, .drain, .resume: break
     }
     return false
   }

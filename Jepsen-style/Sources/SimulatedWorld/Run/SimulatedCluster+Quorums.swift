@@ -107,7 +107,7 @@ extension SimulatedCluster {
   func canElect(_ quorum: [SimulatedNode]) -> Bool {
     quorum.contains { candidate in
       guard let process = candidate.process else { return false }
-      if process.view.isLeader, !process.replica.isStopping { return true }
+      if process.view.isLeader, !process.replica.isLeaving { return true }
       guard !process.view.hasCorruptEntries, process.view.isStateValid,
         let membership = process.replica.state.core.membership,
         membership.isVoter(candidate.id), trusts(membership, candidate)

@@ -24,8 +24,10 @@ extension RaftNode {
   /// expires. No other configuration is appended in the meantime, so `pending.next` cannot be
   /// stale.
   private mutating func advance(_ pending: PendingMembershipChange) {
+    guard successorBeforeRemoval == nil else { return }
     guard mayReconfigure else { return rejectPendingChange(.changeUnderWay) }
     if hasLiveQuorum(pending.next, by: pending.probe) {
+      guard !deferOwnRemoval(by: pending.next) else { return }
       role.leadership?.pendingChange = nil
       reconfigure(pending.next, pending.requestID)
     } else if now >= pending.probe.deadline {
@@ -92,7 +94,9 @@ extension RaftNode {
   /// caller tries again later.
   private mutating func mayStep(to next: Membership, for member: NodeID) -> Bool {
     guard needsProbe(next) else { return true }
-    if let probe = probe(for: member) { return hasLiveQuorum(next, by: probe) }
+    if let probe = probe(for: member) {
+      return hasLiveQuorum(next, by: probe) && !deferOwnRemoval(by: next)
+    }
     let probe = beginProbe()
     role.leadership?.probes[member] = probe
     return false

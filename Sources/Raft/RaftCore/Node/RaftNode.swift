@@ -84,6 +84,8 @@ public struct RaftNode: Hashable, Sendable {
   public var isFit = true
   /// Backpressure from the state machine: while set, committed entries are not delivered.
   package var holdsBackEntries = false
+  /// Whether a leader waits for a transfer instead of removing itself (`successorBeforeRemoval`).
+  package var defersOwnRemoval = false
   /// While set, this node neither leads, campaigns nor follows, and ignores all messages, so it
   /// looks partitioned to its peers. Takes effect at the next call to `step`.
   package var isSuspended = false

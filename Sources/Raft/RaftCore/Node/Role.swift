@@ -89,6 +89,7 @@ public struct LeaderState: Hashable, Sendable {
   var rounds: HeartbeatRounds
   var reads: ReadQueue
   var transfer: LeadershipTransferState
+  var ownRemoval = OwnRemoval.notRequested
   /// The catch-up state of each learner that awaits promotion.
   var catchUps: SortedMap<NodeID, LearnerCatchUpTracker> = SortedMap()
   /// A requested membership change that is waiting for its liveness probe before being appended.

@@ -1,5 +1,5 @@
 internal import Determinism
-internal import RaftTypes
+package import RaftTypes
 
 // Leadership transfer (§3.10).
 extension RaftNode {
@@ -46,6 +46,9 @@ extension RaftNode {
     else { return false }
     return leadership.progress[best]?.isFit == true
   }
+
+  /// The voter that a transfer without a target would choose now.
+  package var successor: NodeID? { role.leadership.flatMap(bestSuccessor) }
 
   /// Picks a successor among the recently active voters. It prefers voters that report being fit to
   /// lead (`isFit`), then the longest log, then the lowest ID.

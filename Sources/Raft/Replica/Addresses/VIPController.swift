@@ -45,6 +45,8 @@ struct VIPController: Sendable {
   /// Whether the virtual IP cannot be held again before the next term.
   func isRelinquished(in term: Term) -> Bool { leasePolicy != nil && relinquished == term }
 
+  func isWanted(in term: Term) -> Bool { leasePolicy != nil && relinquished != term }
+
   /// Prepares this node's virtual IP claim: the record in a new leader's first log entry that tells
   /// later leaders that it may be holding the address.
   func publishClaim(_ node: inout ReplicaState) {
@@ -62,9 +64,9 @@ struct VIPController: Sendable {
 
   /// Acquires the virtual IP once the leader has applied its term's first entry and so can serve
   /// every request. Extends the lease on the address whenever a quorum acknowledges a heartbeat.
-  mutating func reconcile(_ node: inout ReplicaState) {
+  mutating func reconcile(mayClaim: Bool, _ node: inout ReplicaState) {
     guard let leasePolicy else { return }
-    if !isHeld, node.core.isLeader { claim(leasePolicy, &node) }
+    if !isHeld, mayClaim, node.core.isLeader { claim(leasePolicy, &node) }
     guard let sent = node.core.leaseFrom else { return }
     handle(.leased(node.core.term, until: sent + leasePolicy.lease), &node)
   }
@@ -77,7 +79,7 @@ struct VIPController: Sendable {
       probed = term
       node.effects.address.append(.probe)
     }
-    guard !node.isStopping, case .leader(let leadership) = node.core.role,
+    guard case .leader(let leadership) = node.core.role,
       node.store.appliedIndex >= leadership.termStart, term > relinquished ?? .zero
     else { return }
     var from = Instant(nanoseconds: 0)

@@ -13,6 +13,7 @@ struct ClientRequestCoordinator: Sendable {
   /// Request processing that this coordinator delegates to another component of the replica.
   enum SubsystemRequest: Sendable {
     case snapshot
+    case transfer(to: NodeID?)
     case level(RequestID, FeatureLevel?)
     case status(RequestID)
     /// A service address request, after a quorum has confirmed this node's leadership.
@@ -435,7 +436,7 @@ struct ClientRequestCoordinator: Sendable {
       return finish(requestID, .transferred(to: target), &node)
     }
     calls.move(requestID, to: .transferring)
-    node.queue.inputs.append(.transfer(to: target))
+    delegatedWork.append(.transfer(to: target))
   }
 
   mutating func transferEnded(_ outcome: LeaderTransferOutcome, _ node: inout ReplicaState) {

@@ -232,6 +232,13 @@ final class Node: RunningNode {
 }
 
 extension Node: ReplicaLoopDelegate {
+  func drainClients() {
+    etcd.drain()
+    server.drain(within: .seconds(1)).assumeIsolated().whenComplete { _ in
+      self.replica.enqueue(.clientsDrained)
+    }
+  }
+
   func stopped() { ended.succeed(.stopped) }
   func failed(_ error: ReplicaError) {
     switch error {

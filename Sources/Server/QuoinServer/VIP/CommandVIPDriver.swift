@@ -100,6 +100,8 @@ final class CommandVIPDriver: VIPDriver {
     case .release:
       if let term, pendingClaims > 0 { submit(.address(.refused(term, .busy))) }
       return release()
+    case .drain: submit(.addressDrained)
+    case .resume: break
     // The operator's program is responsible for any announcements.
     case .probe, .announce, .tickle: break
     }

@@ -76,6 +76,8 @@ final class LoopbackVIPDriver: VIPDriver {
           self.submit(.address(.refused(term, isTaken ? .busy : .unavailable(reason))))
         }
       }
+    case .drain: submit(.addressDrained)
+    case .resume: break
     // A bound loopback socket has no lease and needs no announcements.
     case .probe, .renew, .announce, .tickle: break
     }

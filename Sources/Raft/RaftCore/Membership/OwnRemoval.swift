@@ -1,0 +1,39 @@
+package import RaftTypes
+
+/// How far a leader is with a membership change that takes away its own vote. Such a leader must
+/// step down the moment the change commits, with requests in flight. So it transfers leadership
+/// first if it can, and leaves the change to its successor.
+enum OwnRemoval: Hashable, Sendable {
+  case notRequested
+  case deferred(successor: NodeID)
+  /// The transfer has failed.
+  case permitted
+}
+
+extension RaftNode {
+  /// While this is not nil, the caller must transfer leadership or call `permitOwnRemoval`.
+  package var successorBeforeRemoval: NodeID? {
+    if case .deferred(let successor)? = role.leadership?.ownRemoval { successor } else { nil }
+  }
+
+  package mutating func permitOwnRemoval() {
+    guard successorBeforeRemoval != nil else { return }
+    role.leadership?.ownRemoval = .permitted
+    guard let pending = role.leadership?.pendingChange else { return }
+    // The failed transfer suggests that the earlier probe is out of date.
+    let renewed = PendingMembershipChange(
+      next: pending.next, requestID: pending.requestID, probe: beginProbe())
+    role.leadership?.pendingChange = renewed
+  }
+
+  /// Returns whether `next` must wait for a transfer.
+  mutating func deferOwnRemoval(by next: Membership) -> Bool {
+    guard defersOwnRemoval, !next.voters.contains(id) else { return false }
+    if role.leadership?.ownRemoval == .notRequested, hasFitSuccessor, let successor,
+      next.voters.contains(successor)
+    {
+      role.leadership?.ownRemoval = .deferred(successor: successor)
+    }
+    return successorBeforeRemoval != nil
+  }
+}

@@ -1,0 +1,85 @@
+internal import Determinism
+internal import RaftCore
+internal import RaftTypes
+internal import VirtualIP
+
+/// A planned leadership transfer. The leader drains the VIP's connections first, because requests
+/// can neither commit during the transfer nor be answered after it.
+struct LeaderHandover: Sendable {
+  private enum Phase: Sendable {
+    case idle
+    /// Clients are not disturbed until the successor has shown that it keeps up, by storing `index`.
+    case preparing(index: LogIndex)
+    case draining
+    case transferring(hasDrained: Bool)
+  }
+
+  private var phase = Phase.idle
+  /// Nil lets the Raft core choose.
+  private var target: NodeID?
+  private var term = Term.zero
+  private(set) var nextDeadline = Instant.distantFuture
+
+  var isActive: Bool { if case .idle = phase { false } else { true } }
+
+  /// A request during a handover shares that handover's outcome.
+  mutating func begin(to target: NodeID?, _ node: inout ReplicaState) {
+    guard !isActive else { return }
+    (self.target, term) = (target, node.core.term)
+    phase = .preparing(index: node.core.log.last.index)
+    nextDeadline = node.now + node.settings.consensus.electionLeast
+  }
+
+  mutating func drained(at now: Instant) {
+    if case .draining = phase { nextDeadline = now }
+  }
+
+  /// - Returns: The outcome, if the handover has failed before it reached the Raft core.
+  mutating func reconcile(_ vip: VIPController, _ node: inout ReplicaState)
+    -> LeaderTransferOutcome?
+  {
+    let isLeading = node.core.isLeader && node.core.term == term
+    switch phase {
+    case .idle: break
+    case .preparing(let index):
+      guard isLeading else { return end(.notLeader) }
+      return prepare(index, vip, &node)
+    case .draining:
+      guard isLeading else { return end(.notLeader) }
+      if node.now >= nextDeadline || !vip.isHeld { transfer(hasDrained: vip.isHeld, &node) }
+    case .transferring(let hasDrained):
+      guard !isLeading || node.core.takesProposals else { break }
+      if isLeading, hasDrained, vip.isHeld { node.effects.address.append(.resume) }
+      return end(nil)
+    }
+    return nil
+  }
+
+  private mutating func prepare(_ index: LogIndex, _ vip: VIPController, _ node: inout ReplicaState)
+    -> LeaderTransferOutcome?
+  {
+    let isOverdue = node.now >= nextDeadline
+    guard let successor = target ?? node.core.successor else { return end(.abandoned) }
+    guard case .leader(let leadership) = node.core.role,
+      leadership.progress[successor]?.match ?? .zero >= index
+    else { return isOverdue ? end(.abandoned) : nil }
+    if vip.isHeld {
+      node.effects.address.append(.drain)
+      (phase, nextDeadline) = (.draining, node.now + node.settings.drainTimeout)
+    } else if isOverdue || !vip.isWanted(in: term) {
+      // A claim that succeeded during the transfer would admit clients only to reset them.
+      transfer(hasDrained: false, &node)
+    }
+    return nil
+  }
+
+  private mutating func transfer(hasDrained: Bool, _ node: inout ReplicaState) {
+    (phase, nextDeadline) = (.transferring(hasDrained: hasDrained), .distantFuture)
+    node.queue.inputs.append(.transfer(to: target))
+  }
+
+  private mutating func end(_ outcome: LeaderTransferOutcome?) -> LeaderTransferOutcome? {
+    (phase, nextDeadline) = (.idle, .distantFuture)
+    return outcome
+  }
+}
