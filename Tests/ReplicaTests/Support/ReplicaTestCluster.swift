@@ -29,6 +29,7 @@ struct ReplicaTestCluster {
     /// Pending background jobs, which tests run explicitly.
     var scans: [BackgroundKVStoreJob] = []
     var events: [ReplicaEvent] = []
+    var drainsClients = false
     var hasStopped = false
     var shutdown: CleanShutdownRecord?
     var nextDeadline = Instant.distantFuture
@@ -52,6 +53,8 @@ struct ReplicaTestCluster {
   var nodes: [Node] = []
   /// Whether VIP claims are granted. If false, they stay pending.
   var grantsClaims = true
+  /// Whether client connections drain at once. If false, drains stay pending.
+  var completesDrains = true
   /// If set, VIP claims are rejected with this reason.
   var rejection: VIPClaimRejection?
   var now = Instant(nanoseconds: 1_000_000_000)
@@ -146,6 +149,9 @@ struct ReplicaTestCluster {
         _ = stepOnce(number, [.address(.claimed(term))])
       }
     }
+    if effects.drainsClients { self[number].drainsClients = true }
+    if completesDrains, effects.address.contains(.drain) { stepOnce(number, [.addressDrained]) }
+    if completesDrains, effects.drainsClients { stepOnce(number, [.clientsDrained]) }
     return effects
   }
 
