@@ -3,7 +3,8 @@ public import BinaryCodec
 /// The binary encoding of a command:
 ///
 /// ```
-/// flags u8 (1 session, 2 idempotency key, 4 lock, 8 caller) | [caller]
+/// flags u8 (1 session, 2 idempotency key, 4 lock, 8 caller, 16 forwarded)
+/// | [forwarded write ID] | [caller]
 /// | [session u64 | sequence u64] | [name, sized | fingerprint u64]
 /// | [lock, sized | token u64] | operation u8 | operation fields
 /// ```
@@ -13,6 +14,7 @@ extension Command: BinaryCoded {
     static let hasIdempotencyKey: UInt8 = 2
     static let hasLock: UInt8 = 4
     static let hasCaller: UInt8 = 8
+    static let isForwarded: UInt8 = 16
   }
 
   private enum WireTag {
@@ -50,7 +52,9 @@ extension Command: BinaryCoded {
   public func write(to writer: inout ByteWriter) {
     writer.write(
       (stamp == nil ? 0 : WireFlag.hasSession) | (key == nil ? 0 : WireFlag.hasIdempotencyKey)
-        | (lock == nil ? 0 : WireFlag.hasLock) | (caller == nil ? 0 : WireFlag.hasCaller))
+        | (lock == nil ? 0 : WireFlag.hasLock) | (caller == nil ? 0 : WireFlag.hasCaller)
+        | (forwardedID == nil ? 0 : WireFlag.isForwarded))
+    forwardedID?.write(to: &writer)
     caller?.write(to: &writer)
     if let stamp {
       writer.write(stamp.session)
@@ -111,10 +115,11 @@ extension Command: BinaryCoded {
     let flags = try reader.readUInt8()
     guard
       flags <= WireFlag.hasSession | WireFlag.hasIdempotencyKey | WireFlag.hasLock
-        | WireFlag.hasCaller
+        | WireFlag.hasCaller | WireFlag.isForwarded
     else {
       throw .unknown("flags of a command", value: UInt64(flags))
     }
+    let forwardedID = flags & WireFlag.isForwarded == 0 ? nil : try ForwardedWriteID(from: &reader)
     let caller = flags & WireFlag.hasCaller == 0 ? nil : try Caller(from: &reader)
     var sessionSequence: SessionSequence?
     if flags & WireFlag.hasSession != 0 {
@@ -131,10 +136,11 @@ extension Command: BinaryCoded {
       lock = try LockGuard(from: &reader)
     }
     let operation = try Self.readOperation(from: &reader)
-    if case .session = operation, flags & ~WireFlag.hasCaller != 0 {
+    if case .session = operation, flags & ~(WireFlag.hasCaller | WireFlag.isForwarded) != 0 {
       throw .inconsistent("a session operation carries options that it does not support")
     }
     self.init(operation, stamp: sessionSequence, key: key, lock: lock, caller: caller)
+    self.forwardedID = forwardedID
   }
 
   /// Returns the transaction in an encoded command if it is read-only and therefore needs no log
@@ -150,7 +156,10 @@ extension Command: BinaryCoded {
   /// Returns whether an encoded command is a put without a session, idempotency key, lock or
   /// caller. Checking the bytes avoids the copy that matching on a decoded command makes.
   package static func isPlainPut(_ bytes: Bytes) -> Bool {
-    operationCodeIfNoFlags(of: bytes) == WireTag.put
+    if let code = operationCodeIfNoFlags(of: bytes) { return code == WireTag.put }
+    let offset = prefixSize + ForwardedWriteID.encodedSize
+    return bytes.count > offset && bytes[bytes.startIndex + 1] == WireFlag.isForwarded
+      && bytes[bytes.startIndex + offset] == WireTag.put
   }
 
   /// Returns the operation's wire tag (the third byte, after the format version and the flags), or

@@ -24,6 +24,8 @@ public struct Command: Hashable, Sendable {
   /// The authenticated user, or nil if anonymous.
   public var caller: Caller?
   public var operation: Operation
+  /// Set by the follower that forwarded the command, never by a client.
+  package var forwardedID: ForwardedWriteID?
 
   public init(
     _ operation: Operation, stamp: SessionSequence? = nil, key: IdempotencyKey? = nil,
@@ -40,7 +42,7 @@ public struct Command: Hashable, Sendable {
   public var level: FeatureLevel {
     let minLevel =
       caller != nil ? FeatureLevel(3) : key != nil || lock != nil ? FeatureLevel(2) : .first
-    return max(minLevel, operation.traits.level)
+    return max(forwardedID == nil ? minLevel : ForwardedWriteID.level, operation.traits.level)
   }
 
   /// The state change that a command performs.

@@ -53,13 +53,15 @@ extension Caller {
 extension Command {
   /// Inserts `caller` into an encoded command that has no caller yet.
   public static func signed(_ command: Bytes, by caller: Caller) -> Bytes {
-    // The caller is inserted after the format version and the flags.
-    guard command.count > 2 else { return command }
+    // The caller is inserted after the format version, the flags and the forwarded write ID.
+    let offset = prefixSize + (isForwarded(command) ? ForwardedWriteID.encodedSize : 0)
+    guard command.count > offset else { return command }
     var writer = ByteWriter(capacity: command.count + caller.encodedSize)
     writer.write(command[command.startIndex])
     writer.write(command[command.startIndex + 1] | WireFlag.hasCaller)
+    if offset > prefixSize { writer.write(raw: command.prefix(offset).dropFirst(prefixSize)) }
     caller.write(to: &writer)
-    writer.write(raw: command.dropFirst(2))
+    writer.write(raw: command.dropFirst(offset))
     return writer.bytes[...]
   }
 
