@@ -1,15 +1,15 @@
 internal import Determinism
-internal import RaftTypes
+package import RaftTypes
 
 /// Checks which members can acknowledge entries, before the leader appends a configuration that
-/// depends on them.
+/// depends on them, or hands over to one of them.
 ///
 /// A configuration takes effect as soon as it is appended (§6), and undoing it requires a quorum of
 /// that new configuration. Recent contact with a member is not enough evidence, because the member
 /// may have just failed. To pass, a member must acknowledge a heartbeat sent since the probe began.
 /// It must also have stored all entries that were committed when the probe began, which rules out a
 /// full or hung disk.
-struct LivenessProbe: Hashable, Sendable {
+package struct LivenessProbe: Hashable, Sendable {
   let round: UInt64
   let commit: LogIndex
   /// When the probe expires, so that no membership change is based on stale liveness information.
@@ -25,7 +25,7 @@ struct PendingMembershipChange: Hashable, Sendable {
 
 extension RaftNode {
   /// - Precondition: this node leads.
-  mutating func beginProbe() -> LivenessProbe {
+  package mutating func beginProbe() -> LivenessProbe {
     beginRound()
     return LivenessProbe(
       round: role.leadership?.rounds.newest ?? 0, commit: commit,
@@ -56,7 +56,7 @@ extension RaftNode {
     next.members.keys.filter { next.isVoter($0) && !hasPassed($0, probe) }
   }
 
-  private func hasPassed(_ member: NodeID, _ probe: LivenessProbe) -> Bool {
+  package func hasPassed(_ member: NodeID, _ probe: LivenessProbe) -> Bool {
     guard member != id else { return log.durable >= probe.commit }
     // A member whose disk was replaced cannot pass, because the configuration identifies a voter by
     // both its node ID and its disk.

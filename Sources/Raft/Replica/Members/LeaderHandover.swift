@@ -8,8 +8,9 @@ internal import VirtualIP
 struct LeaderHandover: Sendable {
   private enum Phase: Sendable {
     case idle
-    /// Clients are not disturbed until the successor has shown that it keeps up, by storing `index`.
-    case preparing(index: LogIndex)
+    case requested
+    /// Clients are not disturbed until the successor has shown that it is alive and keeps up.
+    case preparing(LivenessProbe)
     case draining
     case transferring(hasDrained: Bool)
   }
@@ -26,7 +27,7 @@ struct LeaderHandover: Sendable {
   mutating func begin(to target: NodeID?, _ node: inout ReplicaState) {
     guard !isActive else { return }
     (self.target, term) = (target, node.core.term)
-    phase = .preparing(index: node.core.log.last.index)
+    phase = .requested
     nextDeadline = node.now + node.settings.consensus.electionLeast
   }
 
@@ -41,9 +42,13 @@ struct LeaderHandover: Sendable {
     let isLeading = node.core.isLeader && node.core.term == term
     switch phase {
     case .idle: break
-    case .preparing(let index):
+    case .requested:
       guard isLeading else { return end(.notLeader) }
-      return prepare(index, vip, &node)
+      phase = .preparing(node.core.beginProbe())
+      node.queue.inputs.append(.timePassed)
+    case .preparing(let probe):
+      guard isLeading else { return end(.notLeader) }
+      return prepare(probe, vip, &node)
     case .draining:
       guard isLeading else { return end(.notLeader) }
       if node.now >= nextDeadline || !vip.isHeld { transfer(hasDrained: vip.isHeld, &node) }
@@ -55,13 +60,12 @@ struct LeaderHandover: Sendable {
     return nil
   }
 
-  private mutating func prepare(_ index: LogIndex, _ vip: VIPController, _ node: inout ReplicaState)
-    -> LeaderTransferOutcome?
+  private mutating func prepare(
+    _ probe: LivenessProbe, _ vip: VIPController, _ node: inout ReplicaState
+  ) -> LeaderTransferOutcome?
   {
     let isOverdue = node.now >= nextDeadline
-    guard let successor = target ?? node.core.successor else { return end(.abandoned) }
-    guard case .leader(let leadership) = node.core.role,
-      leadership.progress[successor]?.match ?? .zero >= index
+    guard let successor = target ?? node.core.successor, node.core.hasPassed(successor, probe)
     else { return isOverdue ? end(.abandoned) : nil }
     if vip.isHeld {
       node.effects.address.append(.drain)
