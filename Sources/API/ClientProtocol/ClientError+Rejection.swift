@@ -45,6 +45,8 @@ extension ClientError {
         )
       case .serviceNotFound: (.notFound, "no such service address; see `kvctl address ls`")
       case .serviceConflict: (.badRequest, Self.serviceConflict)
+      case .servicePinned(let node): (.badRequest, Self.servicePinned(to: node))
+      case .serviceUnsettled: (.compareFailed, Self.serviceUnsettled)
       case .serviceOutdated: (.compareFailed, Self.serviceOutdated)
       case .tooManyServices(let limit):
         (
@@ -81,7 +83,7 @@ extension ClientError {
       .answerTooLong, .leaseNotFound, .malformed, .lockLost, .leaseExists, .tooManyLeases,
       .notANumber, .numberTooLarge, .keyReused, .settled, .tooManyOperations, .serviceNotFound,
       .tooManyServices, .serviceConflict, .serviceOutdated, .notSignedIn, .signInAgain, .forbidden,
-      .rights,
+      .rights, .servicePinned, .serviceUnsettled,
       .comparesTooMuch:
       .notApplied
     }
@@ -95,6 +97,15 @@ extension ClientError {
   private static let serviceOutdated =
     "the service address was changed concurrently, or one of its addresses is still being "
     + "released; try again"
+
+  private static let serviceUnsettled =
+    "the service address has no holder, or is moving or changing; pin it once `kvctl address ls` "
+    + "shows it serving"
+
+  private static func servicePinned(to node: UInt64) -> String {
+    "the service address is pinned to node \(node); run `kvctl address unpin` first, with "
+      + "`--host-is-off \(node)` if that node's host is off"
+  }
 }
 
 extension StoreRejection {
@@ -105,7 +116,7 @@ extension StoreRejection {
     case .compacted, .futureRevision, .duplicateKey, .sessionExpired, .staleSequence,
       .answerForgotten, .answerTooLong, .leaseNotFound, .malformed, .lockLost, .leaseExists,
       .notANumber, .numberTooLarge, .keyReused, .settled, .serviceNotFound, .tooManyServices,
-      .serviceConflict, .serviceOutdated,
+      .serviceConflict, .serviceOutdated, .servicePinned, .serviceUnsettled,
       .notSignedIn, .signInAgain, .forbidden, .rights, .comparesTooMuch:
       false
     }

@@ -29,6 +29,8 @@ extension StoreRejection {
     static let tooManyServices: UInt8 = 33
     static let serviceConflict: UInt8 = 34
     static let serviceOutdated: UInt8 = 35
+    static let servicePinned: UInt8 = 36
+    static let serviceUnsettled: UInt8 = 37
   }
 
   // Every rejection is encoded as a code and one number, which is 0 if unused.
@@ -58,6 +60,8 @@ extension StoreRejection {
     case .forbidden(let privilege): (WireTag.forbidden, UInt64(privilege.rawValue))
     case .rights(let error): (WireTag.authChangeRejected, UInt64(error.rawValue))
     case .serviceNotFound: (WireTag.serviceNotFound, 0)
+    case .servicePinned(let node): (WireTag.servicePinned, node)
+    case .serviceUnsettled: (WireTag.serviceUnsettled, 0)
     case .serviceOutdated: (WireTag.serviceOutdated, 0)
     case .serviceConflict: (WireTag.serviceConflict, 0)
     case .tooManyServices(let limit): (WireTag.tooManyServices, limit)
@@ -105,6 +109,8 @@ extension StoreRejection {
       }
       self = .rights(error)
     case WireTag.serviceNotFound: self = .serviceNotFound
+    case WireTag.servicePinned: self = .servicePinned(node: number)
+    case WireTag.serviceUnsettled: self = .serviceUnsettled
     case WireTag.serviceOutdated: self = .serviceOutdated
     case WireTag.serviceConflict: self = .serviceConflict
     case WireTag.tooManyServices: self = .tooManyServices(limit: number)

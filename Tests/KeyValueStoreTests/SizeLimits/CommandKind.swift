@@ -36,7 +36,7 @@ enum CommandKind: CaseIterable {
     case .service(.recall): [.revokeService]
     case .service(.pass): [.assignService]
     case .service(.redefine): [.redefineService]
-    case .service(.confirm): [.confirmService]
+    case .service(.confirm), .service(.pin): [.confirmService]
     case .rights(let changes): changes.map(kind)
     }
   }

@@ -140,6 +140,7 @@ struct ServiceAddressTestCluster {
       moves += 1
       recordConflicts()
       replicas.step(node, .service(address, .claimed(number)))
+    case .pin, .forcePin, .unpin: break
     case .renew(let number, let until):
       guard leases[node]?[address]?.number == number, replicas.now < until else { return }
       leases[node]?[address]?.until = until

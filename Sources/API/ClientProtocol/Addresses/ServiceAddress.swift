@@ -118,6 +118,7 @@ public struct AddressAssignment: Hashable, Sendable {
   /// Nil if the leader had no evidence, and below feature level 5.
   package var downtime: TimeSpan?
   package var retired: RetiredSettings?
+  package var pin: AddressPin?
 
   public init(
     number: UInt64, node: NodeID, life incarnation: UInt64, linger: TimeSpan, since: LogTime,

@@ -30,6 +30,8 @@ public enum ServiceAddressOperation: Hashable, Sendable {
   case confirm(IPAddress, LogIndex)
   /// Like `remove`, if the definition still has this version. Requires feature level 5.
   case removeVersion(IPAddress, UInt64)
+  /// Changes the address's pin. Requires feature level 5.
+  case pin(IPAddress, AddressPinChange)
 
   /// The new holder of an address. The fields match those of `AddressAssignment`.
   public struct Assignment: Hashable, Sendable {
@@ -60,12 +62,13 @@ extension ServiceAddressOperation {
     static let redefine: UInt8 = 7
     static let confirm: UInt8 = 8
     static let removeVersion: UInt8 = 9
+    static let pin: UInt8 = 10
   }
 
   var needsLevel5: Bool {
     switch self {
     case .define(let service): service.options.needsLevel5
-    case .redefine, .confirm, .removeVersion: true
+    case .redefine, .confirm, .removeVersion, .pin: true
     case .pass(_, _, let next): next?.downtime != nil
     case .remove, .move, .drain, .recall: false
     }
@@ -75,7 +78,7 @@ extension ServiceAddressOperation {
     switch self {
     case .define(let service): 1 + service.encodedSize
     case .redefine(let service, _): 10 + service.encodedSize
-    case .remove, .move, .drain, .recall, .pass, .confirm, .removeVersion: 64
+    case .remove, .move, .drain, .recall, .pass, .confirm, .removeVersion, .pin: 64
     }
   }
 
@@ -96,6 +99,10 @@ extension ServiceAddressOperation {
       writer.write(WireTag.removeVersion)
       address.write(to: &writer)
       writer.write(version)
+    case .pin(let address, let change):
+      writer.write(WireTag.pin)
+      address.write(to: &writer)
+      change.write(to: &writer)
     case .remove(let address):
       writer.write(WireTag.remove)
       address.write(to: &writer)
@@ -115,12 +122,7 @@ extension ServiceAddressOperation {
       writer.write(WireTag.reassign)
       address.write(to: &writer)
       writer.write(optional: endedAssignment) { $0.write($1) }
-      writer.write(optional: next) {
-        $0.write($1.node.number)
-        $0.write($1.life)
-        $0.write($1.linger.nanoseconds)
-        $1.reason.write(downtime: $1.downtime, to: &$0)
-      }
+      writer.write(optional: next) { $1.write(to: &$0) }
     }
   }
 
@@ -137,6 +139,8 @@ extension ServiceAddressOperation {
     case WireTag.removeVersion:
       let address = try IPAddress(from: &reader)
       self = .removeVersion(address, try reader.readUInt64())
+    case WireTag.pin:
+      self = .pin(try IPAddress(from: &reader), try AddressPinChange(from: &reader))
     case WireTag.remove: self = .remove(try IPAddress(from: &reader))
     case WireTag.move:
       let address = try IPAddress(from: &reader)
@@ -159,7 +163,14 @@ extension ServiceAddressOperation {
 }
 
 extension ServiceAddressOperation.Assignment {
-  fileprivate init(from reader: inout ByteReader) throws(BinaryDecodingError) {
+  func write(to writer: inout ByteWriter) {
+    writer.write(node.number)
+    writer.write(life)
+    writer.write(linger.nanoseconds)
+    reason.write(downtime: downtime, to: &writer)
+  }
+
+  init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let node = NodeID(try reader.readUInt64())
     let incarnation = try reader.readUInt64()
     let linger = try TimeSpan(lingerFrom: &reader)

@@ -7,6 +7,10 @@ extension ServiceAddressRequest {
   func write(to writer: inout ByteWriter) {
     switch self {
     case .overview: writer.write(UInt8(1))
+    case .forcePin(let address, let isPinned):
+      writer.write(UInt8(4))
+      writer.write(text: address)
+      writer.write(isPinned)
     case .report(let report):
       writer.write(UInt8(report.appliedIndex == nil ? 2 : 3))
       writer.write(report.life)
@@ -16,9 +20,15 @@ extension ServiceAddressRequest {
       guard let index = report.appliedIndex else { return }
       writer.write(index.number)
       writer.write(report.servesAddresses)
+      writer.write(report.isLeaving)
       for health in report.health.values {
         writer.write(health.isReconfiguring)
         writer.write(health.servedPorts)
+      }
+      writer.write(UInt32(report.pins.count))
+      for (address, pin) in report.pins {
+        address.write(to: &writer)
+        pin.write(to: &writer)
       }
     }
   }
@@ -36,13 +46,20 @@ extension ServiceAddressRequest {
       if code == 3 {
         report.appliedIndex = LogIndex(try reader.readUInt64())
         report.servesAddresses = try reader.readBool()
+        report.isLeaving = try reader.readBool()
         for address in report.health.keys {
           let details = (try reader.readBool(), try reader.readUInt8())
           guard details != (false, 0) else { continue }
           _ = report.health.update(address) { ($0.isReconfiguring, $0.servedPorts) = details }
         }
+        // A host may also have pins of addresses that were removed.
+        for _ in 0..<(try reader.readCount(limit: 2 * Limits.services)) {
+          let address = try IPAddress(from: &reader)
+          report.pins[address] = try HostPin(from: &reader)
+        }
       }
       self = .report(report)
+    case 4: self = .forcePin(try reader.readText(limit: Limits.name), try reader.readBool())
     default: throw .unknown("address request", value: UInt64(code))
     }
   }
@@ -61,6 +78,7 @@ extension ServiceAddressResponse {
         guard hasConditions else { continue }
         writer.write(optional: line.condition) { $1.write(to: &$0) }
         line.balancers.write(to: &writer)
+        writer.write(optional: line.pin) { $1.write(to: &$0) }
       }
       writer.write(UInt32(overview.candidates.count))
       for candidate in overview.candidates {
@@ -72,6 +90,14 @@ extension ServiceAddressResponse {
     case .allowed(let numbers):
       writer.write(UInt8(2))
       numbers.write(to: &writer)
+    case .pinsRejected(let addresses, let numbers):
+      writer.write(UInt8(4))
+      writer.write(UInt32(addresses.count))
+      for address in addresses { address.write(to: &writer) }
+      numbers.write(to: &writer)
+    case .forced(let address):
+      writer.write(UInt8(5))
+      address.write(to: &writer)
     }
   }
 
@@ -88,6 +114,7 @@ extension ServiceAddressResponse {
           line.condition = try ServiceAddressCondition(from: &reader)
         }
         if code == 3 { line.balancers = try [BalancerStatus](from: &reader) }
+        if code == 3, try reader.readBool() { line.pin = try AddressPinState(from: &reader) }
         lines.append(line)
       }
       var candidates: [ServiceAddressOverview.Candidate] = []
@@ -102,6 +129,13 @@ extension ServiceAddressResponse {
       }
       self = .overview(ServiceAddressOverview(lines: lines, candidates: candidates))
     case 2: self = .allowed(try [UInt64](from: &reader))
+    case 4:
+      var addresses: [IPAddress] = []
+      for _ in 0..<(try reader.readCount(limit: 2 * Limits.services)) {
+        addresses.append(try IPAddress(from: &reader))
+      }
+      self = .pinsRejected(addresses, allowed: try [UInt64](from: &reader))
+    case 5: self = .forced(try IPAddress(from: &reader))
     default: throw .unknown("address response", value: UInt64(code))
     }
   }

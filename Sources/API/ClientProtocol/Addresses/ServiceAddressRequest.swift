@@ -8,6 +8,9 @@ public enum ServiceAddressRequest: Hashable, Sendable {
   case overview
   /// Reports a node's health and requests renewal of its assignments.
   case report(AddressCandidateReport)
+  /// Pins (true) or releases (false) the address with this IP address or name on the receiving
+  /// node, which must have no quorum. Never forwarded.
+  case forcePin(String, Bool)
 }
 
 /// The response to a `ServiceAddressRequest`.
@@ -17,6 +20,10 @@ public enum ServiceAddressResponse: Hashable, Sendable {
   /// renewal is a short lease from the leader (a sublease), whose duration counts from the time at
   /// which the node sent its request.
   case allowed([UInt64])
+  /// Like `allowed`, with the addresses whose reported pins the node must release.
+  case pinsRejected([IPAddress], allowed: [UInt64])
+  /// The host has carried out a `forcePin` request for this address.
+  case forced(IPAddress)
 }
 
 /// Whether a node is healthy enough to hold a service address, and if not, why.
@@ -77,6 +84,10 @@ public struct AddressCandidateReport: Hashable, Sendable {
   package var appliedIndex: LogIndex?
   /// False if the node only reports that it never holds addresses. Requires `appliedIndex`.
   package var servesAddresses = true
+  /// Whether the node is about to stop, and hands over its addresses. Requires `appliedIndex`.
+  package var isLeaving = false
+  /// The host's pins. Those of unlisted addresses are unknown. Requires `appliedIndex`.
+  package var pins = SortedMap<IPAddress, HostPin>()
 
   public init(life incarnation: UInt64, linger: TimeSpan) {
     self.life = incarnation
@@ -116,6 +127,7 @@ public struct ServiceAddressOverview: Hashable, Sendable {
     /// The holder's recent status of each load balancer. Empty if there is none, which is always so
     /// below feature level 5.
     package var balancers: [BalancerStatus] = []
+    package var pin: AddressPinState?
 
     public init(entry: ServiceAddressEntry, mayFail: UInt64) {
       self.entry = entry

@@ -135,8 +135,7 @@ extension GRPCStatus {
       .tooManySessions, .leaseNotFound, .lockLost, .leaseExists,
       .notANumber, .numberTooLarge, .keyReused, .settled, .tooManyOperations,
       .serviceNotFound, .tooManyServices, .serviceConflict, .serviceOutdated, .notSignedIn,
-      .signInAgain, .forbidden,
-      .comparesTooMuch:
+      .signInAgain, .forbidden, .servicePinned, .serviceUnsettled, .comparesTooMuch:
       self.init(ClientError(rejection))
     case .rights(let error): self.init(error)
     case .malformed:

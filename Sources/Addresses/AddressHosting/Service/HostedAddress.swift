@@ -104,6 +104,7 @@ struct HostedAddress: Sendable {
     case .renew(let number, let until):
       guarded?.channel.renew(Term(number), until: until, &context)
       unit?.renew(Term(number), until: until, &context)
+    case .pin, .forcePin, .unpin: break
     case .release(let number):
       if hold?.term.number == number, hold?.end == nil { hold?.end = .released(number) }
     }

@@ -10,6 +10,14 @@ package enum AddressLeaseAction: Hashable, Sendable {
   /// Release the address, even if the request to acquire it is still pending. The host reports
   /// `released` once it no longer serves the address.
   case release(UInt64)
+  /// Keep the claimed address and its unit without renewal, or give the host's pin this number. The
+  /// result is `pinFinished`.
+  case pin(UInt64)
+  /// Probe the address, then claim and pin it without a lease. The number is only a fencing token.
+  /// The result is `pinFinished`.
+  case forcePin(UInt64)
+  /// Turn the pin back into a lease that ends at the deadline, or extend that lease.
+  case unpin(UInt64, until: Instant)
 }
 
 /// Tracks whether one service address (a floating IP) is assigned to this node, and whether the

@@ -21,6 +21,10 @@ package enum ServiceAddressEvent: Hashable, Sendable {
   case guardGone
   /// This node's health for the address, or nil if not yet known.
   case health(ServiceHealth?)
+  /// The host's pin has changed. A pin implies a hold, even one that this process did not claim.
+  case hostPin(HostPin)
+  /// Ends a `pin` or `forcePin` action, after the `hostPin` event that shows its effect.
+  case pinFinished(failure: String?)
 }
 
 /// Manages the service addresses (floating IPs) assigned to this node. The node sends periodic
@@ -215,6 +219,7 @@ package struct ServiceAddressHolder: Hashable, Sendable {
       known[address]?.refused = assignment
     case .released(let assignment): _ = states.update(address) { $0.released(assignment) }
     case .guardGone: _ = states.update(address) { $0.guardGone(expiryMargin: expiryMargin) }
+    case .hostPin, .pinFinished: break
     case .health(let found): return setHealth(found, of: address, at: now)
     }
     reconcileAt = now

@@ -28,6 +28,7 @@ package struct SnapshotRestorer {
   private init(_ store: Store, _ plan: RestorePlan, _ id: RestoreID) {
     var state = store
     state.resume(at: id.second)
+    state.markPinsRestored()
     (self.plan, self.state, descriptor) = (plan, state, plan.descriptor(of: state.stateHash))
   }
 

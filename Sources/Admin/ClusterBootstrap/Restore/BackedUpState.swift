@@ -71,6 +71,7 @@ package struct BackedUpState: Sendable {
     let members = founders.members.map { ($0.0, $0.1.with($0.0 == node.id ? .none : .promotion)) }
     let membership = Membership(members: SortedMap(members), voters: [node.id])
     var state = store
+    state.markPinsRestored()
     state.resume(at: UInt32(clamping: Int(Date().timeIntervalSince1970)))
     let cluster = ClusterID(descriptor.cluster.number, epoch: nextEpoch)
     try state.format(

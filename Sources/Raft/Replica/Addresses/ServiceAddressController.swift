@@ -181,6 +181,7 @@ struct ServiceAddressController: Sendable {
         return .services(.overview(overview.belowLevel5))
       }
       return .services(.overview(balancers.complete(overview, at: node.now)))
+    case (.forcePin, _): return .failed(.badRequest("a forced pin is never forwarded"))
     case (.report, .local): return .services(.allowed([]))
     case (.report(let report), _):
       let sender = if case .peer(let peer, _) = origin { peer } else { node.settings.id }

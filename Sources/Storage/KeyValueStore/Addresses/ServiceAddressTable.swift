@@ -40,12 +40,17 @@ public struct ServiceAddressTable: Sendable {
       return apply(.remove(address), at: index, time: time)
     case .remove(let address):
       guard let entry = entries[address] else { return .refused(.serviceNotFound) }
+      if let rejection = entry.pinRejection { return .refused(rejection) }
       if entry.hold == nil {
         entries.remove(address)
       } else {
         _ = entries.update(address) { $0.isLeaving = true }
       }
     case .move(let address, let node):
+      if let entry = entries[address], entry.hold?.node != node, let rejection = entry.pinRejection
+      {
+        return .refused(rejection)
+      }
       let found: Void? = entries.update(address) { entry in
         // Record the move request in `wish` only if the address is not already on the target node.
         // Otherwise the request would stay pending and pull the address back to that node after a
@@ -62,9 +67,15 @@ public struct ServiceAddressTable: Sendable {
       }
     case .recall(let address, let number):
       guard entries[address]?.hold?.number == number else { break }
+      if let rejection = entries[address]?.pinRejection { return .refused(rejection) }
       _ = entries.update(address) { $0.hold?.isRecalled = true }
     case .pass(let address, let replacing, let next):
+      if let rejection = entries[address]?.pinRejection { return .refused(rejection) }
       reassign(address, replacing: replacing, next, at: index, time: time)
+    case .pin(let address, let change):
+      guard var entry = entries[address] else { return .refused(.serviceNotFound) }
+      if let rejection = entry.apply(change, at: index, time: time) { return .refused(rejection) }
+      entries[address] = entry
     }
     return .serviceChanged
   }
@@ -92,6 +103,14 @@ public struct ServiceAddressTable: Sendable {
     }
     guard !hasConflict, (old.unit ?? new.unit)?.name == new.unit?.name else {
       return .refused(.serviceConflict)
+    }
+    // The host's pin covers these settings, and a holder without a quorum could not change them.
+    if let rejection = entry.pinRejection,
+      (entry.service.addresses, entry.service.interface, old.unit) != (
+        service.addresses, service.interface, new.unit
+      )
+    {
+      return .refused(rejection)
     }
     if entry.service.addresses != service.addresses || old.unit ?? new.unit != new.unit {
       guard let index else { return .refused(.serviceConflict) }
@@ -134,6 +153,11 @@ public struct ServiceAddressTable: Sendable {
       entry.wish = nil
     }
     entries[address] = entry
+  }
+
+  mutating func markPinsRestored() {
+    entries.updateAll { _, entry in entry.hold?.pin?.isRestored = true }
+    rehash()
   }
 
   mutating func rehash() {
@@ -189,4 +213,7 @@ extension Store {
   public var services: ServiceAddressTable { contents.services }
   /// A hash of the service address table, for detecting changes.
   public var servicesHash: UInt64 { contents.services.stateHash }
+
+  /// Prepares the pins of a backup for a cluster that may run on other hosts.
+  package mutating func markPinsRestored() { contents.services.markPinsRestored() }
 }

@@ -78,7 +78,8 @@ struct Authorizer {
     // applied.
     case .write: break
     case .clusterStatus, .membership, .services(.overview): break
-    case .transferLeadership, .takeSnapshot, .changeMembership, .raiseLevel, .services(.report):
+    case .transferLeadership, .takeSnapshot, .changeMembership, .raiseLevel, .services(.report),
+      .services(.forcePin):
       throw .forbidden(.everything)
     }
   }
