@@ -19,6 +19,8 @@ final class FakeHostNetwork: HostNetwork {
   }
 
   var clock = Instant(nanoseconds: 1_000_000_000)
+  let interceptor = FakeSYNInterceptor()
+  var syns: any SYNInterceptor { interceptor }
   var links: [Link]
   var own: [HostObservation.Address] = []
   var managed: [IPAddress: (link: Int32, until: Instant)] = [:]

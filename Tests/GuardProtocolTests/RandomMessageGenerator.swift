@@ -79,7 +79,7 @@ struct RandomMessageGenerator {
   }
 
   mutating func request() -> GuardRequest {
-    switch random.below(12) {
+    switch random.below(14) {
     case 0: .hello(hello())
     case 1: .probe
     case 2: .claim(term(), until: instant())
@@ -91,12 +91,14 @@ struct RandomMessageGenerator {
     case 8: .forward((0..<random.below(3)).map { rule(port: UInt16($0)) })
     case 9: .flows(bytes(20))
     case 10: .update(hello())
+    case 11: .drain(term())
+    case 12: .resume(term())
     default: .tickle((0..<random.below(9)).map { _ in flow() })
     }
   }
 
   mutating func reply() throws -> GuardReply {
-    switch random.below(15) {
+    switch random.below(16) {
     case 0:
       try .ready(
         (0...random.below(UInt64(Limits.addresses) - 1)).map { _ in
@@ -120,6 +122,7 @@ struct RandomMessageGenerator {
     case 11: .flows(bytes(20))
     case 12: .flowCopyProblem(random.chance(1, in: 2) ? message() : nil)
     case 13: .updated(rejection: random.chance(1, in: 2) ? message() : nil)
+    case 14: .draining(term())
     default: .conflict(address(), try hardware())
     }
   }

@@ -42,8 +42,8 @@ final class GuardEventLoop {
       // A deadline is acted on only after a poll that began when it was due, because a renewal or a
       // probe response may be waiting.
       let isDue = reconciler.nextDeadline <= BootClock.now()
-      let readable = try wait()
-      if readable.contains(signals) { return try reconciler.shutDown() }
+      let readable = try wait(until: reconciler.nextDeadline)
+      if readable.contains(signals) { return try shutDown() }
       if network.descriptors.contains(where: readable.contains) { readNetworkEvents() }
       try serve(readable.map(GuardSocketID.init))
       if isDue {
@@ -53,6 +53,19 @@ final class GuardEventLoop {
       try retryUnsentReplies()
       if connections.isEmpty { peers.sockets = [] }
       if readable.contains(listener.descriptor) { try accept() }
+    }
+  }
+
+  /// Releases everything at once, but stays until a recent handover's SYNs are relayed. A host that
+  /// shuts down stops vipguard right after kvnode has handed over.
+  private func shutDown() throws {
+    try reconciler.shutDown()
+    for descriptor in [signals, listener.descriptor] { epoll.remove(descriptor) }
+    readNetworkEvents()
+    while let deadline = reconciler.finishRelay() {
+      notifyWatchdog()
+      _ = try wait(until: deadline)
+      readNetworkEvents()
     }
   }
 
@@ -66,12 +79,12 @@ final class GuardEventLoop {
     _ = process_notify("WATCHDOG=1")
   }
 
-  private func wait() throws(SystemError) -> [Int32] {
+  private func wait(until deadline: Instant) throws(SystemError) -> [Int32] {
     let now = BootClock.now()
     let retry = congested.isEmpty ? .distantFuture : now + Limits.sendRetry
     // Round up to whole milliseconds to avoid a busy loop just before the deadline. Waking slightly
     // late is safe, because the kernel closes a fence on time.
-    let span = min(watchdog, retry, reconciler.nextDeadline).since(now) + .nanoseconds(999_999)
+    let span = min(watchdog, retry, deadline).since(now) + .nanoseconds(999_999)
     return try epoll.next(within: Int32(clamping: span.milliseconds))
   }
 

@@ -6,6 +6,7 @@ package import NetworkTypes
 /// The production `HostNetwork`, which controls the Linux kernel through netlink and packet
 /// sockets. Not thread-safe.
 package final class LinuxHostNetwork: HostNetwork {
+  package let syns: any SYNInterceptor
   /// Nil if the kernel has no netfilter.
   private let ruleset: GuardRuleset?
   private let addresses: InterfaceAddresses
@@ -30,6 +31,7 @@ package final class LinuxHostNetwork: HostNetwork {
       addresses = try InterfaceAddresses(owner: ruleset?.id)
       monitor = try InterfaceMonitor(ignoring: addresses)
       segments = try NetworkSegments()
+      syns = try LinuxSYNInterceptor(ruleset)
     } catch { throw HostNetworkError(error) }
     flows = TrackedFlowRemover(socket)
     scanner = ruleset.map { FlowScanner($0, socket) }
@@ -227,7 +229,7 @@ package final class LinuxHostNetwork: HostNetwork {
 }
 
 extension HostNetworkError {
-  fileprivate init(_ error: NetworkError) {
+  init(_ error: NetworkError) {
     let isUnsupported = if case .unsupported = error { true } else { false }
     self.init(error.message, isUnsupported: isUnsupported)
   }

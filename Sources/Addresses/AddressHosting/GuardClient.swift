@@ -18,6 +18,8 @@ struct GuardClient: Sendable {
   enum Change {
     case ready
     case claimed(Term)
+    /// The reply to the latest `drain`.
+    case draining
     case rejected(Term, AddressClaimRejection)
     case lost(Term, AddressLossReason)
     case detected(HardwareAddress?)
@@ -49,6 +51,7 @@ struct GuardClient: Sendable {
   private var failureExpiry = Instant.distantFuture
   private var unansweredSince: Instant?
   private var hasExtendedWait = false
+  private var unansweredDrains = 0
 
   init(to endpoint: GuardEndpoint, handshake: GuardRequest) {
     (self.endpoint, self.handshake) = (endpoint, handshake)
@@ -138,7 +141,7 @@ struct GuardClient: Sendable {
     }
     defer { phase = .free }
     (statuses, conditions, unansweredSince) = (nil, [], nil)
-    (pendingUpdate, updateRejection) = (nil, nil)
+    (pendingUpdate, updateRejection, unansweredDrains) = (nil, nil, 0)
     (failure, failureExpiry) = (reason, .distantFuture)
     reopenAt = context.now + backoff.next(&context.generator)
     return .closed(during: phase)
@@ -184,6 +187,13 @@ struct GuardClient: Sendable {
     }
     pendingUpdate = hello
     send(.update(hello), &context)
+  }
+
+  /// Makes vipguard hold new connections for the next holder.
+  mutating func drain(_ context: inout HostingContext) {
+    guard case .holding(let term) = phase else { return }
+    unansweredDrains += 1
+    send(.drain(term), &context)
   }
 
   /// Releases what is claimed or held. `phase` becomes `free` on confirmation.
@@ -234,6 +244,9 @@ struct GuardClient: Sendable {
       confirmEnd()
       return .lost(term, loss)
     case .released(let term) where phase == .releasing(term): confirmEnd()
+    case .draining:
+      unansweredDrains = max(0, unansweredDrains - 1)
+      return unansweredDrains == 0 ? .draining : nil
     case .detected(let host): return .detected(host)
     case .announced(_, let at): announcedAt = at
     case .conflict(let address, let host):

@@ -40,6 +40,9 @@ enum Limits {
   static let conflictMemory = TimeSpan.seconds(60)
   /// How long a stopping node keeps its peer connections for vipguard's release notice.
   static let noticeTime = TimeSpan.milliseconds(100)
+  /// How long a service address takes no new connections before a planned release. This lets short
+  /// requests finish, and adds as much to the pause.
+  static let serviceDrainTime = TimeSpan.milliseconds(50)
   /// How late the kernel may remove an address whose lifetime has ended.
   static let lifetimeOverrun = TimeSpan.milliseconds(1300)
 }

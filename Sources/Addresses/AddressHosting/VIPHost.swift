@@ -133,7 +133,7 @@ package struct VIPHost: HostReconciler, Sendable {
       // vipguard may have added the address, and then sent the release notice for this term.
       context.report(.vip(.lost(term, .guardGone)))
       context.report(.vip(.refused(term, .unavailable(problem(at: context.now) ?? ""))))
-    case .closed(.free), .detected: break
+    case .closed(.free), .detected, .draining: break
     }
   }
 

@@ -53,7 +53,7 @@ final class GuardLogger {
     case .updated(let reason?): writeOnce("\(name)cannot change the group: \(reason)")
     case .updated(nil):
       write("\(name)now holds " + channel.addresses.map { "\($0)" }.joined(separator: ", "))
-    case .announced, .detected, .renewed, .condition, .backends, .flows: break
+    case .announced, .detected, .renewed, .condition, .backends, .flows, .draining: break
     }
   }
 

@@ -133,5 +133,6 @@ extension GuardReconciler {
       send(.renewed(claim.term, until: lease.until), on: channel)
     }
     announceBurst(of: channel, under: lease)
+    relay.resume(channel.addresses)
   }
 }

@@ -138,6 +138,7 @@ extension GuardReconciler {
     resetting: Bool
   ) {
     for placement in placements {
+      relay.recordRelease(of: placement.address)
       let hasFlows = lease.translated.contains(placement.address)
       released.insert(
         placement.address, on: placement.link.index,

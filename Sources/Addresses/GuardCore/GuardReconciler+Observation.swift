@@ -33,7 +33,7 @@ extension GuardReconciler {
     try commit()
     reconcileRules()
     try commit()
-    listener.update(for: channels.all, in: kernel)
+    listener.update(for: channels.all, relaying: relay.placements, in: kernel)
     for channel in channels.all { probeUpdate(of: channel) }
     flowCopies.removeExpired(at: now)
   }

@@ -22,6 +22,10 @@ extension GuardReconciler {
       return batch.claimed.append(channel)
     case .renew(let term, let until):
       if extend(channel, in: term, until: until) { batch.renewed.append(channel) }
+    case .drain(let term):
+      if channel.lease?.term == term { relay.drain(channel.placements) }
+      batch.drained.append((channel, term))
+    case .resume(let term): if channel.lease?.term == term { relay.resume(channel.addresses) }
     case .release(let term):
       // The reply also vouches for what earlier leases have left behind their fences.
       releases.addresses += channel.addresses.filter {

@@ -43,6 +43,7 @@ package final class GuardReconciler<Kernel: HostNetwork> {
   /// The holders whose results from the present pass are not yet sent.
   var pendingScans: ArraySlice<PendingScan> = []
   var listener = SegmentListener()
+  var relay: SYNRelay
   /// While set, a killed guard's rules may still block or forward any address.
   var leftoverFailure: String?
 
@@ -54,6 +55,7 @@ package final class GuardReconciler<Kernel: HostNetwork> {
     queries = HostQueries(kernel)
     rules = InstalledRules(kernel, isEnabled: settings.enforcesLeases)
     released = ReleasedAddresses(kernel)
+    relay = SYNRelay(kernel, log: log)
     sysctls = ForwardingSysctls(kernel, families: settings.forwarding, log: log)
   }
 
@@ -61,7 +63,8 @@ package final class GuardReconciler<Kernel: HostNetwork> {
   package var nextDeadline: Instant {
     guard checkQueue.isEmpty else { return .immediately }
     return min(
-      channelDeadline, observations.deadline, released.deadline, rules.updateAt, scans.deadline)
+      channelDeadline, observations.deadline, released.deadline, rules.updateAt, scans.deadline,
+      relay.deadline)
   }
 
   /// The socket to read first, because the VIP has the shortest lease.
@@ -93,6 +96,11 @@ package final class GuardReconciler<Kernel: HostNetwork> {
     try commit()
     confirmRenewals(of: batch.renewed)
     try commit()
+    if !batch.drained.isEmpty { relay.updateKernel() }
+    for (channel, term) in batch.drained where !channel.hasEnded {
+      send(.draining(term), on: channel)
+    }
+    try commit()
     try advance(batch.claimed)
   }
 
@@ -116,7 +124,9 @@ package final class GuardReconciler<Kernel: HostNetwork> {
   package func handle(_ event: HostNetworkEvent) {
     switch event {
     case .changed: observations.request()
-    case .claimed(let address, let other): handleConflict(on: address, with: other)
+    case .claimed(let address, let other):
+      relay.recordAnnouncement(of: address, by: other)
+      handleConflict(on: address, with: other)
     }
     flush()
   }
@@ -130,6 +140,7 @@ package final class GuardReconciler<Kernel: HostNetwork> {
       try advance(channels.all)
       announcePeriodically()
     }
+    if kernel.now() >= relay.deadline { relay.step() }
     if kernel.now() >= observations.deadline {
       try observe()
     } else if kernel.now() >= released.deadline {
@@ -157,7 +168,16 @@ package final class GuardReconciler<Kernel: HostNetwork> {
       cleanUp(at: .distantFuture)
     }
     reconcileRules()
+    relay.prepareForExit()
     flush()
+  }
+
+  /// Continues a recent handover after `shutDown`. Deliver waiting events first.
+  /// - Returns: when to call this again, or nil if the process may exit.
+  package func finishRelay() -> Instant? {
+    if kernel.now() >= relay.deadline { relay.step() }
+    flush()
+    return relay.isActive ? relay.deadline : nil
   }
 
   func send(_ reply: GuardReply, on channel: GuardChannel) {

@@ -65,6 +65,7 @@ package protocol HostNetwork: AnyObject {
 
   // MARK: The network segment
 
+  var syns: any SYNInterceptor { get }
   /// Sets the addresses for which `HostNetworkEvent.claimed` is reported.
   func listen(for addresses: [(address: IPAddress, link: Link)]) throws(HostNetworkError)
   /// Sends gratuitous ARP (two frames) or a neighbor advertisement, with the link's MAC address.

@@ -6,7 +6,7 @@ internal import RaftTypes
 extension GuardReply {
   private enum WireTag: UInt8 {
     case ready = 1, unusable, claimed, refused, released, lost, announced, conflict, carrier,
-      detected, renewed, condition, backends, flows, flowCopyProblem, updated
+      detected, renewed, condition, backends, flows, flowCopyProblem, updated, draining
   }
 
   package var bytes: [UInt8] {
@@ -19,7 +19,7 @@ extension GuardReply {
       writer.write(UInt8(statuses.count))
       for status in statuses { status.write(to: &writer) }
     case .unusable(let reason): writer.write(message: reason)
-    case .claimed(let term), .released(let term): writer.write(term.number)
+    case .claimed(let term), .released(let term), .draining(let term): writer.write(term.number)
     case .refused(let term, let rejection):
       writer.write(term.number)
       rejection.write(to: &writer)
@@ -57,6 +57,7 @@ extension GuardReply {
     case .unusable: .unusable
     case .claimed: .claimed
     case .refused: .refused
+    case .draining: .draining
     case .released: .released
     case .lost: .lost
     case .announced: .announced
@@ -90,6 +91,7 @@ extension GuardReply {
     case .unusable: self = .unusable(try reader.readText(limit: Limits.textBytes))
     case .claimed: self = .claimed(try reader.readTerm())
     case .refused: self = .refused(try reader.readTerm(), try AddressClaimRejection(from: &reader))
+    case .draining: self = .draining(try reader.readTerm())
     case .released: self = .released(try reader.readTerm())
     case .lost: self = .lost(try reader.readTerm(), try AddressLossReason(from: &reader))
     case .announced:

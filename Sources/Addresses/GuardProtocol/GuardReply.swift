@@ -13,6 +13,8 @@ package enum GuardReply: Hashable, Sendable {
   case claimed(Term)
   /// vipguard rejected kvnode's request to acquire the addresses in the given term.
   case refused(Term, AddressClaimRejection)
+  /// SYNs are being captured, so kvnode may stop accepting connections.
+  case draining(Term)
   /// The addresses acquired in the given term, or in any earlier term, have been released.
   case released(Term)
   /// The addresses were lost without a release request.

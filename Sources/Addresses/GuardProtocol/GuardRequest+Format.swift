@@ -8,7 +8,7 @@ internal import RaftTypes
 extension GuardRequest {
   private enum WireTag: UInt8 {
     case hello = 1, probe, claim, renew, release, announce, tickle, releaseNotice, serve, detect,
-      forward, close, forwardList, flows, update
+      forward, close, forwardList, flows, update, drain, resume
   }
 
   package var bytes: [UInt8] {
@@ -25,7 +25,8 @@ extension GuardRequest {
     case .claim(let term, let until), .renew(let term, let until):
       writer.write(term.number)
       writer.write(until.nanoseconds)
-    case .release(let term), .announce(let term): writer.write(term.number)
+    case .release(let term), .announce(let term), .drain(let term), .resume(let term):
+      writer.write(term.number)
     case .releaseNotice(let bytes):
       precondition(
         bytes.count <= Limits.releaseNoticeBytes, "GuardRequest: a notice of \(bytes.count) bytes")
@@ -50,6 +51,8 @@ extension GuardRequest {
     case .update: .update
     case .claim: .claim
     case .renew: .renew
+    case .drain: .drain
+    case .resume: .resume
     case .release: .release
     case .announce: .announce
     case .tickle: .tickle
@@ -82,6 +85,8 @@ extension GuardRequest {
       self = .claim(try reader.readTerm(), until: Instant(nanoseconds: try reader.readUInt64()))
     case .renew:
       self = .renew(try reader.readTerm(), until: Instant(nanoseconds: try reader.readUInt64()))
+    case .drain: self = .drain(try reader.readTerm())
+    case .resume: self = .resume(try reader.readTerm())
     case .release: self = .release(try reader.readTerm())
     case .announce: self = .announce(try reader.readTerm())
     case .releaseNotice:

@@ -22,6 +22,11 @@ package enum GuardRequest: Hashable, Sendable {
   /// Extend the address lease of the given term. kvnode sends this after a quorum acknowledgement.
   /// The reply is `renewed`, or `lost` if the lease ends first.
   case renew(Term, until: Instant)
+  /// Begin a planned handover: hold new TCP connections, and after the release pass them to the
+  /// next holder. The lease is not affected. The reply is `draining`, even if nothing is held.
+  case drain(Term)
+  /// Abandon a planned handover, and accept connections again. There is no reply.
+  case resume(Term)
   /// Release immediately. The reply is `released`, even if nothing was held.
   case release(Term)
   /// Repeat the ARP or NDP announcement of the addresses acquired in the given term. The only
@@ -55,7 +60,7 @@ extension GuardRequest {
     switch self {
     case .hello(let hello), .serve(let hello): hello
     case .probe, .claim, .renew, .release, .announce, .releaseNotice, .tickle, .detect, .forward,
-      .flows, .update, .close:
+      .flows, .update, .close, .drain, .resume:
       nil
     }
   }

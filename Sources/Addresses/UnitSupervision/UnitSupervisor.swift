@@ -94,7 +94,8 @@ package struct UnitSupervisor: Sendable {
       endLease(at: now)
     case .update(let hello):
       replies.append(.updated(rejection: setStopTimeout(.seconds(UInt64(hello.lifetimeSeconds)))))
-    case .probe, .announce, .releaseNotice, .tickle, .detect, .forward, .flows: break
+    case .probe, .announce, .releaseNotice, .tickle, .detect, .forward, .flows, .drain, .resume:
+      break
     }
   }
 

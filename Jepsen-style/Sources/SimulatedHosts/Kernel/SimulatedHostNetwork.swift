@@ -4,6 +4,8 @@ package import NetworkTypes
 
 /// One guard's access to a `SimulatedKernel`. `HostNetworkModelTests` compares it with Linux.
 package final class SimulatedHostNetwork: HostNetwork {
+  let interceptor = SimulatedSYNInterceptor()
+  package var syns: any SYNInterceptor { interceptor }
   private let kernel: SimulatedKernel
   private let segment: SimulatedSegment
   /// The tables as this guard has written them.

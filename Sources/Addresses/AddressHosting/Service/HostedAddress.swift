@@ -17,6 +17,8 @@ struct HostedAddress: Sendable {
     var hasAddress = false
     /// What to report once everything has stopped. Nil while the hold goes on.
     var end: ServiceAddressEvent?
+    /// When a planned release goes ahead. Until then, requests that have begun can finish.
+    var drainEnd: Instant?
   }
 
   /// Nil once the address is removed, or the node stops.
@@ -106,8 +108,20 @@ struct HostedAddress: Sendable {
       unit?.renew(Term(number), until: until, &context)
     case .pin, .forcePin, .unpin: break
     case .release(let number):
-      if hold?.term.number == number, hold?.end == nil { hold?.end = .released(number) }
+      guard hold?.term.number == number, hold?.end == nil else { return }
+      hold?.end = .released(number)
+      beginDrain(&context)
     }
+  }
+
+  /// A release is planned if the address will move, and its lease outlasts the drain.
+  private mutating func beginDrain(_ context: inout HostingContext) {
+    let end = context.now + Limits.serviceDrainTime
+    guard entry != nil, let channel = guarded?.channel, case .holding = channel.phase,
+      end < channel.confirmedUntil
+    else { return }
+    guarded?.channel.drain(&context)
+    hold?.drainEnd = end
   }
 
   private mutating func claim(_ term: Term, until: Instant, _ context: inout HostingContext) {
@@ -161,7 +175,7 @@ struct HostedAddress: Sendable {
       context.log(.error, "lost \(address): \(loss)")
       giveUp()
     case .closed(let phase): if phase != .free { hold?.end = .guardGone }
-    case .ready, .detected: break
+    case .ready, .detected, .draining: break
     }
   }
 
@@ -214,7 +228,8 @@ struct HostedAddress: Sendable {
         guarded?.nextDeadline(after: now) ?? .distantFuture, check.nextDeadline,
         balancers.nextDeadline),
       min(unit?.nextDeadline(after: now) ?? .distantFuture, hooks.nextDeadline),
-      min(penalty?.until ?? .distantFuture, noticeSentBy.ifAfter(now)))
+      min(penalty?.until ?? .distantFuture, noticeSentBy.ifAfter(now)),
+      hold?.drainEnd?.ifAfter(now) ?? .distantFuture)
   }
 
   private mutating func reconcileBalancers(_ context: inout HostingContext) {
@@ -248,6 +263,9 @@ struct HostedAddress: Sendable {
     // The leader can recall the address before the supervisor reports the end of a failed unit.
     if penalty == nil, let activity = unit?.activity(at: context.now), activity.status == .isFalse {
       penalty = (ServiceHealth(.unable, activity.reason), context.now + Limits.unitPenalty)
+    }
+    if let drainEnd = hold?.drainEnd, context.now < drainEnd, guarded?.channel.term != nil {
+      return nil
     }
     unit?.stop(&context)
     guarded?.channel.release(&context)

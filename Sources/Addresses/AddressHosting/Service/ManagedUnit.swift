@@ -168,7 +168,7 @@ struct ManagedUnit: Sendable {
     case .rejected(_, let rejection): failure = "cannot start \(name): \(rejection)"
     case .lost: failure = "\(name) stopped or failed to start; see journalctl -u \(name)"
     case .closed(.claiming), .closed(.holding): failure = "the supervisor of \(name) exited or hung"
-    case .closed(.free), .closed(.releasing), .claimed, .detected: break
+    case .closed(.free), .closed(.releasing), .claimed, .detected, .draining: break
     }
   }
 }

@@ -44,7 +44,9 @@ final class LegacyGuardChannel {
 
   func send(_ request: GuardRequest) {
     switch request {
-    case .flows: break
+    case .flows, .resume: break
+    // That vipguard relays no SYN, so clients that connect during a handover wait a second.
+    case .drain(let term): onReply(.draining(term))
     case .update: end(lacking: "change a held address")
     case .forward(let rules):
       guard let plain = rules.inVersion1 else { return end(lacking: "run these load balancers") }

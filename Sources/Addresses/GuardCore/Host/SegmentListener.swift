@@ -6,9 +6,11 @@ struct SegmentListener {
   /// While set, an unanswered probe proves nothing.
   private(set) var failure: String?
 
-  mutating func update(for channels: [GuardChannel], in kernel: any HostNetwork) {
+  mutating func update(
+    for channels: [GuardChannel], relaying: [AddressPlacement], in kernel: any HostNetwork
+  ) {
     let placed = channels.filter(\.isPlaced).flatMap { $0.placements + ($0.update?.added ?? []) }
-    let wanted = placed.map { (address: $0.address, link: $0.link) }
+    let wanted = (placed + relaying).map { (address: $0.address, link: $0.link) }
     guard failure != nil || !wanted.elementsEqual(subscribed, by: ==) else { return }
     do throws(HostNetworkError) {
       try kernel.listen(for: wanted)

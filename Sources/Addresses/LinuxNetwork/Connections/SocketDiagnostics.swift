@@ -34,14 +34,16 @@ enum SocketDiagnostics {
   private static let destroy: UInt16 = 21  // SOCK_DESTROY
   /// A bit mask of the TCP states to match (net/tcp_states.h). It excludes TIME_WAIT (6), CLOSE (7)
   /// and LISTEN (10), in which there is no peer to reset.
-  private static let connected: UInt32 = 0b1_1011_0011_1110
+  static let connected: UInt32 = 0b1_1011_0011_1110
+  /// Only SYN_SENT (2).
+  static let connecting: UInt32 = 0b100
 
   /// Builds a request that lists the TCP connections of an address family, filtered by local port
   /// unless `port` is zero.
-  static func list(family: Int32, port: UInt16) -> NetlinkMessage {
+  static func list(family: Int32, port: UInt16, states: UInt32 = connected) -> NetlinkMessage {
     let wildcard = ByteOrder.network(port) + [UInt8](repeating: 0, count: 46)
     return NetlinkMessage(
-      byFamily, .dump, header: request(UInt8(family), states: connected, wildcard))
+      byFamily, .dump, header: request(UInt8(family), states: states, wildcard))
   }
 
   /// Builds a SOCK_DESTROY request that aborts one connection. The remote peer receives a TCP

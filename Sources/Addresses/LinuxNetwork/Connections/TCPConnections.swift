@@ -41,6 +41,17 @@ package enum TCPConnections {
     }
   }
 
+  /// Makes this host's sockets that are connecting to one of its own addresses repeat their SYN.
+  package static func tickleLocalClients(of addresses: Set<IPAddress>) throws(NetworkError) {
+    let socket = try NetlinkSocket(.socketDiagnostics)
+    let clients = try list(for: addresses, states: SocketDiagnostics.connecting, by: socket)
+      .map(\.flow).filter { addresses.contains($0.remote) }
+    try tickle(
+      clients.prefix(Limits.tickledLocalClients).map {
+        Flow(local: $0.remote, localPort: $0.remotePort, remote: $0.local, remotePort: $0.localPort)
+      })
+  }
+
   private static func tickle(_ flows: [Flow], _ family: IPAddress.Family) throws(NetworkError) {
     // With IPPROTO_RAW, the caller supplies the IP header as part of each packet (raw(7)).
     let descriptor = socket(
@@ -72,15 +83,23 @@ package enum TCPConnections {
   private static func entries(
     of addresses: Set<IPAddress>, port: UInt16?, by socket: NetlinkSocket
   ) throws(NetworkError) -> [SocketDiagnostics.SocketEntry] {
+    try list(for: addresses, port: port ?? 0, states: SocketDiagnostics.connected, by: socket)
+      .filter { addresses.contains($0.flow.local) }
+  }
+
+  /// Lists the sockets of the addresses' families.
+  private static func list(
+    for addresses: Set<IPAddress>, port: UInt16 = 0, states: UInt32, by socket: NetlinkSocket
+  ) throws(NetworkError) -> [SocketDiagnostics.SocketEntry] {
     // For an IPv4 address, query IPv6 sockets too: the kernel lists the IPv4 connections of a
     // dual-stack listener (::) under AF_INET6.
     let families = addresses.contains { $0.family == .v4 } ? [AF_INET, AF_INET6] : [AF_INET6]
     var entries: [SocketDiagnostics.SocketEntry] = []
     for family in families {
-      let list = SocketDiagnostics.list(family: family, port: port ?? 0)
+      let list = SocketDiagnostics.list(family: family, port: port, states: states)
       entries += try socket.dump(list, "list connections").compactMap(
         SocketDiagnostics.SocketEntry.init)
     }
-    return entries.filter { addresses.contains($0.flow.local) }
+    return entries
   }
 }

@@ -26,6 +26,7 @@ package final class GuardRuleset {
   let direct: DirectRuleset
   private var leases: FenceLeases
   private var inventories: [NFTable: NFTableInventory] = [:]
+  private var blocksSYNs = false
   private var latency = NetlinkLatencyTracker()
   /// The length of a jiffy, which is the granularity of nftables timeouts.
   private let tick: TimeSpan
@@ -127,6 +128,16 @@ package final class GuardRuleset {
     try direct.restore(flows, of: address, commit: commitDirect)
   }
 
+  /// Sets the addresses that accept no new TCP connections. Replacing the tables clears them.
+  package func blockSYNs(to addresses: [IPAddress]) throws(NetworkError) {
+    let wanted = addresses.filter(fenced.contains)
+    var batch = NFTablesBatch(rules.inet)
+    if blocksSYNs { SYNBlockRules.delete(in: &batch) }
+    if !wanted.isEmpty { SYNBlockRules.add(for: wanted, in: &batch) }
+    try commit(&batch, "update the rules that hold new connections")
+    blocksSYNs = !wanted.isEmpty
+  }
+
   private func setDirectBalancers(of entries: [Entry]) throws(NetworkError) {
     for entry in entries {
       for rule in entry.forwarding where rule.isDirect {
@@ -163,6 +174,7 @@ package final class GuardRuleset {
     }
     monitor.state = .untouched
     (balancers, leases) = ([:], FenceLeases(rules))
+    blocksSYNs = false
     direct.recordTablesDeleted()
   }
 

@@ -21,6 +21,7 @@ struct PacketFilter: Equatable {
     static let loadIndexed: UInt16 = 0x40  // BPF_LD | BPF_W | BPF_IND
     static let loadConstant: UInt16 = 0x00  // BPF_LD | BPF_IMM
     static let setIndex: UInt16 = 0x01  // BPF_LDX | BPF_IMM
+    static let and: UInt16 = 0x54  // BPF_ALU | BPF_AND | BPF_K
     static let copyToIndex: UInt16 = 0x07  // BPF_MISC | BPF_TAX
     static let jumpIfGreater: UInt16 = 0x25  // BPF_JMP | BPF_JGT | BPF_K
     static let jumpIfAtLeast: UInt16 = 0x35  // BPF_JMP | BPF_JGE | BPF_K
@@ -68,7 +69,29 @@ struct PacketFilter: Equatable {
         .init(code: Opcode.jumpIfEqual, ifTrue: 1, value: 136), Self.reject,
       ]
     }
-    program.append(.init(code: Opcode.loadWord, value: family == .v4 ? 28 : 74))
+    instructions = program + Self.accept(addresses, lastWordAt: family == .v4 ? 28 : 74)
+  }
+
+  /// Accepts TCP SYNs that were sent to this host's MAC address, and roughly to the addresses.
+  init(synsTo addresses: [IPAddress], family: IPAddress.Family) {
+    func require(_ value: UInt8) -> [Instruction] {
+      [.init(code: Opcode.jumpIfEqual, ifTrue: 1, value: UInt32(value)), Self.reject]
+    }
+    func loadByte(_ offset: Int) -> Instruction {
+      .init(code: Opcode.loadByte, value: UInt32(SYNFrame.ethernetBytes + offset))
+    }
+    // SKF_AD_PKTTYPE is PACKET_HOST.
+    var program = [Instruction(code: Opcode.loadWord, value: 0xffff_f004)] + require(0)
+    program += [loadByte(family.protocolOffset)] + require(SYNFrame.tcp)
+    program.append(loadByte(family.headerBytes + SYNFrame.flagsOffset))
+    program.append(.init(code: Opcode.and, value: UInt32(SYNFrame.flags.mask)))
+    program += require(SYNFrame.flags.value)
+    let offset = SYNFrame.ethernetBytes + family.headerBytes - 4
+    instructions = program + Self.accept(addresses, lastWordAt: UInt32(offset))
+  }
+
+  private static func accept(_ addresses: [IPAddress], lastWordAt offset: UInt32) -> [Instruction] {
+    var program = [Instruction(code: Opcode.loadWord, value: offset)]
     let words = addresses.compactMap {
       ByteOrder.network($0.bytes.suffix(4), at: 0, as: UInt32.self)
     }.sorted()
@@ -80,7 +103,7 @@ struct PacketFilter: Equatable {
         .init(code: Opcode.jumpIfGreater, ifTrue: 1, value: last), Self.accept,
       ]
     }
-    instructions = program + [Self.reject]
+    return program + [Self.reject]
   }
 
   /// Rejects the netlink notifications that requests from `port` cause.

@@ -1,30 +1,52 @@
 import Glibc
 import NetworkTypes
 
-/// A packet(7) socket for ARP (IPv4) or NDP (IPv6). Its frames bypass the fence.
+/// A packet(7) socket, by default for ARP (IPv4) or NDP (IPv6). Its frames bypass the fence.
 final class PacketSocket {
   let descriptor: Int32
   let family: IPAddress.Family
+  private let etherType: UInt16
   private var filter: PacketFilter?
   private var buffer = [UInt8](repeating: 0, count: Limits.frame)
 
   /// The socket receives nothing, and costs other traffic nothing, until `listen` is called.
-  init(_ family: IPAddress.Family) throws(NetworkError) {
+  init(_ family: IPAddress.Family, etherType: UInt16? = nil) throws(NetworkError) {
     self.family = family
+    self.etherType = etherType ?? (family == .v4 ? ARPFrame.etherType : NDPFrame.etherType)
     descriptor = socket(
       AF_PACKET, Int32(SOCK_RAW.rawValue | SOCK_CLOEXEC.rawValue | SOCK_NONBLOCK.rawValue), 0)
     guard descriptor >= 0 else { throw .system("open a packet socket", errno) }
   }
 
-  deinit { close(descriptor) }
+  /// Closing a packet socket waits for an RCU grace period, which can outlast the VIP's lease, so
+  /// another thread does it.
+  deinit {
+    var thread = pthread_t()
+    let code = pthread_create(
+      &thread, nil,
+      { argument in
+        close(Int32(Int(bitPattern: argument)))
+        return nil
+      }, UnsafeMutableRawPointer(bitPattern: Int(descriptor)))
+    if code == 0 { pthread_detach(thread) } else { close(descriptor) }
+  }
+
+  /// Enlarges the receive buffer; in a user namespace, only up to net.core.rmem_max.
+  func reserve(_ bytes: Int32) {
+    let value = ByteOrder.host(bytes)
+    for option in [SO_RCVBUFFORCE, SO_RCVBUF] {
+      if setsockopt(descriptor, SOL_SOCKET, option, value, socklen_t(value.count)) == 0 { return }
+    }
+  }
 
   var isListening: Bool { filter != nil }
 
   /// - Parameter interface: an index, or zero for all present and future interfaces.
   func listen(_ filter: PacketFilter, on interface: Int32) throws(NetworkError) {
     if filter != self.filter { try filter.attach(to: descriptor) }
-    guard withSocketAddress(linkAddress(interface), { bind(descriptor, $0, $1) }) == 0 else {
-      throw .system("listen for ARP and NDP packets", errno)
+    let address = linkAddress(interface, etherType: ByteOrder.network(etherType))
+    guard withSocketAddress(address, { bind(descriptor, $0, $1) }) == 0 else {
+      throw .system("bind a packet socket", errno)
     }
     self.filter = filter
   }
@@ -64,7 +86,7 @@ final class PacketSocket {
         let code = errno
         if code == EINTR { continue }
         if code == EAGAIN || code == ENETDOWN { break }
-        throw .system("listen for ARP and NDP packets", code)
+        throw .system("read from a packet socket", code)
       }
       let interface = withUnsafeBytes(of: sender) {
         $0.loadUnaligned(fromByteOffset: 4, as: Int32.self)
@@ -74,18 +96,16 @@ final class PacketSocket {
     return frames
   }
 
-  private func send(_ frame: [UInt8], on interface: Int32, _ operation: String) throws(NetworkError)
-  {
-    let sent = withSocketAddress(linkAddress(interface)) {
+  func send(_ frame: [UInt8], on interface: Int32, _ operation: String) throws(NetworkError) {
+    let sent = withSocketAddress(linkAddress(interface, etherType: Array(frame[12..<14]))) {
       sendto(descriptor, frame, frame.count, 0, $0, $1)
     }
     guard sent == frame.count else { throw .system(operation, errno) }
   }
 
   /// A `sockaddr_ll` (linux/if_packet.h): family, protocol, interface index and unused fields.
-  private func linkAddress(_ interface: Int32) -> [UInt8] {
-    let etherType = family == .v4 ? ARPFrame.etherType : NDPFrame.etherType
-    return ByteOrder.host(UInt16(AF_PACKET)) + ByteOrder.network(etherType)
+  private func linkAddress(_ interface: Int32, etherType: [UInt8]) -> [UInt8] {
+    ByteOrder.host(UInt16(AF_PACKET)) + etherType
       + ByteOrder.host(interface) + [UInt8](repeating: 0, count: 12)
   }
 }
