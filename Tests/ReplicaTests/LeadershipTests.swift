@@ -138,7 +138,9 @@ struct LeadershipTests {
     var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
     let target = NodeID(UInt64(followers[0]))
     let term = replicas[leader].replica.core.term
-    _ = replicas.send(leader, .transferLeadership(to: target))
+    replicas.completesDrains = false
+    _ = replicas.call(leader, .transferLeadership(to: target))
+    replicas.stepOnce(leader, [.addressDrained])
     // TimeoutNow is lost, and the target crashes.
     replicas.loseInFlight()
     replicas.kill(followers[0])
@@ -157,13 +159,13 @@ struct LeadershipTests {
     #expect(replicas.error(leader, own) == nil && replicas.reply(leader, own) != nil)
   }
 
-  @Test("a leader that stops hands over first, answers everybody, and refuses what is new")
+  @Test("a leader that stops hands over first, and serves requests meanwhile")
   func stop() throws {
     var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
     replicas.stepOnce(leader, [.stop])
     let late = replicas.send(leader, .put("a", "1"))
-    #expect(replicas.error(leader, late)?.code == .stopping)
     replicas.settle()
+    #expect(replicas.isWritten(leader, late))
     replicas.advance(.seconds(1))
     #expect(replicas[leader].hasStopped)
     let successor = try #require(replicas.leader)

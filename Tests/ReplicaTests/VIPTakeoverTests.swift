@@ -69,7 +69,8 @@ struct VIPTakeoverTests {
     replicas.step(old, .address(.lost(replicas[old].replica.core.term, .deleted)))
     replicas.advance(.milliseconds(50))
     replicas.step(old, .stop)
-    replicas.advance(.milliseconds(50))
+    // The handover waits for the claim for one election timeout.
+    replicas.advance(.milliseconds(350))
     let next = try #require(replicas.leader)
     let claims = { (replicas: ReplicaTestCluster) in
       replicas[next].addressActions.contains { if case .claim = $0 { true } else { false } }

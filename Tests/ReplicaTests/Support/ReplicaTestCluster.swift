@@ -15,6 +15,8 @@ struct ReplicaTestCluster {
     var replica: Replica
     var storage: FakeStorage
     var isUp = true
+    /// Gives each process its own seed, and with it its own run ID.
+    var restarts: UInt64 = 0
     var responses: [UInt64: ClientReply] = [:]
     /// Watch updates delivered to clients, by tag.
     var watchUpdates: [UInt64: [WatchUpdate]] = [:]
@@ -274,11 +276,12 @@ struct ReplicaTestCluster {
 
   mutating func start(_ number: Int, _ change: (inout ReplicaSettings) -> Void = { _ in }) {
     let storage = self[number].storage
+    self[number].restarts += 1
     var recovered = storage.recovered
     if let shutdown = self[number].shutdown.take() { recovered.adopt(shutdown) }
     self[number].replica = Replica(
       settings: Self.settings(UInt64(number), change), recovered: recovered,
-      store: storage.store, seed: 100 + UInt64(number), at: now)
+      store: storage.store, seed: 100 * self[number].restarts + UInt64(number), at: now)
     self[number].isUp = true
     self[number].peers = nil
     self[number].storage.isStalled = false
