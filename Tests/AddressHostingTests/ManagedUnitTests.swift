@@ -39,7 +39,7 @@ struct ManagedUnitTests {
   func survivors() throws {
     let host = try ScriptedHost.withUnit()
     host.hold(for: .seconds(1))
-    host.perform(.release(7))
+    host.beginRelease()
     host.reply(.released(Term(7)))
     for status in [HostCondition.Status.isFalse, .unknown, nil] {
       host.conditions[.unitContained] = status

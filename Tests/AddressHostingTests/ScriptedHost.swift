@@ -90,8 +90,15 @@ final class ScriptedHost {
     events = []
   }
 
-  func release(_ number: UInt64 = 7) {
+  /// Recalls the address, and waits until it has drained.
+  func beginRelease(_ number: UInt64 = 7) {
     perform(.release(number))
+    now = now + AddressHosting.Limits.serviceDrainTime
+    if host.nextDeadline <= now { step { $0.tick(at: now) } }
+  }
+
+  func release(_ number: UInt64 = 7) {
+    beginRelease(number)
     for endpoint in [.vipguard, Self.unit] { reply(.released(Term(number)), from: endpoint) }
   }
 

@@ -70,7 +70,7 @@ struct ServiceAddressHostTests {
   func unconfirmedRelease() throws {
     let host = try ScriptedHost()
     host.hold(for: .seconds(1))
-    host.perform(.release(7))
+    host.beginRelease()
     host.wait(.seconds(2))
     #expect(host.events == [.guardGone])
   }

@@ -53,6 +53,46 @@ struct VIPHostTests {
     #expect(holder.heldTerm == Term(1))
   }
 
+  @Test("connections are admitted before the claim is sent, and no longer after its rejection")
+  func earlyAdmission() throws {
+    var host = try standby()
+    host.perform(.claim(Term(1), until: at(300)), at: at(0))
+    #expect(host.takeActions().first == .report(.servesVIP(true)))
+    host.handle(.reply(1, .refused(Term(1), .late)), at: at(0))
+    #expect(reports(&host).first == .servesVIP(false))
+  }
+
+  @Test("the listeners stop accepting only after vipguard has confirmed the latest drain")
+  func drain() throws {
+    var host = try holder(until: at(300))
+    for isAbandoned in [true, false] {
+      host.perform(.drain, at: at(0))
+      #expect(host.takeActions() == [.report(.drainVIP(.endKeepAlive))])
+      host.complete(.endKeepAlive, at: at(0))
+      #expect(host.takeActions() == [.send(1, .drain(Term(1)))])
+      guard isAbandoned else { break }
+      host.perform(.resume, at: at(0))
+      #expect(host.takeActions() == [.report(.resumeVIP), .send(1, .resume(Term(1)))])
+    }
+    for expected in [[], [HostingReport.drainVIP(.finishConnections)]] {
+      host.handle(.reply(1, .draining(Term(1))), at: at(0))
+      #expect(reports(&host) == expected)
+    }
+    host.complete(.finishConnections, at: at(0))
+    #expect(reports(&host) == [.vipDrained])
+  }
+
+  @Test("an interrupted drain reports no completion", arguments: [VIPHostAction.release, .resume])
+  func interruptedDrain(action: VIPHostAction) throws {
+    var host = try holder(until: at(300))
+    host.perform(.drain, at: at(0))
+    host.complete(.endKeepAlive, at: at(0))
+    host.handle(.reply(1, .draining(Term(1))), at: at(0))
+    host.perform(action, at: at(0))
+    host.complete(.finishConnections, at: at(0))
+    #expect(!reports(&host).contains(.vipDrained))
+  }
+
   @Test("without a fence, an unconfirmed release also waits for the address's lifetime")
   func unfencedRelease() throws {
     var host = try holder(until: at(300))

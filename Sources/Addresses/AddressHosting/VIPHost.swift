@@ -8,9 +8,16 @@ package import VirtualIP
 /// Holds the cluster's VIP on an interface when the replica says so, and reports whether this host
 /// could serve it.
 package struct VIPHost: HostReconciler, Sendable {
+  private enum Drain: Equatable {
+    case running(VIPDrainStep)
+    /// Between the steps. A SYN that the listener dropped before vipguard captures would be lost.
+    case awaitingGuard
+  }
+
   private let hello: GuardHello
   private var channel: GuardClient
   private var context: HostingContext
+  private var drain: Drain?
   private var listenerProblem: String?
   private var reportedProblem: String?
   private var reportedUnverified: String?
@@ -59,11 +66,12 @@ package struct VIPHost: HostReconciler, Sendable {
     case .renew(let term, let until): channel.renew(term, until: until, &context)
     case .release:
       if heldTerm != nil { context.log(.notice, "releasing the VIP") }
-      context.report(.servesVIP(false))
+      stopServing()
       if case .claiming(let term) = channel.phase { context.report(.vip(.refused(term, .busy))) }
       channel.release(&context)
       isReleasing = true
-    case .drain, .resume: break
+    case .drain: if heldTerm == nil { context.report(.vipDrained) } else { run(.endKeepAlive) }
+    case .resume: resume()
     case .announce(let term): channel.send(.announce(term), &context)
     case .tickle(let flows): channel.send(.tickle(flows), &context)
     }
@@ -76,6 +84,8 @@ package struct VIPHost: HostReconciler, Sendable {
       return context.report(.vip(.refused(term, .unavailable(reason))))
     }
     guard channel.phase == .free else { return context.report(.vip(.refused(term, .busy))) }
+    // Clients arrive as soon as vipguard announces the VIP, which can be before its reply is read.
+    context.report(.servesVIP(true))
     channel.register(.vip(term), &context)
     channel.claim(term, until: until, &context)
   }
@@ -116,25 +126,61 @@ package struct VIPHost: HostReconciler, Sendable {
     switch change {
     case .ready: reportTier()
     case .claimed(let term):
-      context.report(.servesVIP(true))
       context.log(.notice, "holds the VIP in term \(term.number)")
       context.report(.vip(.claimed(term)))
     case .rejected(let term, let rejection):
+      stopServing()
       context.log(.info, "vipguard rejected the VIP claim in term \(term.number): \(rejection)")
       context.report(.vip(.refused(term, VIPClaimRejection(rejection))))
     case .lost(let term, let loss):
-      context.report(.servesVIP(false))
+      stopServing()
       context.log(.error, "lost the VIP in term \(term.number): \(loss)")
       context.report(.vip(.lost(term, VIPLossReason(loss))))
     case .closed(.holding(let term)), .closed(.releasing(let term)):
-      context.report(.servesVIP(false))
+      stopServing()
       context.report(.vip(.lost(term, .guardGone)))
     case .closed(.claiming(let term)):
+      stopServing()
       // vipguard may have added the address, and then sent the release notice for this term.
       context.report(.vip(.lost(term, .guardGone)))
       context.report(.vip(.refused(term, .unavailable(problem(at: context.now) ?? ""))))
-    case .closed(.free), .detected, .draining: break
+    case .draining: if drain == .awaitingGuard { run(.finishConnections) }
+    case .closed(.free), .detected: break
     }
+  }
+
+  // MARK: Draining
+
+  /// Continues a drain after the listeners have done what `HostingReport.drainVIP` requested.
+  package mutating func complete(_ step: VIPDrainStep, at now: Instant) {
+    context.now = now
+    guard drain == .running(step) else { return }
+    switch step {
+    case .endKeepAlive:
+      drain = .awaitingGuard
+      channel.drain(&context)
+    case .finishConnections:
+      drain = nil
+      context.report(.vipDrained)
+    }
+  }
+
+  private mutating func run(_ step: VIPDrainStep) {
+    drain = .running(step)
+    context.report(.drainVIP(step))
+  }
+
+  /// The listeners go first, because vipguard makes the waiting clients repeat their SYNs.
+  private mutating func resume() {
+    guard let term = heldTerm else { return }
+    drain = nil
+    context.report(.resumeVIP)
+    channel.send(.resume(term), &context)
+  }
+
+  private mutating func stopServing() {
+    drain = nil
+    context.report(.servesVIP(false))
   }
 
   // MARK: Status

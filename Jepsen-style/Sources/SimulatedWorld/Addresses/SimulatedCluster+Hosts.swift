@@ -129,6 +129,8 @@ extension SimulatedCluster: HostScheduler, SimulatedHostDelegate {
     case .vipProblem(let problem): enqueue(.addressProblem(problem), to: node)
     case .vipUnverified(let reason): enqueue(.addressUnverified(reason), to: node)
     case .servesVIP(let serves): if !serves { resetVIPConnections(at: index) }
+    case .drainVIP, .resumeVIP: break
+    case .vipDrained: enqueue(.addressDrained, to: node)
     }
   }
 

@@ -47,4 +47,10 @@ package enum HostingReport: Hashable, Sendable {
   case vipUnverified(String?)
   /// Whether to accept connections at the VIP. If false, the open ones are reset.
   case servesVIP(Bool)
+  /// Requests a step, which ends with `VIPHost.complete`. `servesVIP` and `resumeVIP` cancel it.
+  case drainVIP(VIPDrainStep)
+  /// Undoes the steps of a drain.
+  case resumeVIP
+  /// The VIP has no connections left, so leadership can be transferred.
+  case vipDrained
 }

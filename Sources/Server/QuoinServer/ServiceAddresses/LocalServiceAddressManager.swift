@@ -41,7 +41,9 @@ final class LocalServiceAddressManager: ServiceAddressDriver {
       case .service(let address, let event): replica?.enqueue(.service(address, event))
       case .serviceExpiryMargin(let margin): replica?.enqueue(.serviceExpiryMargin(margin))
       case .balancer(let update): replica?.enqueue(.balancer(update))
-      case .vip, .vipTier, .vipProblem, .vipUnverified, .servesVIP: break
+      case .vip, .vipTier, .vipProblem, .vipUnverified, .servesVIP, .drainVIP, .resumeVIP,
+        .vipDrained:
+        break
       }
     }
   }

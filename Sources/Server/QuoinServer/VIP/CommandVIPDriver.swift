@@ -24,6 +24,7 @@ final class CommandVIPDriver: VIPDriver {
   private let loop: any EventLoop
   private let server: HTTPServer
   private let log: Logger
+  private lazy var drainer = VIPConnectionDrainer(server)
   private var listener: StandbyVIPListener?
   private var problem = VIPProblemReporter()
   private var nextCheck: Scheduled<Void>?
@@ -100,8 +101,8 @@ final class CommandVIPDriver: VIPDriver {
     case .release:
       if let term, pendingClaims > 0 { submit(.address(.refused(term, .busy))) }
       return release()
-    case .drain: submit(.addressDrained)
-    case .resume: break
+    case .drain: drainer.runAllSteps { self.submit(.addressDrained) }
+    case .resume: if term != nil { drainer.resume() }
     // The operator's program is responsible for any announcements.
     case .probe, .announce, .tickle: break
     }
@@ -116,6 +117,8 @@ final class CommandVIPDriver: VIPDriver {
       return submit(.address(.refused(term, rejection)))
     }
     (self.term, leaseEnd, pendingClaims) = (term, until, binding.addresses.count)
+    // Clients arrive as soon as the program has moved the address, which is before it exits.
+    server.admitToVirtualAddress()
     do throws(SpawnError) {
       for address in binding.addresses {
         let arguments = [program, "claim", "\(address)", "\(term.number)"]
@@ -132,7 +135,6 @@ final class CommandVIPDriver: VIPDriver {
     guard outcome == .succeeded else { return failClaim("\(program) failed") }
     pendingClaims -= 1
     guard pendingClaims == 0, let term else { return }
-    server.admitToVirtualAddress()
     log.notice("holds the VIP in term \(term.number), claimed with \(program)")
     submit(.address(.claimed(term)))
   }
@@ -170,6 +172,7 @@ final class CommandVIPDriver: VIPDriver {
   /// - Returns: a future that completes when the release commands have exited, or nil if there is
   ///   nothing to release.
   private func release() -> EventLoopFuture<Void>? {
+    drainer.cancel()
     server.resetVirtualAddress()
     guard let term = term.take() else { return releasing }
     expiry?.cancel()

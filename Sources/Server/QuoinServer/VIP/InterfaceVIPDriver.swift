@@ -20,6 +20,7 @@ final class InterfaceVIPDriver: VIPDriver {
   private let loop: any EventLoop
   private let server: HTTPServer
   private let log: Logger
+  private lazy var drainer = VIPConnectionDrainer(server)
   private var listener: StandbyVIPListener?
   private var problem = VIPProblemReporter()
   private var started: EventLoopPromise<Void>?
@@ -88,7 +89,13 @@ final class InterfaceVIPDriver: VIPDriver {
     case .vipProblem(let reason): problem.update(reason, log, submit)
     case .vipUnverified(let reason): submit(.addressUnverified(reason))
     case .servesVIP(true): server.admitToVirtualAddress()
-    case .servesVIP(false): server.resetVirtualAddress()
+    case .servesVIP(false):
+      drainer.cancel()
+      server.resetVirtualAddress()
+    case .drainVIP(let step):
+      drainer.run(step) { [runtime] in runtime.update { $0.complete(step, at: $1) } }
+    case .resumeVIP: drainer.resume()
+    case .vipDrained: submit(.addressDrained)
     case .service, .serviceExpiryMargin, .balancer: break
     }
   }

@@ -19,6 +19,7 @@ final class LoopbackVIPDriver: VIPDriver {
   private let server: HTTPServer
   private let loop: any EventLoop
   private let log: Logger
+  private lazy var drainer = VIPConnectionDrainer(server)
   private var held: Term?
 
   init(
@@ -40,6 +41,7 @@ final class LoopbackVIPDriver: VIPDriver {
   func start() -> EventLoopFuture<Void> { loop.makeSucceededVoidFuture() }
 
   func stop() -> EventLoopFuture<Void> {
+    drainer.cancel()
     server.closeVirtualAddress()
     return loop.makeSucceededVoidFuture()
   }
@@ -61,6 +63,7 @@ final class LoopbackVIPDriver: VIPDriver {
     case .release:
       if server.holdsVirtualAddress { log.notice("releasing the VIP \(endpoint)") }
       held = nil
+      drainer.cancel()
       server.closeVirtualAddress()
     case .claim(let term, _):
       server.openVirtualAddress(address).assumeIsolated().whenComplete { result in
@@ -76,8 +79,14 @@ final class LoopbackVIPDriver: VIPDriver {
           self.submit(.address(.refused(term, isTaken ? .busy : .unavailable(reason))))
         }
       }
-    case .drain: submit(.addressDrained)
-    case .resume: break
+    case .drain: drainer.runAllSteps { self.submit(.addressDrained) }
+    case .resume:
+      guard let term = held else { break }
+      drainer.resume { [self] error in
+        log.error("lost the VIP: \(StartError.bind("vip.address", endpoint, error))")
+        _ = perform(.release)
+        submit(.address(.lost(term, .deleted)))
+      }
     // A bound loopback socket has no lease and needs no announcements.
     case .probe, .renew, .announce, .tickle: break
     }
