@@ -138,6 +138,7 @@ lint() {
   else
     say "no ruff or no mypy on PATH: the Python scripts were not checked"
   fi
+  lint_go
 }
 
 # Execs `kvctl cluster VERB ARGUMENTS`, with var/cluster as the default for --data.
@@ -153,3 +154,5 @@ become_cluster() {
 
 # shellcheck source=scripts/lib/build.sh
 source "$root/scripts/lib/build.sh"
+# shellcheck source=scripts/lib/go.sh
+source "$root/scripts/lib/go.sh"

@@ -1,0 +1,35 @@
+# shellcheck shell=bash
+# Go and etcd's Go client, from Debian. Sourced by common.sh, never run.
+
+go_packages=(golang-go golang-etcd-server-dev)
+go_sources=(docs/examples/go scripts/bench/compare_etcd/load scripts/trials/handover_trial)
+
+# GOPATH mode builds against Debian's source packages, so no module is downloaded.
+debian_go() (
+  cd "${root:?source common.sh first}" &&
+    GO111MODULE=off GOPATH=/usr/share/gocode CGO_ENABLED=0 go "$@"
+)
+
+# Whether the packages are installed, or this user can install them.
+go_is_available() {
+  command -v dpkg-query >/dev/null && [[ $EUID == 0 || -z $(missing_of "${go_packages[@]}") ]]
+}
+
+# Builds the program in $1, a directory relative to the checkout, into the file $2.
+build_go() {
+  command -v dpkg-query >/dev/null || die "not a Debian system: this needs Go and etcd's Go client"
+  require_packages "${go_packages[@]}"
+  debian_go build -o "$2" "./$1"
+}
+
+lint_go() {
+  local differences
+  if ! go_is_available; then
+    say "without Debian's ${go_packages[*]} the Go programs were not checked"
+    return
+  fi
+  require_packages "${go_packages[@]}"
+  differences=$(cd "$root" && gofmt -d "${go_sources[@]}")
+  [[ -z $differences ]] || die "Go sources are not formatted: run scripts/fix"$'\n'"$differences"
+  debian_go vet "${go_sources[@]/#/./}"
+}

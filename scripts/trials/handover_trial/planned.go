@@ -1,0 +1,183 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// plannedScenario keeps one set of clients at the VIP through every kind of planned handover.
+type plannedScenario struct {
+	*cluster
+	leader      *host
+	writers     writerGroup
+	watch       *eventChecker
+	pollers     []*longPoller
+	queues      []*lockQueue
+	watchPauses []time.Duration
+	lostSYNs    int64
+}
+
+func runPlanned(c *cluster) {
+	results.checked = []violationKind{failedWrite, doubledWrite, lostWrite, failedRequest,
+		lostEvent, lostLock, lostPosition, lostSYN, longPause}
+	s := &plannedScenario{cluster: c, leader: c.awaitLeader(nil)}
+	s.startClients()
+	s.repeat("undisturbed", 1, func(uint) { time.Sleep(time.Second) })
+	s.repeat("leader move", *moves, s.moveLeader)
+	s.repeat("rolling restart", *restarts, s.restartAll)
+	s.repeat("node drain", *drains, s.drainLeader)
+	s.repeat("preferred leader", *preferred, s.preferFollower)
+	s.repeat("member remove", 1, s.removeLeader)
+	results.beginStep("final checks")
+	for _, pause := range s.watchPauses {
+		results.addPause("watch events, all rounds", pause)
+	}
+	s.writers.stopAndVerify(c, s.watch)
+	for _, queue := range s.queues {
+		queue.releaseInOrder()
+	}
+}
+
+func (s *plannedScenario) startClients() {
+	// One connection carries concurrent writes beside streams, as in a real application.
+	shared := s.etcdClient(s.vip)
+	s.watch = watchWrites(shared)
+	s.queues = []*lockQueue{
+		formLockQueue(s.cluster, "app/mutex", etcdLock(s.etcdClient(s.vip))),
+		formLockQueue(s.cluster, "app/lock", jsonLock(s.cluster)),
+	}
+	s.pollers = []*longPoller{
+		startLongPoller(s.cluster, "app/poll", s.httpClient(s.vip)),
+		startLongPoller(s.cluster, "app/poll-keep-alive", s.keepAliveClient(s.vip)),
+	}
+	for i := 0; i < 2; i++ {
+		s.writers.add("grpc-put", writeInterval, etcdPut(s.etcdClient(s.vip)))
+		s.writers.add("grpc-txn", writeInterval, etcdTransaction(s.etcdClient(s.vip)))
+		s.writers.add("grpc-shared-put", writeInterval, etcdPut(shared))
+		s.writers.add("grpc-shared-txn", writeInterval, etcdTransaction(shared))
+		s.writers.add("http-connect", writeInterval, httpPut(s.httpClient(s.vip)))
+		s.writers.add("http-keep-alive", writeInterval, httpPut(s.keepAliveClient(s.vip)))
+		// These connections are mostly idle when a handover begins.
+		s.writers.add("grpc-idle", 10*writeInterval, etcdPut(s.etcdClient(s.vip)))
+		s.writers.add("http-idle", 10*writeInterval, httpPut(s.keepAliveClient(s.vip)))
+	}
+	s.writers.awaitProgress()
+	s.writers.pauses.take()
+	s.watch.pauses.take()
+	s.lostSYNs = retransmittedSYNs()
+}
+
+func hasStuckClients(round uint) bool { return round%2 == 0 }
+
+// repeat runs rounds of one operation, and checks all clients after each.
+func (s *plannedScenario) repeat(name string, rounds uint, operation func(round uint)) {
+	for round := uint(1); round <= rounds; round++ {
+		results.beginStep("%s %d", name, round)
+		operation(round)
+		s.writers.awaitProgress()
+		for _, poller := range s.pollers {
+			poller.verify()
+		}
+		for _, queue := range s.queues {
+			queue.verify()
+		}
+		if lost := retransmittedSYNs() - s.lostSYNs; lost > 0 {
+			results.violation(lostSYN, lost, "%d", lost)
+			s.lostSYNs += lost
+		}
+		pause, client := s.writers.pauses.take()
+		if pause > *maxPause {
+			results.violation(longPause, 1, "%s waited %d ms", client, pause.Milliseconds())
+		}
+		if hasStuckClients(round) {
+			results.addPause(name+", with stuck clients", pause)
+		} else {
+			results.addPause(name, pause)
+		}
+		pause, _ = s.watch.pauses.take()
+		s.watchPauses = append(s.watchPauses, pause)
+	}
+}
+
+// handOver runs an action after which another node must lead.
+func (s *plannedScenario) handOver(round uint, action func()) {
+	if hasStuckClients(round) {
+		for _, endpoint := range []string{s.vip, s.leader.endpoint()} {
+			for _, connection := range connectStuckClients(s.cluster, endpoint) {
+				defer connection.Close()
+			}
+		}
+	}
+	action()
+	s.leader = s.awaitLeader(s.leader)
+}
+
+func (s *plannedScenario) follower(round uint) *host { return s.hostsExcept(s.leader)[round%2] }
+
+func (s *plannedScenario) moveLeader(round uint) {
+	s.handOver(round, func() {
+		switch round % 3 {
+		case 0:
+			s.kvctl(s.follower(round).endpoint(), "leader move %d", s.follower(round/2).id)
+		case 1:
+			s.kvctl(s.vip, "leader move")
+		case 2:
+			root := s.httpClient(s.vip).withHeader("Authorization", "Bearer "+s.rootToken)
+			if err := root.call("POST", "/v1/cluster/leader/transfer", nil, nil); err != nil {
+				results.violation(failedRequest, 1, "%v", err)
+			}
+		}
+	})
+}
+
+func (s *plannedScenario) restartAll(round uint) {
+	for _, h := range s.hosts {
+		if h == s.leader {
+			s.handOver(round, func() { h.restart() })
+		} else {
+			h.restart()
+			s.leader = s.awaitLeader(nil)
+		}
+	}
+}
+
+func (s *plannedScenario) drainLeader(round uint) {
+	drained := s.leader.id
+	s.handOver(round, func() { s.kvctl(s.vip, "node drain %d", drained) })
+	s.kvctl(s.vip, "node undrain %d", drained)
+}
+
+// preferFollower makes a follower take over, and then restarts it without the preference.
+func (s *plannedScenario) preferFollower(round uint) {
+	h := s.follower(round)
+	s.handOver(round, func() { h.restart("--node-preferred", "1s") })
+	if s.leader != h {
+		must(fmt.Errorf("node %d leads", s.leader.id), fmt.Sprint("prefer node ", h.id))
+	}
+	s.handOver(round, func() { h.restart() })
+}
+
+func (s *plannedScenario) removeLeader(round uint) {
+	s.hosts = s.hostsExcept(s.leader)
+	s.handOver(round, func() { s.kvctl(s.vip, "member remove %d", s.leader.id) })
+}
+
+// retransmittedSYNs reads the client host's counter. It also covers the connections whose pauses
+// are not limited, such as those of watches and lock waits.
+func retransmittedSYNs() int64 {
+	text, err := os.ReadFile("/proc/net/netstat")
+	must(err, "read the TCP counters")
+	names, values, _ := strings.Cut(string(text), "\n")
+	counter := ""
+	for index, name := range strings.Fields(names) {
+		if name == "TCPSynRetrans" {
+			counter = strings.Fields(values)[index]
+		}
+	}
+	count, err := strconv.ParseInt(counter, 10, 64)
+	must(err, "read TCPSynRetrans")
+	return count
+}
