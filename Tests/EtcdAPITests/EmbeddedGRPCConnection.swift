@@ -1,4 +1,5 @@
 import BinaryCodec
+import ClientServices
 import NIOCore
 import NIOEmbedded
 import NIOHPACK
@@ -17,7 +18,10 @@ final class EmbeddedGRPCConnection {
   private var lastStream = -1
 
   private var decoders: [HTTP2StreamID: GRPCMessageDecoder] = [:]
-  private(set) var receivedGoAway = false
+  let serverConnection: any DrainableConnection
+  /// The last stream that each GOAWAY named.
+  private(set) var goAways: [HTTP2StreamID] = []
+  var receivedGoAway: Bool { !goAways.isEmpty }
   private(set) var resets: [HTTP2StreamID] = []
 
   init(_ settings: EtcdSettings = EtcdSettings()) throws {
@@ -31,7 +35,7 @@ final class EmbeddedGRPCConnection {
     client.controlFrameRateLimit.maximumCount = 100_000
     try clientChannel.pipeline.syncOperations.addHandler(
       NIOHTTP2Handler(mode: .client, connectionConfiguration: client))
-    try server.serve(serverChannel)
+    serverConnection = try server.serve(serverChannel)
     try pump()
   }
 
@@ -120,7 +124,7 @@ final class EmbeddedGRPCConnection {
         while let message = try decoders[frame.streamID]?.next() {
           responses[frame.streamID, default: Response()].messages.append(Array(message))
         }
-      case .goAway: receivedGoAway = true
+      case .goAway(let last, _, _): goAways.append(last)
       case .rstStream: resets.append(frame.streamID)
       case _: continue
       }

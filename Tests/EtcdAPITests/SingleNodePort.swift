@@ -25,6 +25,7 @@ final class SingleNodePort: ClientCallPort, EtcdNodeDelegate {
   let cluster: ClusterID? = ClusterID(7, epoch: 1)
   var oldestRevision: Revision { store.oldestRevision }
   let isEncrypted = false
+  let holdsVirtualAddress = false
   /// Runs before the API takes a store view, so that a test can simulate concurrent clients.
   var beforeView: () -> Void = {}
   /// If non-nil, offloaded work is queued here instead of running inline.

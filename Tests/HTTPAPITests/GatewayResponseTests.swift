@@ -9,6 +9,7 @@ import Testing
 private final class FakeGateway: EtcdJSONGateway, EtcdGatewayResponseSource {
   private var chunks: [EtcdGatewayResponseChunk]
   let isStreaming = false
+  let wasInterrupted = false
 
   init(_ chunks: [EtcdGatewayResponseChunk]) { self.chunks = chunks }
 
@@ -16,6 +17,7 @@ private final class FakeGateway: EtcdJSONGateway, EtcdGatewayResponseSource {
   func describe(_: EtcdInfoEndpoint) -> (status: Int, document: Bytes) { (200, []) }
   func next(_ take: @escaping (EtcdGatewayResponseChunk) -> Void) { take(chunks.removeFirst()) }
   func stop() {}
+  func interrupt() {}
 }
 
 @Suite("Responses of /v3")

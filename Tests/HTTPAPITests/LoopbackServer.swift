@@ -70,6 +70,12 @@ final class LoopbackServer: Sendable {
     try await loop.submit { server.value.resetVirtualAddress() }.get()
   }
 
+  func run<Value: Sendable>(_ body: @escaping @Sendable (HTTPServer) throws -> Value) async throws
+    -> Value
+  {
+    try await loop.submit { [server] in try body(server.value) }.get()
+  }
+
   func drain() async throws {
     let server = server
     try await loop.flatSubmit { server.value.drain(within: .milliseconds(50)) }.get()
@@ -131,9 +137,12 @@ struct LoopbackClient: ~Copyable {
     case data([UInt8])
   }
 
-  init(_ address: SocketAddress, receiveBuffer: Int32? = nil) throws {
-    descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
-    var timeout = timeval(tv_sec: 5, tv_usec: 0)
+  init(_ address: SocketAddress, receiveBuffer: Int32? = nil, timeout: TimeAmount = .seconds(5))
+    throws
+  {
+    descriptor = socket(Int32(address.protocol.rawValue), Int32(SOCK_STREAM.rawValue), 0)
+    let microseconds = Int(timeout.nanoseconds / 1000)
+    var timeout = timeval(tv_sec: microseconds / 1_000_000, tv_usec: microseconds % 1_000_000)
     let length = socklen_t(MemoryLayout<timeval>.size)
     setsockopt(descriptor, SOL_SOCKET, SO_RCVTIMEO, &timeout, length)
     setsockopt(descriptor, SOL_SOCKET, SO_SNDTIMEO, &timeout, length)

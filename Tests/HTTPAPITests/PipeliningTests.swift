@@ -259,6 +259,7 @@ struct PipeliningTests {
   @Test("draining closes idle connections at once and busy ones after their answer")
   func draining() throws {
     let idle = try EmbeddedHTTPConnection()
+    try idle.request("GET", "/livez")
     _ = idle.server.drain(within: .seconds(1))
     idle.run()
     #expect(!idle.isOpen)
@@ -272,6 +273,7 @@ struct PipeliningTests {
     busy.node.reply(.put(41))
     #expect(try busy.response().headers["connection"] == "close")
     #expect(!busy.isOpen)
+    busy.advance(Limits.drainInterval)
     #expect(isDrained)
   }
 }

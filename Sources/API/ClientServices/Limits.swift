@@ -23,6 +23,10 @@ enum Limits {
   /// How long a disconnected client has to retry its request and keep its position in the lock
   /// queue.
   static let reconnectGrace = TimeSpan.seconds(1)
+  /// The same after a drain. It covers the rest of the handover, a lost SYN and gRPC's backoff.
+  static let handoverGrace = TimeSpan.seconds(5)
+  /// Lets the replica reject a call that has just been submitted, before it counts as under way.
+  static let interruptDelay = TimeSpan.milliseconds(1)
   /// How long a node keeps trying to remove a client's key from a lock queue after the client has
   /// stopped waiting. This must outlast a typical outage: a key left behind would stay in the queue
   /// for as long as the client renews its lease.

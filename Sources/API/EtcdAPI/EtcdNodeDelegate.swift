@@ -14,6 +14,7 @@ package protocol EtcdNodeDelegate: AnyObject {
   var ownStatus: NodeStatus { get }
   /// The current leader, or nil if unknown.
   var leader: NodeID? { get }
+  var holdsVirtualAddress: Bool { get }
   /// Whether clients must use TLS.
   var isEncrypted: Bool { get }
   /// A permission-checked view of the store, at least as recent as any response that this node has

@@ -85,7 +85,10 @@ package final class EtcdServer {
 
   /// Installs the gRPC handlers on a connection whose next bytes are the HTTP/2 preface.
   /// - Parameter credential: The name in the client's certificate, if any.
-  package func serve(_ channel: any Channel, _ credential: Credential? = nil) throws {
+  @discardableResult
+  package func serve(_ channel: any Channel, _ credential: Credential? = nil) throws
+    -> any DrainableConnection
+  {
     startTimer()
     var connection = NIOHTTP2Handler.ConnectionConfiguration()
     connection.initialSettings = [
@@ -104,11 +107,13 @@ package final class EtcdServer {
     connection.contentLengthValidation = .disabled
     var stream = NIOHTTP2Handler.StreamConfiguration()
     stream.streamResetFrameRateLimit.maximumCount = Limits.resets
+    let calls = GRPCConnection(self, credential)
     try channel.pipeline.syncOperations.addHandlers([
       NIOHTTP2Handler(
         mode: .server, connectionConfiguration: connection, streamConfiguration: stream),
-      GRPCConnection(self, credential),
+      calls,
     ])
+    return calls
   }
 
   /// Begins a call.
@@ -167,10 +172,5 @@ package final class EtcdServer {
     json.member("reason", reason)
     json.endObject()
     return (reason.isEmpty ? 200 : 503, json.bytes[...])
-  }
-
-  /// Sends GOAWAY on all connections. Pending calls complete, and long-lived ones are ended.
-  package func drain() {
-    for connection in Array(connections.values) { connection.drain() }
   }
 }

@@ -1,5 +1,6 @@
 internal import ClientProtocol
 internal import Determinism
+package import NIOCore
 
 /// The size, concurrency and time limits of the HTTP API. They are configurable per server and
 /// reported by `/v1/cluster/limits`.
@@ -87,6 +88,24 @@ package struct Limits: Hashable, Sendable {
   /// ends the connection. Closing at once could cause a TCP reset before the client has read the
   /// rejection (RFC 9112, section 9.6).
   package var lingerTicks: UInt64 = 4
+  /// A drain closes a connection without notice after this many idle ticks: at least one second.
+  package var longIdleTicks: UInt64 = 3
+
+  /// Maximum duration of each phase of a drain. Both must fit into the replica's drain timeout.
+  package var drainTimeout = TimeAmount.seconds(1)
+  /// How long a drain of the virtual IP waits for clients once the node's own work is done. It
+  /// covers a few round trips and a delayed ACK, and keeps the pause for others below 250 ms.
+  package var drainClientTimeout = TimeAmount.milliseconds(150)
+  /// The delay between a drain's passes over the connections; short compared with an election.
+  static let drainInterval = TimeAmount.milliseconds(1)
+  /// Connections that a drain visits per event-loop iteration: a few milliseconds of system calls.
+  static let drainBatch = 128
+  /// A longer gap between two steps of a drain is the node's fault, and is not charged to clients.
+  static let drainStall = TimeAmount.milliseconds(10)
+  /// Linux's minimum TCP retransmission timeout.
+  static let retransmission = TimeAmount.milliseconds(200)
+  /// Passes for which a drain assumes half-open connections if the kernel does not report them.
+  static let blindHandshakePasses = 20
 
   /// Upper bound on the size of a response head, excluding `Allow`: 330 bytes of field names, 29
   /// for the date, 20 for each of up to nine numbers, and 190 for the dashboard's

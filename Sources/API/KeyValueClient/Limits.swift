@@ -1,5 +1,7 @@
 /// The client's size limits and timeouts.
 enum Limits {
+  /// How often a pending leadership transfer is checked: about as long as one takes.
+  static let transferPollInterval = Duration.milliseconds(50)
   /// Maximum size of a reply body, so that a broken server cannot exhaust the client's memory. A
   /// transaction returns at most about 10 MiB, which JSON escaping can expand sixfold.
   static let replyBytes = 80 << 20

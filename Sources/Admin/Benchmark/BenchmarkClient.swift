@@ -45,6 +45,11 @@ final class BenchmarkClient {
     if let connection, connection.isOpen {
       return exchange(request, connection, isPut: isPut, due: due)
     }
+    reconnect(for: request, isPut: isPut, due: due, attempts: plan.endpoints.count)
+  }
+
+  /// A request that has not been sent is lost only if no endpoint accepts a connection.
+  private func reconnect(for request: HTTPRequest, isPut: Bool, due: NIODeadline, attempts: Int) {
     let target = plan.endpoints[endpoint % plan.endpoints.count]
     Connection.open(
       target, on: loop, timeout: .milliseconds(500), encryption: plan.encryption
@@ -56,7 +61,8 @@ final class BenchmarkClient {
           self.exchange(request, connection, isPut: isPut, due: due)
         case .failure:
           self.endpoint += 1
-          self.finish(.lost, isPut: isPut, due: due)
+          guard attempts > 1 else { return self.finish(.lost, isPut: isPut, due: due) }
+          self.reconnect(for: request, isPut: isPut, due: due, attempts: attempts - 1)
         }
       }
   }
@@ -67,6 +73,7 @@ final class BenchmarkClient {
     sent = .now()
     connection.send(request, timeout: nil)
       .assumeIsolated().whenComplete { result in
+        if case .success(let reply) = result, reply.closesConnection { self.connection = nil }
         switch result {
         case .success(let reply) where reply.status < 300:
           self.finish(.done, isPut: isPut, due: due)

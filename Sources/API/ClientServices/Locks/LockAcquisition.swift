@@ -111,6 +111,20 @@ package struct LockAcquisition: Sendable {
     // be holding the lock.
     case (.existing, nil): return nil
     }
+    return deletion(of: lease, if: unchanged)
+  }
+
+  /// Like `withdrawal`, but spares the lease, which the client may go on using at another node.
+  var withdrawalUnlessResumed: ClientRequest? {
+    guard let lease, let writeRevision else { return nil }
+    if case .new(_, _, _?) = leaseSource { return withdrawal }
+    return deletion(of: lease, if: .modRevision(writeRevision))
+  }
+
+  /// Whether the same request, sent again, uses the same key in the queue.
+  var isRepeatable: Bool { if case .new(_, _, nil) = leaseSource { false } else { true } }
+
+  private func deletion(of lease: LeaseID, if unchanged: Comparison.Target) -> ClientRequest {
     let range = KeyRange.key(key(of: lease))
     return Self.write(
       .transaction(

@@ -49,6 +49,7 @@ package final class LockWaiter {
     let waiter = LockWaiter(acquisition, options, context)
     waiter.completion = completion
     waiter.scope.onEnd(waiter.abandon)
+    context.onInterrupt { if waiter.isWaiting { waiter.suspend() } }
     waiter.run(waiter.acquisition.start())
   }
 
@@ -85,6 +86,7 @@ package final class LockWaiter {
     guard options.wait?.nanoseconds != 0, !isWaitOver else {
       return finish(.failure(acquisition.lockedError))
     }
+    guard request.interruption == nil else { return suspend() }
     if !hasWaited { startTimers() }
     isWaiting = true
     let options = WatchSubscription.Options(duration: Limits.queueCheckInterval)
@@ -130,6 +132,18 @@ package final class LockWaiter {
     request.adoptHeader(of: calls)
     if case .success = result { calls.end() } else { withdraw(delay: nil) }
     completion(result)
+  }
+
+  /// Ends the request for a drain, and keeps the client's position for the request that resumes it.
+  /// That request rewrites the key. If none does, the key is deleted.
+  private func suspend() {
+    guard let withdrawal = acquisition.withdrawalUnlessResumed,
+      acquisition.isRepeatable || request.interruption == .redirect
+    else { return finish(.failure(.interrupted)) }
+    guard let completion = completion.take() else { return }
+    scope.end()
+    calls.undo(withdrawal, after: Limits.handoverGrace)
+    completion(.failure(.interrupted))
   }
 
   // MARK: Leaving the queue

@@ -20,6 +20,9 @@ package final class RequestContext {
   /// The consistency of read-only transactions.
   package var transactionConsistency = Consistency.linearizable
   package private(set) var isEnded = false
+  /// Nil unless the client's connection is being drained.
+  package private(set) var interruption: Interruption?
+  private var interruptHandler: (() -> Void)?
   private var lastHeader: ReplyHeader?
   private var cleanups: [(() -> Void)?] = []
   private var freeSlots: [Int] = []
@@ -47,6 +50,7 @@ package final class RequestContext {
     guard !isEnded else { return }
     isEnded = true
     services.openContexts -= 1
+    interruptHandler = nil
     let pending = cleanups
     cleanups = []
     for cleanup in pending { cleanup?() }
@@ -83,6 +87,28 @@ package final class RequestContext {
     let context = RequestContext(services, caller: caller, timeout: timeout)
     context.minIndex = minIndex
     return context
+  }
+
+  // MARK: Draining
+
+  /// How a client continues a request that has failed with `ClientError.interrupted`.
+  package enum Interruption: Sendable {
+    /// It may send the same request again.
+    case retry
+    /// It follows a redirect, which can carry state.
+    case redirect
+  }
+
+  /// Makes a request that could wait indefinitely complete soon. Other requests are unaffected.
+  package func interrupt(_ interruption: Interruption) {
+    self.interruption = interruption
+    interruptHandler.take()?()
+  }
+
+  /// Runs `handler` once the request is interrupted. It replaces any earlier handler.
+  package func onInterrupt(_ handler: @escaping () -> Void) {
+    guard !isEnded else { return }
+    if interruption == nil { interruptHandler = handler } else { handler() }
   }
 
   // MARK: Timers and calls
@@ -139,4 +165,10 @@ package final class RequestContext {
 
   /// Copies the latest reply header from a related context.
   func adoptHeader(of other: RequestContext) { lastHeader = other.lastHeader ?? lastHeader }
+}
+
+extension ClientError {
+  package static let interrupted = ClientError(
+    .stopping, "this node is stopping or handing over the virtual IP; repeat the request",
+    outcome: .notApplied, retryable: true)
 }

@@ -92,6 +92,17 @@ final class ActiveRPC: RPCResponseSink {
     handler?.inputEnded()
   }
 
+  /// Makes a stream or a wait end soon. Called repeatedly while the connection is drained.
+  func interrupt() {
+    // A lease renewal in flight is completed, because its client may have no time for another.
+    let isRenewing = (handler as? KeepAliveStream)?.isRenewing == true
+    if isLongLived, !method.isUnary, !isRenewing {
+      end(.stopped)
+    } else {
+      context?.interrupt(.retry)
+    }
+  }
+
   /// Ends the call because the client canceled it or disconnected.
   func stop() { close(.cancelled) }
 

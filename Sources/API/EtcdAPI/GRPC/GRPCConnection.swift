@@ -11,10 +11,11 @@ final class GRPCConnection: ChannelInboundHandler {
   typealias OutboundOut = HTTP2Frame
 
   let server: EtcdServer
-  private var context: ChannelHandlerContext?
-  private var streams: [HTTP2StreamID: GRPCStream] = [:]
+  private(set) var context: ChannelHandlerContext?
+  private(set) var streams: [HTTP2StreamID: GRPCStream] = [:]
   private var isFlushScheduled = false
-  private var isDraining = false
+  var drainStage = DrainStage.serving
+  private(set) var lastStream = HTTP2StreamID.rootStream
   private var received = 0
   /// The streams whose requests are fully received but may not start until the client has read
   /// earlier responses.
@@ -74,7 +75,6 @@ final class GRPCConnection: ChannelInboundHandler {
     // Compare the type first: each call triggers several events, and a failing cast is slow.
     if type(of: event) == StreamClosedEvent.self, let closed = event as? StreamClosedEvent {
       remove(closed.streamID)
-      if isDraining, streams.isEmpty { context.close(promise: nil) }
     }
   }
 
@@ -92,12 +92,15 @@ final class GRPCConnection: ChannelInboundHandler {
       streams[frame.streamID]?.receive(bytes, isLast: part.endStream)
       openWindow()
     case .rstStream: remove(frame.streamID)
+    case .ping(let data, ack: true): pingAcknowledged(data)
     case .ping(_, ack: false), .settings(.settings), .priority: countPing()
     case _: break
     }
   }
 
   private func open(_ id: HTTP2StreamID, _ head: GRPCRequestHead, isLast: Bool) {
+    guard acceptsStreams else { return reset(id, .refusedStream) }
+    lastStream = max(lastStream, id)
     guard head.isPost else { return reject(id, status: "405") }
     guard head.isGRPC else { return reject(id, status: "415") }
     let stream = GRPCStream(id, on: self, head)
@@ -171,7 +174,7 @@ final class GRPCConnection: ChannelInboundHandler {
     guard pingBudget == -1 else { return }
     let reason = ByteBuffer(string: "too_many_pings")
     write(
-      .goAway(lastStreamID: .maxID, errorCode: .enhanceYourCalm, opaqueData: reason),
+      .goAway(lastStreamID: lastStream, errorCode: .enhanceYourCalm, opaqueData: reason),
       on: .rootStream)
     flush()
     context?.close(promise: nil)
@@ -216,7 +219,7 @@ final class GRPCConnection: ChannelInboundHandler {
     }
   }
 
-  // MARK: Timeouts and shutdown
+  // MARK: Timeouts
 
   /// Called once per second to reset stalled streams and send keepalive pings.
   func tick() {
@@ -238,16 +241,5 @@ final class GRPCConnection: ChannelInboundHandler {
     for stream in Array(streams.values) where stream.needsLeader {
       stream.fail(.noLeader)
     }
-  }
-
-  /// Sends GOAWAY, and closes the connection once its pending calls complete.
-  func drain() {
-    guard let context, !isDraining else { return }
-    isDraining = true
-    write(.goAway(lastStreamID: .maxID, errorCode: .noError, opaqueData: nil), on: .rootStream)
-    for stream in Array(streams.values) { stream.drain() }
-    guard streams.isEmpty else { return }
-    context.flush()
-    context.close(promise: nil)
   }
 }

@@ -8,6 +8,8 @@ struct GRPCRequestHead {
   private(set) var isGRPC = false
   private(set) var path = ""
   private(set) var needsLeader = false
+  /// Whether the caller is etcd's Go client.
+  private(set) var isClientV3 = false
   /// The `grpc-encoding` of the messages, or nil if they are uncompressed.
   private(set) var encoding: String?
   private var timeoutText: String?
@@ -24,6 +26,7 @@ struct GRPCRequestHead {
       case 12 where name == "grpc-timeout": timeoutText = value
       case 13 where name == "grpc-encoding": encoding = value == "identity" ? nil : value
       case 13 where name == "authorization": token = token ?? value
+      case 18 where name == "client-api-version": isClientV3 = true
       default: break
       }
     }

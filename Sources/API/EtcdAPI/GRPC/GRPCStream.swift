@@ -1,4 +1,5 @@
 internal import BinaryCodec
+internal import ClientServices
 internal import NIOCore
 internal import NIOHPACK
 internal import NIOHTTP2
@@ -35,11 +36,13 @@ final class GRPCStream: RPCResponseSink {
     (connection: WeightedSemaphore.Permit, node: WeightedSemaphore.Permit)?
   /// Whether the call must fail if the node has no leader for several seconds (`hasleader`).
   let needsLeader: Bool
+  private let isClientV3: Bool
 
   init(_ id: HTTP2StreamID, on connection: GRPCConnection, _ head: GRPCRequestHead) {
     self.id = id
     self.connection = connection
     needsLeader = head.needsLeader
+    isClientV3 = head.isClientV3
     decoder = GRPCMessageDecoder()
     decoder.limit = connection.server.settings.messageBytes
     decoder.isCompressed = head.encoding != nil
@@ -189,6 +192,10 @@ final class GRPCStream: RPCResponseSink {
   func end(_ status: GRPCStatus) {
     guard !isFinished else { return }
     close()
+    // gRPC libraries repeat a refused call, though only once.
+    if status.code == .unavailable, status == .interrupted, !isClientV3, !hasResponded {
+      return connection.reset(id, .refusedStream)
+    }
     let headers = hasResponded ? GRPCHeaders.trailers(status) : GRPCHeaders.trailersOnly(status)
     let trailers = HTTP2Frame.FramePayload.headers(.init(headers: headers, endStream: true))
     if let queue, !queue.isEmpty { return queue.finish(with: trailers) }
@@ -207,9 +214,13 @@ final class GRPCStream: RPCResponseSink {
     if let call { call.end(status) } else { end(status) }
   }
 
-  /// Ends a long-lived call during shutdown, so that the client resumes it on another node.
-  func drain() {
-    if isLongLived { fail(.stopped) }
+  /// Interrupts a stream or a wait, so that the client resumes it on another node.
+  func drain() -> DrainProgress {
+    call?.interrupt()
+    guard let call else { return .waitingForClient }
+    let isRunning =
+      isLongLived ? hasInputEnded || !call.buffersInput : callPermit != nil && !hasResponded
+    return isRunning ? .waitingForNode : .waitingForClient
   }
 
   /// Must be called once per second.

@@ -19,6 +19,8 @@ package final class JSONGatewayCall {
   private var consumer: ((ResponsePart) -> Void)?
   private var hasResponded = false
   private var isFinished = false
+  /// Whether `interrupt` has ended the call, which the client can safely repeat.
+  package private(set) var wasInterrupted = false
 
   private let server: EtcdServer
   private var responsePermit: WeightedSemaphore.Permit?
@@ -66,6 +68,9 @@ package final class JSONGatewayCall {
     consumer = completion
     deliverNextChunk()
   }
+
+  /// Makes a stream or a wait end soon, because the connection is being drained.
+  package func interrupt() { call?.interrupt() }
 
   /// Cancels the call and releases its memory reservations.
   package func stop() {
@@ -167,6 +172,7 @@ extension JSONGatewayCall: RPCResponseSink {
     guard deferred == nil else { return deferred?.append { self.end(status) } ?? () }
     isFinished = true
     call = nil
+    wasInterrupted = status == .interrupted || (status == .stopped && !method.isUnary)
     if method.isUnary, hasResponded { return }
     guard status != .ok else { return add(.end([])) }
     guard hasResponded else { return add(.complete(status: status.httpStatus, status.document)) }

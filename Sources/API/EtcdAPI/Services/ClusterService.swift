@@ -30,13 +30,22 @@ enum ClusterService {
       guard view.membership.members[id] != nil else { return .noSuchMember }
       return view.membership.voters == [id] ? .notEnoughMembers : nil
     }
-    readMembership(context, completion) { view in
-      if let status = rejection(view) { return completion(.failure(status)) }
+    func submit() {
       change(.remove(id), context, completion, rejection) { view in
         // Omit the removed member from the response. Its removal is committed, but a voter remains
         // briefly in the Raft joint configuration.
         let members = view.membership.members.values.filter { $0.id != id }
         completion(.success(response(members, of: view, context)))
+      }
+    }
+    readMembership(context, completion) { view in
+      if let status = rejection(view) { return completion(.failure(status)) }
+      guard id == context.node.header.node, context.node.holdsVirtualAddress else {
+        return submit()
+      }
+      context.request.yieldLeadership { result in
+        guard case .failure(let error) = result else { return submit() }
+        completion(.failure(GRPCStatus(error)))
       }
     }
   }

@@ -1,13 +1,15 @@
 internal import BinaryCodec
 internal import ClientProtocol
+internal import ClientServices
 
 /// Handles a `LeaseKeepAlive` stream, sending one response per request in order.
 final class KeepAliveStream: RPCMessageHandler {
   private let context: EtcdCallContext
   private let output: any RPCResponseSink
   private var waiting: [LeaseID] = []
-  private var isRenewing = false
+  private(set) var isRenewing = false
   private var hasInput = true
+  private var isLastBatch = false
 
   init(_ context: EtcdCallContext, _ output: any RPCResponseSink) {
     self.context = context
@@ -33,6 +35,9 @@ final class KeepAliveStream: RPCMessageHandler {
   private func renew() {
     guard !isRenewing else { return }
     guard !waiting.isEmpty else { return hasInput ? () : output.end(.ok) }
+    // A drain allows one more batch: clients send the renewals of all their leases in one burst.
+    guard !isLastBatch else { return output.end(.stopped) }
+    isLastBatch = context.request.interruption != nil
     let leases = waiting
     (waiting, isRenewing) = ([], true)
     context.write(.lease(.renew(leases))) { [self] result in

@@ -1,5 +1,6 @@
 internal import BinaryCodec
 internal import ClientProtocol
+internal import ClientServices
 internal import KeyValueStore
 internal import RaftTypes
 
@@ -129,12 +130,12 @@ enum MaintenanceService {
     _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
     let target = NodeID(UInt64(bitPattern: try LeaseRequest(message).field1))
-    context.submit(.transferLeadership(to: target)) { reply in
-      switch reply.body {
-      case .transferred: completion(.success([]))
-      case let body where [.notFound, .invalidArgument].contains(body.status.code):
+    context.request.transferLeadership(to: target) { result in
+      switch result.mapError(GRPCStatus.init) {
+      case .success: completion(.success([]))
+      case .failure(let status) where [.notFound, .invalidArgument].contains(status.code):
         completion(.failure(.etcd(.failedPrecondition, "bad leader transferee")))
-      case let body: completion(.failure(body.status))
+      case .failure(let status): completion(.failure(status))
       }
     }
   }

@@ -34,6 +34,9 @@ extension GRPCStatus {
   static let noLeader = etcd(.unavailable, "no leader")
   static let leaderChanged = etcd(.unavailable, "leader changed")
   static let stopped = etcd(.unavailable, "server stopped")
+  /// Ends a call that is safe to repeat after a drain. etcd's Go client repeats any call that fails
+  /// with exactly this message (`isSafeRetryMutableRPC`).
+  static let interrupted = GRPCStatus(.unavailable, "there is no connection available")
   static let timedOut = etcd(.unavailable, "request timed out")
   static let connectionLost = etcd(
     .unavailable, "request timed out, possibly due to connection lost")
@@ -104,6 +107,7 @@ extension GRPCStatus {
     case .overloaded: self = .tooManyRequests
     case .diskFull, .memoryFull: self = .noSpace
     case .stopping where error.isSuperseded: self = GRPCStatus(.unavailable, error.message)
+    case .stopping where error == .interrupted: self = .interrupted
     case .starting, .stopping: self = .stopped
     case .transferring: self = .leaderChanged
     case .transferFailed: self = .timedOut

@@ -46,7 +46,7 @@ extension ClientConnection {
       let context
     else { return false }
     do {
-      try serve(context.channel, certificate)
+      http2 = try serve(context.channel, certificate)
       wireProtocol = .http2
       return true
     } catch {
@@ -167,6 +167,7 @@ extension ClientConnection {
         return
       }
       let request = try Request(head.method, target, fields, server.limits)
+      request.isAtVirtualAddress = listener.isVirtual
       if let missingCertificate, request.route !== JoinRoutes.join { throw missingCertificate }
       exchange.state = .receiving(needsContinue: fields.expectsContinue)
       exchanges.append(exchange)
@@ -191,7 +192,7 @@ extension ClientConnection {
   }
 
   private func persistence(after head: RequestHead) -> ResponseHead.KeepAliveMode {
-    guard head.isKeepAlive, !server.isDraining else { return .close }
+    guard head.isKeepAlive, listener.phase != .draining else { return .close }
     return head.version == .http11 ? .keepAlive : .explicitKeepAlive
   }
 

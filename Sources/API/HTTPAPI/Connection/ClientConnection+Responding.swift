@@ -85,7 +85,7 @@ extension ClientConnection {
     _ render: HTTPExchange.Response, _ requestedDelivery: ResponseWriter.DeliveryOptions
   ) {
     var delivery = requestedDelivery
-    if server.isDraining, exchanges.isEmpty { delivery.persistence = .close }
+    if listener.phase != .serving, exchanges.isEmpty { delivery.persistence = .close }
     let status: Int
     switch render {
     case .reply(let reply, let renderer):
@@ -126,7 +126,7 @@ extension ClientConnection {
       send()
       return continueStreaming()
     }
-    guard let context else { return }
+    guard let context, outputState != .closed else { return }
     switch inputState {
     case .idle: setInputState(.ended(.afterRequest))
     case .head, .body, .discarding: setInputState(.ended(.midRequest))
@@ -184,7 +184,12 @@ extension ClientConnection {
 
   private func closeAfterResponses() {
     guard let context else { return }
-    guard case .ended(.midRequest) = inputState else { return context.close(promise: nil) }
+    switch inputState {
+    case .ended(.midRequest): break
+    // A drain keeps the socket until the response is acknowledged.
+    case .ended(.afterRequest) where listener.phase != .serving: break
+    case .idle, .head, .body, .discarding, .ended: return context.close(promise: nil)
+    }
     outputState = .closed
     stateStartTick = server.tick
     // Half-close first: closing a socket with unread bytes resets the connection, and the client
@@ -241,27 +246,6 @@ extension ClientConnection {
         status: 408))
   }
 
-  /// Closes the connection once the requests in flight are complete, or immediately if there are
-  /// none.
-  func drain() {
-    guard wireProtocol != .http2 else { return }
-    endStreamIfAbandoned()
-    guard exchanges.isEmpty else { return }
-    switch inputState {
-    case .idle, .ended: closeWhenSent()
-    case .head, .body, .discarding: return
-    }
-  }
-
-  /// Closes a plaintext connection so that the client reconnects with TLS.
-  func closePlaintext() {
-    if case .streaming? = exchanges.first?.state { return reset() }
-    guard wireProtocol != .http2 else { return reset() }
-    drain()
-    // With requests in flight, close after the last response.
-    if !exchanges.isEmpty { newestExchange.delivery.persistence = .close }
-  }
-
   /// Resets the connection of a client that exceeded a limit.
   private func abort() {
     server.metrics.slowConnectionsClosed += 1
@@ -278,6 +262,12 @@ extension ClientConnection {
       // synchronously.
       socket.setSoLinger(linger(l_onoff: 1, l_linger: 0)).whenComplete { _ in }
     }
-    context.close(promise: nil)
+    closeSocket()
+  }
+
+  /// Closes below the TLS handler, which would wait for the client's close_notify.
+  func closeSocket() {
+    let tls = try? context?.pipeline.syncOperations.context(name: TLSDetector.handlerName)
+    (tls ?? context)?.close(promise: nil)
   }
 }

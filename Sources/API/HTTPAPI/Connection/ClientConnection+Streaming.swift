@@ -34,6 +34,9 @@ extension ClientConnection: ResponseChunkReceiver {
   }
 
   func receive(_ chunk: ResponseChunk) {
+    if listener.phase != .serving, exchanges.count == 1, case .begin = chunk {
+      newestExchange.delivery.persistence = .close
+    }
     guard context != nil, var streaming, streaming.isChunkRequested, let oldest = exchanges.first
     else {
       preconditionFailure("ClientConnection: a piece that nobody asked for")
@@ -60,19 +63,16 @@ extension ClientConnection: ResponseChunkReceiver {
     scheduleFlush()
   }
 
-  /// Ends a long-running response, such as a watch, if the client has half-closed or the server is
-  /// draining.
   func endStreamIfAbandoned() {
+    guard case .ended(.byClient) = inputState else { return }
+    endStream(
+      or: .badRequest("the client half-closed the connection; keep it open until the response ends")
+    )
+  }
+
+  /// Ends a long-running response, such as a watch. One that has not begun fails with `reason`.
+  func endStream(or reason: ClientError) {
     guard let streaming, streaming.source.endsOnHalfClose, let oldest = exchanges.first else {
-      return
-    }
-    let reason: ClientError
-    if server.isDraining {
-      reason = .stopping
-    } else if case .ended(.byClient) = inputState {
-      reason = .badRequest(
-        "the client half-closed the connection; keep it open until the response ends")
-    } else {
       return
     }
     if streaming.framing != nil { return finish(streaming, oldest.delivery) }
@@ -118,7 +118,8 @@ extension ClientConnection: ResponseChunkReceiver {
     streaming.source.stop()
     exchanges.removeFirst()
     firstTag += 1
-    var isLast = delivery.persistence == .close || (server.isDraining && exchanges.isEmpty)
+    var isLast =
+      delivery.persistence == .close || (listener.phase == .draining && exchanges.isEmpty)
     switch streaming.framing {
     case .chunked?: if !delivery.isHead { out.writeStaticString("0\r\n\r\n") }
     case .untilClose?: isLast = true
@@ -129,9 +130,4 @@ extension ClientConnection: ResponseChunkReceiver {
     scheduleFlush()
     writeReadyResponses()
   }
-}
-
-extension ClientError {
-  fileprivate static let stopping = ClientError(
-    .stopping, "this node is stopping; use another node", outcome: .notApplied, retryable: true)
 }

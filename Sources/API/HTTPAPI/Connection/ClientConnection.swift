@@ -31,6 +31,7 @@ final class ClientConnection: ChannelDuplexHandler, ClientReplyReceiver {
   var unread = ByteBuffer()
   var inputState = ConnectionInputState.idle
   var wireProtocol = DetectedHTTPVersion.unknown
+  var http2: (any DrainableConnection)?
   /// The server tick at which the current `inputState`, or the wait for the next request, began.
   var stateStartTick: UInt64 = 0
   var exchanges = CircularBuffer<HTTPExchange>(initialCapacity: 4)
@@ -90,7 +91,7 @@ final class ClientConnection: ChannelDuplexHandler, ClientReplyReceiver {
 
   private func cleanUp() {
     guard context != nil else { return }
-    context = nil
+    (context, http2) = (nil, nil)
     if let reportedEndpoints {
       server.vipConnectionObserver?.closed(
         local: reportedEndpoints.local, remote: reportedEndpoints.remote)
@@ -110,7 +111,7 @@ final class ClientConnection: ChannelDuplexHandler, ClientReplyReceiver {
     if let last = exchanges.last, case .receiving = last.state { exchanges.removeLast() }
     inputState = .ended(.byClient)
     listener.connections[ObjectIdentifier(self)] = nil
-    server.connectionClosed()
+    server.metrics.connections -= 1
   }
 
   /// Whether the final response has been written or is about to be.

@@ -8,6 +8,7 @@ final class TLSDetector: ChannelInboundHandler, RemovableChannelHandler {
 
   /// The first byte of every TLS connection (RFC 8446, section 5.1).
   static let handshakeRecordType: UInt8 = 22
+  static let handlerName = "tls"
 
   private let security: any ClientTLSProvider
   private let connection: ClientConnection
@@ -25,7 +26,8 @@ final class TLSDetector: ChannelInboundHandler, RemovableChannelHandler {
       do {
         connection.isEncrypted = true
         try pipeline.addHandler(
-          security.makeTLSHandler(for: context.channel), position: .after(self))
+          security.makeTLSHandler(for: context.channel), name: Self.handlerName,
+          position: .after(self))
       } catch {
         return context.close(promise: nil)
       }

@@ -7,6 +7,7 @@ struct HTTPRejection: Error {
   let status: Int
   /// The value of the `Allow` header in a 405 response.
   let allow: String?
+  var location: String?
 
   init(_ error: ClientError, status: Int? = nil, allow: String? = nil) {
     self.error = error

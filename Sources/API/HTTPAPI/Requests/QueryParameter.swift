@@ -38,6 +38,8 @@ extension QueryParameter {
   static let written = QueryParameter("written", "the revision to look up")
   static let sentAgo = QueryParameter("sent_ms_ago", "time since the write was first sent")
   static let token = QueryParameter("token", "the lock's fencing token")
+  static let resume = QueryParameter("resume", "set by a redirect: the waiter's lease")
+  static let waited = QueryParameter("waited_ms", "set by a redirect: the part of `wait` used up")
   static let ifVersion = QueryParameter(
     "if_version", "the `version` that the address must have; 0 if it must not exist")
   static let raw = QueryParameter("raw", "return only the value's bytes")

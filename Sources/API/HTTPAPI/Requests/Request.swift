@@ -8,6 +8,7 @@ internal import ClientServices
 /// references.
 final class Request {
   let route: Route
+  let target: RequestTarget
   let fields: RequestHeaders
   let parameters: QueryParameters
   /// The decoded path parameter, such as a key or member ID. Empty if the route has none.
@@ -18,12 +19,16 @@ final class Request {
   var caller: Caller?
   /// The credential from the `Authorization` header, or else the client certificate.
   var credential: Credential?
+  var isAtVirtualAddress = false
+  /// The state that a redirect passes on to the next node if a drain interrupts the request.
+  var resumeParameters: [(QueryParameter, String)] = []
 
   init(
     _ method: RequestMethod, _ target: RequestTarget, _ fields: RequestHeaders, _ limits: Limits
   ) throws(HTTPRejection) {
     let (route, name) = try Routes.find(method, target.path)
     self.route = route
+    self.target = target
     self.fields = fields
     key = try HTTPRejection.wrapping { () throws(ClientError) in try PercentEncoding.decode(name) }
     if key.count > limits.keyBytes { throw HTTPRejection(.exceeds("key_bytes", limits.keyBytes)) }

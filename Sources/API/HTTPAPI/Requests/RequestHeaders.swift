@@ -14,6 +14,9 @@ struct RequestHeaders {
   private(set) var wantsClose = false
   private(set) var wantsKeepAlive = false
   private(set) var expectsContinue = false
+  /// False for curl. Without `--location`, even `curl --fail` reports a redirect as success, so a
+  /// script would go on as if it held its lock.
+  private(set) var isSafeToRedirect = true
   /// Whether there is an Expect header, supported or not. If so, the client may never send the
   /// body.
   private(set) var hasExpectation = false
@@ -89,6 +92,8 @@ struct RequestHeaders {
         reject("If-Match must be a revision or *")
       }
     case 10 where name.equalsIgnoringCase("connection"): readConnection(value)
+    case 10 where name.equalsIgnoringCase("user-agent"):
+      isSafeToRedirect = !value.extracting(first: 5).isExactly("curl/")
     case 11 where name.equalsIgnoringCase("x-min-index"):
       guard let index = value.decimal else {
         return reject("X-Min-Index is not a whole number, or is negative or too large")

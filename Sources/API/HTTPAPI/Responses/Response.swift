@@ -39,6 +39,7 @@ struct Response {
     reset(head.header)
     head.status = rejection.status
     head.allow = rejection.allow
+    head.location = rejection.location
     json.beginObject()
     json.write(rejection.error)
     extra(&json)

@@ -33,6 +33,7 @@ struct ResponseHead {
   var header: ReplyHeader
   var entityTag: Revision?
   var allow: String?
+  var location: String?
   /// The log position and file size of the snapshot in the body.
   var snapshot: (position: LogPosition, size: UInt64)?
 
@@ -43,7 +44,7 @@ struct ResponseHead {
     date: [UInt8], _ framing: StreamingResponseState.Framing, _ persistence: KeepAliveMode,
     into out: inout ByteBuffer
   ) {
-    let capacity = Limits.responseHeadBytes + (allow?.utf8.count ?? 0)
+    let capacity = Limits.responseHeadBytes + (allow?.utf8.count ?? 0) + (location?.utf8.count ?? 0)
     out.writeWithOutputRawSpan(minimumWritableBytes: capacity) { text in
       text.append(Self.statusLine(status))
       text.append("\r\nDate: ")
@@ -101,6 +102,10 @@ struct ResponseHead {
       text.append("\r\nAllow: ")
       text.append(Array(allow.utf8))
     }
+    if let location {
+      text.append("\r\nLocation: ")
+      text.append(Array(location.utf8))
+    }
     if let (position, size) = snapshot {
       text.append("\r\nX-Accel-Buffering: no\r\nX-Snapshot-Term: ", position.term.number)
       text.append("\r\nX-Snapshot-Index: ", position.index.number)
@@ -116,8 +121,10 @@ struct ResponseHead {
   private static func statusLine(_ status: Int) -> StaticString {
     switch status {
     case 200: "HTTP/1.1 200 OK"
+    case 202: "HTTP/1.1 202 Accepted"
     case 204: "HTTP/1.1 204 No Content"
     case 304: "HTTP/1.1 304 Not Modified"
+    case 307: "HTTP/1.1 307 Temporary Redirect"
     case 400: "HTTP/1.1 400 Bad Request"
     case 401: "HTTP/1.1 401 Unauthorized"
     case 403: "HTTP/1.1 403 Forbidden"

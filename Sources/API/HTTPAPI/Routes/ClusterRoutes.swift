@@ -23,10 +23,8 @@ enum ClusterRoutes {
       action: status { $0.json.writeLeader(of: $1) }),
     Route(
       .post, "/v1/cluster/leader/transfer",
-      #"`{"to":3}` transfers leadership; without a body, to the best follower"#
-    ) { request, _ throws(ClientError) in
-      .submit(.transferLeadership(to: try request.number("to").map { NodeID($0) }), .transferred)
-    },
+      #"`{"to":3}` transfers leadership; without a body, to the best follower"#,
+      action: transfer),
     Route(
       .get, "/v1/cluster/health",
       """
@@ -47,6 +45,30 @@ enum ClusterRoutes {
       response.json.write(server.limits)
     },
   ]
+
+  /// The virtual IP is gone before a transfer has a result, so its clients get 202 instead.
+  private static func transfer(_ request: Request, _ limits: Limits) throws(ClientError)
+    -> Route.Action
+  {
+    let target = try request.number("to").map { NodeID($0) }
+    guard request.isAtVirtualAddress else {
+      return .submit(.transferLeadership(to: target), .transferred)
+    }
+    try request.validateHeaderOptions(for: nil)
+    return try request.serve(limits) { (context, completion: @escaping Completion<NodeID?>) in
+      context.transferLeadership(to: target) { result in
+        completion(result == .failure(.interrupted) ? .success(nil) : result.map { $0 })
+      }
+    } render: { leader, response throws(ClientError) in
+      if let leader {
+        return try ReplyRenderer.transferred.render(.transferred(to: leader), &response)
+      }
+      response.head.status = 202
+      response.json.beginObject()
+      response.json.member("term", response.head.header.term.number)
+      response.json.endObject()
+    }
+  }
 
   private static let fullStatus = status { $0.json.write($1) }
 

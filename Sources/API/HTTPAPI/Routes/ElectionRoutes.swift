@@ -12,7 +12,7 @@ enum ElectionRoutes {
       """
       `{"value":"host-1","ttl":"10s","wait":"30s"}` campaigns; returns `name`, `value`, `token` \
       and `lease` once elected, or 409 after `wait`
-      """
+      """, [.resume, .waited]
     ) { request, limits throws(ClientError) in
       let body = try LeaseRequestBody(request.body, allowing: [.value, .ttl, .wait], limits)
       return try LockRoutes.acquire(body, for: request, limits, includesValue: true)

@@ -13,7 +13,7 @@ enum LockRoutes {
       """
       `{"ttl":"10s","wait":"30s"}` acquires the lock; returns `name`, `lease` and the fencing \
       `token`, or 409 after `wait`. `slots` makes it a semaphore; `value` describes the holder
-      """
+      """, [.resume, .waited]
     ) { request, limits throws(ClientError) in
       let body = try LeaseRequestBody(
         request.body, allowing: [.ttl, .wait, .slots, .value], limits)
@@ -33,16 +33,28 @@ enum LockRoutes {
   static func acquire(
     _ body: LeaseRequestBody, for request: Request, _ limits: Limits, includesValue: Bool = false
   ) throws(ClientError) -> Route.Action {
+    let waited = min(try request.parameters.number(.waited) ?? 0, body.wait)
+    let resumed = try request.parameters.number(.resume)
+    guard resumed != 0, resumed ?? 0 < 1 << 63 else {
+      throw .badRequest("resume is not a lease ID; use the redirect's Location unchanged")
+    }
     let options = LockWaiter.Options(
-      wait: .milliseconds(body.wait),
+      wait: .milliseconds(body.wait - waited),
       outageTolerance: try request.timeout(limits) ?? Limits.lockOutage)
     return try request.serve(limits, isLongRunning: true) { context, completion in
+      let (id, start) = (resumed.map { LeaseID($0) } ?? context.services.newLeaseID(), context.now)
       let lease = LockAcquisition.Lease.new(
-        context.services.newLeaseID(), timeToLive: body.timeToLive,
+        id, timeToLive: body.timeToLive,
         idempotencyKey: request.fields.options?.idempotencyKey)
       let acquisition = LockAcquisition(
         request.queue, value: body.value, slots: body.slots, lease: lease)
-      LockWaiter.acquire(acquisition, options, in: context, completion)
+      LockWaiter.acquire(acquisition, options, in: context) { result in
+        if context.interruption == .redirect {
+          let total = waited + context.now.since(start).milliseconds
+          request.resumeParameters = [(.resume, "\(id.number)"), (.waited, "\(total)")]
+        }
+        completion(result)
+      }
     } render: { grant, response in
       response.json.beginObject()
       response.json.member("name", data: grant.name)

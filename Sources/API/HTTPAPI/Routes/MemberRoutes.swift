@@ -18,13 +18,14 @@ enum MemberRoutes {
     ) { request, _ throws(ClientError) in
       .submit(.changeMembership(try MemberRequestParser.read(request.body)), .members)
     },
-    Route(.delete, "/v1/cluster/members/{id}", "removes a member", action: change { .remove($0) }),
+    Route(
+      .delete, "/v1/cluster/members/{id}", "removes a member", action: removeVote { .remove($0) }),
     Route(
       .post, "/v1/cluster/members/{id}/promote", "promotes a learner to voter",
       action: change { .promote($0) }),
     Route(
       .post, "/v1/cluster/members/{id}/demote", "demotes a voter to learner",
-      action: change { .demote($0) }),
+      action: removeVote { .demote($0) }),
     Route(
       .post, "/v1/cluster/members/{id}/address",
       #"`{"peer":"host:7380","client":"host:7379"}` updates a member's addresses"#
@@ -41,6 +42,31 @@ enum MemberRoutes {
   ) -> @Sendable (Request, Limits) throws(ClientError) -> Route.Action {
     { request, _ throws(ClientError) in
       .submit(.changeMembership(make(try member(of: request))), .members)
+    }
+  }
+
+  /// Like `change`, for a change that ends the member's leadership. The holder of the virtual IP
+  /// could not respond afterward, so it leaves the request to its successor.
+  private static func removeVote(
+    _ make: @escaping @Sendable (NodeID) -> MembershipChange
+  ) -> @Sendable (Request, Limits) throws(ClientError) -> Route.Action {
+    { request, limits throws(ClientError) in
+      guard request.isAtVirtualAddress else { return try change(make)(request, limits) }
+      let id = try member(of: request)
+      try request.validateHeaderOptions(for: nil)
+      return try request.serve(limits) {
+        (context, completion: @escaping Completion<ClientReply.Body>) in
+        func submit() {
+          context.submit(.changeMembership(make(id))) { completion(.success($0.body)) }
+        }
+        guard id == context.header.node else { return submit() }
+        context.yieldLeadership { result in
+          if case .failure(let error) = result { completion(.failure(error)) } else { submit() }
+        }
+      } render: { reply, response throws(ClientError) in
+        if case .failed(let error) = reply { throw error }
+        try ReplyRenderer.members.render(reply, &response)
+      }
     }
   }
 

@@ -27,36 +27,6 @@ extension HTTPServer {
     }
   }
 
-  /// Shuts down gracefully: stops accepting, finishes in-flight requests with `Connection: close`,
-  /// and completes when every connection is closed. Connections still open after `timeout` are
-  /// reset.
-  package func drain(within timeout: TimeAmount) -> EventLoopFuture<Void> {
-    if let drained { return drained.futureResult }
-    let promise = loop.makePromise(of: Void.self)
-    drained = promise
-    isDraining = true
-    flushDelayedRejections()
-    for listener in listeners {
-      listener.close()
-      for connection in Array(listener.connections.values) { connection.drain() }
-    }
-    guard metrics.connections > 0 else {
-      finishDraining()
-      return promise.futureResult
-    }
-    let loopBound = NIOLoopBound(self, eventLoop: loop)
-    let resetTimer = loop.scheduleTask(in: timeout) {
-      for listener in loopBound.value.listeners { listener.resetConnections() }
-    }
-    promise.futureResult.whenComplete { _ in resetTimer.cancel() }
-    return promise.futureResult
-  }
-
-  func finishDraining() {
-    stopSweepTimer()
-    drained?.succeed()
-  }
-
   /// Binds with SO_REUSEADDR, so that a restarted node need not wait for old connections to leave
   /// TIME_WAIT. SO_REUSEPORT must not be set: only one process may bind the virtual IP.
   ///
@@ -64,7 +34,7 @@ extension HTTPServer {
   func bind(
     _ listener: Listener, to address: SocketAddress, freeBind: Bool = false
   ) -> EventLoopFuture<SocketAddress> {
-    listeners.append(listener)
+    if listener.address == nil { listeners.append(listener) }
     listener.validatesHost = names.isEnforced(on: address)
     let loopBound = NIOLoopBound((self, listener), eventLoop: loop)
     let promise = loop.makePromise(of: SocketAddress.self)
@@ -95,6 +65,7 @@ extension HTTPServer {
           promise.fail(ChannelError.ioOnClosedChannel)
         case .success(let channel):
           listener.channel = channel
+          listener.address = channel.localAddress
           promise.succeed(channel.localAddress ?? address)
         }
       }

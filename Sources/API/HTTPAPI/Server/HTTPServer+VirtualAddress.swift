@@ -38,6 +38,7 @@ extension HTTPServer {
       listener.resetConnections()
       listeners.removeAll { $0 === listener }
     }
+    cancelVirtualAddressDrain()
   }
 
   /// Binds addresses that this node may hold later. Incoming connections are reset until
@@ -48,6 +49,7 @@ extension HTTPServer {
       let listener = Listener()
       listener.isAdmitting = false
       listener.isVirtual = true
+      listener.isStandby = true
       virtualListeners.append(listener)
       return bind(listener, to: address, freeBind: true).map { _ in }
     }
@@ -56,16 +58,20 @@ extension HTTPServer {
 
   /// Starts serving connections on the addresses that `standBy` bound.
   package func admitToVirtualAddress() {
-    for listener in virtualListeners { listener.isAdmitting = true }
+    for listener in virtualListeners where !listener.isAdmitting && !isStopping {
+      listener.isAdmitting = true
+      listener.resume()
+    }
   }
 
   /// Synchronously resets all connections to the virtual IP, but keeps the listeners bound for the
-  /// next acquisition (pitfall 65).
+  /// next acquisition (pitfall 65). After a drain, they go on dropping SYNs until then.
   package func resetVirtualAddress() {
     for listener in virtualListeners {
       listener.isAdmitting = false
       listener.resetConnections()
     }
+    cancelVirtualAddressDrain()
   }
 
   /// Whether this server accepts clients on the virtual IP. Also true while the listener that will

@@ -29,7 +29,7 @@ package final class HTTPServer {
   var virtualListeners: [Listener] = []
   /// Installs the HTTP/2 handlers on a channel, given the client's certificate credential. Nil
   /// disables HTTP/2.
-  package var serveHTTP2: ((any Channel, Credential?) throws -> Void)?
+  package var serveHTTP2: ((any Channel, Credential?) throws -> any DrainableConnection)?
   /// Nil if TLS is disabled.
   package var security: (any ClientTLSProvider)?
   /// The settings that a joining node inherits, by their keys in node.yaml.
@@ -37,8 +37,8 @@ package final class HTTPServer {
   /// etcd's JSON gateway, which serves the paths under `/v3`. Nil if it is disabled.
   package weak var etcdGateway: (any EtcdJSONGateway)?
   package weak var vipConnectionObserver: (any VIPConnectionObserver)?
-  var isDraining = false
-  var drained: EventLoopPromise<Void>?
+  var isStopping = false
+  var activeDrain: ConnectionDrain?
 
   /// - Parameter services: Must belong to the same node as `port` and run on `loop`.
   package init(
@@ -97,7 +97,8 @@ package final class HTTPServer {
       }
       throw ChannelError.ioOnClosedChannel
     }
-    guard metrics.connections < limits.connections, !isDraining, !listener.isClosed else {
+    listener.didAccept(channel)
+    guard metrics.connections < limits.connections, !listener.isClosed else {
       metrics.connectionsRefused += 1
       guard metrics.lingeringConnections < limits.lingeringConnections else {
         throw ChannelError.ioOnClosedChannel
@@ -134,7 +135,9 @@ package final class HTTPServer {
       isThrottling = true
       scheduleThrottleInterval()
     }
-    if rejections.tryAcquire(limits.rejectionRate) || isDraining { return true }
+    if rejections.tryAcquire(limits.rejectionRate) || connection.listener.phase == .draining {
+      return true
+    }
     rejections.append(connection)
     metrics.rejectionsWaiting = rejections.count
     return false
@@ -157,10 +160,5 @@ package final class HTTPServer {
 
   func flushDelayedRejections() {
     for connection in rejections.removeAll() { connection.sendDelayedRejection() }
-  }
-
-  func connectionClosed() {
-    metrics.connections -= 1
-    if isDraining, metrics.connections == 0 { finishDraining() }
   }
 }

@@ -36,8 +36,12 @@ final class AsyncOperationResponder<Value: Sendable>: StreamingResponseSource {
     self.context = context
     if let timeout { context.limitDuration(to: timeout) }
     if !endsOnHalfClose { server.metrics.inFlight += 1 }
-    start(context) { [render] result in
+    start(context) { [render, request] result in
       switch result {
+      case .failure(.interrupted) where context.interruption == .redirect:
+        var redirect = HTTPRejection(.interrupted, status: 307)
+        redirect.location = request.location(replacing: request.resumeParameters)
+        connection.receive(.complete(.rejection(redirect)))
       case .failure(let error): connection.receive(.complete(.rejection(HTTPRejection(error))))
       case .success(let value):
         let reply = ClientReply(stamp: context.header, body: .progress(context.header.revision))
@@ -47,6 +51,11 @@ final class AsyncOperationResponder<Value: Sendable>: StreamingResponseSource {
         connection.receive(.complete(.reply(reply, renderer)))
       }
     }
+  }
+
+  func interrupt(mayRedirect: Bool) -> Bool {
+    context?.interrupt(mayRedirect && request.fields.isSafeToRedirect ? .redirect : .retry)
+    return true
   }
 
   func stop() {

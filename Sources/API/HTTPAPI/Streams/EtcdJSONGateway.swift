@@ -31,6 +31,10 @@ package protocol EtcdGatewayResponseSource: AnyObject {
   /// this method returns, unless `stop` is called first.
   func next(_ completion: @escaping (EtcdGatewayResponseChunk) -> Void)
   func stop()
+  /// Makes a stream or a wait end soon, because the connection is being drained.
+  func interrupt()
+  /// Whether `interrupt` has ended the call, which the client can safely repeat.
+  var wasInterrupted: Bool { get }
 }
 
 /// A part of a response from etcd's JSON gateway.
@@ -47,6 +51,7 @@ final class EtcdGatewayResponseForwarder: StreamingResponseSource {
   private let server: HTTPServer
   private var source: (any EtcdGatewayResponseSource)?
   private var hasStarted = false
+  private var mayRedirect = false
   /// The unsent part of a large document.
   private var remainder: Bytes = []
 
@@ -72,6 +77,12 @@ final class EtcdGatewayResponseForwarder: StreamingResponseSource {
 
   func stop() { source?.stop() }
 
+  func interrupt(mayRedirect: Bool) -> Bool {
+    self.mayRedirect = mayRedirect && request.fields.isSafeToRedirect
+    source?.interrupt()
+    return true
+  }
+
   /// Returns the next slice of a JSON document. Sending a large document at once could exceed the
   /// server's limit on unsent bytes. The slice size is large so that messages are rarely split,
   /// because some clients expect each HTTP chunk to be a complete watch message.
@@ -86,6 +97,9 @@ final class EtcdGatewayResponseForwarder: StreamingResponseSource {
     switch chunk {
     case .complete(let status, let bytes):
       head.status = status
+      if mayRedirect, source?.wasInterrupted == true {
+        (head.status, head.location) = (307, request.location())
+      }
       return .begin(head, length: bytes.count, nextSlice(of: bytes))
     case .line(let bytes):
       defer { hasStarted = true }

@@ -15,6 +15,15 @@ protocol StreamingResponseSource: AnyObject {
   /// Releases the source's resources, whichever side ended the response. Called once for each
   /// source on which `next` was called.
   func stop()
+  /// Called repeatedly while the connection is drained.
+  /// - Parameter mayRedirect: Whether a client that repeats the request will reach another node.
+  /// - Returns: Whether the source completes the response itself. If not, a response that
+  ///   `endsOnHalfClose` is ended after its current chunk.
+  func interrupt(mayRedirect: Bool) -> Bool
+}
+
+extension StreamingResponseSource {
+  func interrupt(mayRedirect: Bool) -> Bool { false }
 }
 
 /// Forwards response chunks to a client.

@@ -40,11 +40,34 @@ final class WatchResponseSource: StreamingResponseSource {
     if context == nil {
       let context = request.newContext(on: server)
       (self.context, watch) = (context, WatchSubscription(clientRequest, options, in: context))
+      expireWhenInterrupted(context, connection)
     }
     watch?.next { connection.receive(self.chunk(of: $0)) }
   }
 
   func stop() { context?.end() }
+
+  func interrupt(mayRedirect: Bool) -> Bool {
+    context?.interrupt(.retry)
+    return false
+  }
+
+  /// A drain ends a long poll as if its wait had expired. The delay lets a poll that has just
+  /// arrived find its change, and the reported revision skips none.
+  private func expireWhenInterrupted(
+    _ context: RequestContext, _ connection: any ResponseChunkReceiver
+  ) {
+    guard case .awaitChange(_, let after) = clientRequest else { return }
+    context.onInterrupt {
+      context.schedule(after: .milliseconds(1)) {
+        let own = context.header
+        let header = ReplyHeader(
+          node: own.node, term: own.term, index: own.index, revision: min(own.revision, after))
+        connection.receive(
+          self.chunk(of: .reply(ClientReply(stamp: header, body: .progress(after)))))
+      }
+    }
+  }
 
   private func chunk(of update: WatchUpdate) -> ResponseChunk {
     switch (update, mode) {

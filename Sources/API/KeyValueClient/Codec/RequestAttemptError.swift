@@ -26,6 +26,8 @@ struct RequestAttemptError: Error, Sendable {
   /// which responds with 503 so that the client tries another node.
   let isOverload: Bool
   private(set) var isTLSRejection = false
+  /// Whether the virtual IP is moving, so that the same endpoint will serve a retry.
+  private(set) var isHandover = false
 
   init(_ failure: HTTPTransportError, at endpoint: Endpoint) {
     retryAfter = nil
@@ -89,6 +91,7 @@ struct RequestAttemptError: Error, Sendable {
     error = document ?? etcd ?? byStatus
     isFromServer = document != nil
     isOverload = reply.status == 429 && error.outcome == .notApplied
+    isHandover = reply.status == 307 && document != nil
     // Honor `Retry-After` only for a 429. In a 503 the delay applies only to the responding node,
     // and another node may be able to serve the request sooner.
     retryAfter = reply.status == 429 ? reply.retryAfter.map { .seconds(min(max($0, 0), 60)) } : nil

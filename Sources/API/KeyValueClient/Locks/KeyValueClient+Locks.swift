@@ -22,7 +22,8 @@ extension KeyValueClient {
       do throws(ClientError) {
         grant = try await perform(
           .lock(name, request, wait: remaining), .write(ifUnknown: .fail),
-          idempotencyKey: idempotencyKey
+          idempotencyKey: idempotencyKey,
+          retry: .lock(name, request, wait: Swift.max(.zero, deadline - .now))
         ) { reply throws(ReplyDecodingError) in
           try JSONReplyParser.document(reply.body) { scanner throws(JSONError) in
             try JSONReplyParser.grant(&scanner)

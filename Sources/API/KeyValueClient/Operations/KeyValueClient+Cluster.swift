@@ -17,18 +17,36 @@ extension KeyValueClient {
     if let target { writer.member("to", target.number) }
     writer.endObject()
     let request = HTTPRequest(.post, "/v1/cluster/leader/transfer", body: writer.bytes[...])
-    return try await perform(request, .write(ifUnknown: .fail)) {
+    let (isPending, number) = try await perform(request, .write(ifUnknown: .fail)) {
       reply throws(ReplyDecodingError) in
-      try JSONReplyParser.document(reply.body) { scanner throws(JSONError) in
-        var leader: UInt64?
+      let isPending = reply.status == 202
+      return try JSONReplyParser.document(reply.body) { scanner throws(JSONError) in
+        var number: UInt64?
         try JSONReplyParser.members(&scanner) { name, scanner throws(JSONError) in
-          guard name == "leader" else { return false }
-          leader = try scanner.readUInt64()
+          guard name == (isPending ? "term" : "leader") else { return false }
+          number = try scanner.readUInt64()
           return true
         }
-        return NodeID(try JSONReplyParser.required(leader, "leader"))
+        return (isPending, try JSONReplyParser.required(number, isPending ? "term" : "leader"))
       }
     }
+    return isPending ? try await successor(after: Term(number), expecting: target) : NodeID(number)
+  }
+
+  /// Waits for the result of a transfer that was requested at the virtual IP, which moves first.
+  private func successor(after term: Term, expecting target: NodeID?) async throws(ClientError)
+    -> NodeID
+  {
+    let deadline = ContinuousClock.now + configuration.deadline
+    while .now < deadline, (try? await Task.sleep(for: Limits.transferPollInterval)) != nil {
+      guard let status = try? await status(), status.term > term, let leader = status.leader else {
+        continue
+      }
+      if leader == target ?? leader { return leader }
+    }
+    throw ClientError(
+      .transferFailed, "the leadership transfer began but is not confirmed; check kvctl status",
+      outcome: .unknown, retryable: false)
   }
 
   /// Raises the cluster to the highest feature level that all members support, and returns that

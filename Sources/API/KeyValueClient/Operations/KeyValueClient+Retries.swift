@@ -20,10 +20,12 @@ extension KeyValueClient {
   ///
   /// Invariant: once one attempt's outcome was unknown, no later rejection may report `notApplied`
   /// for the operation as a whole.
-  /// - Parameter callerKey: the idempotency key of a write that the caller retries itself.
+  /// - Parameters:
+  ///   - callerKey: the idempotency key of a write that the caller retries itself.
+  ///   - retry: the request for each later attempt, if it changes over time.
   func perform<Response>(
     _ request: HTTPRequest, _ retryPolicy: RequestRetryPolicy,
-    idempotencyKey callerKey: String? = nil,
+    idempotencyKey callerKey: String? = nil, retry: @autoclosure () -> HTTPRequest? = nil,
     _ decode: (HTTPReply) throws(ReplyDecodingError) -> Response
   ) async throws(ClientError) -> Response {
     try beginRequest()
@@ -44,8 +46,9 @@ extension KeyValueClient {
       let sentAuthorization = tokens.authorization(for: credentials)
       let failure: RequestAttemptError
       do throws(RequestAttemptError) {
+        let current = attempts == 0 ? request : retry() ?? request
         let response = try await attempt(
-          request.withIdempotencyKey(idempotencyKey).withAuthorization(sentAuthorization),
+          current.withIdempotencyKey(idempotencyKey).withAuthorization(sentAuthorization),
           at: endpoint, until: deadline, decode)
         preferredEndpoint.recordSuccess(endpoint, at: clock.now)
         logInIfDue(with: credentials, at: endpoint)
@@ -70,7 +73,7 @@ extension KeyValueClient {
       guard canRetry, !Task.isCancelled else {
         throw retryPolicy.finalError(failure, isUnknown: isUnknown)
       }
-      if !failure.isOverload { advance(&rotation, after: failure.error) }
+      if !failure.isOverload, !failure.isHandover { advance(&rotation, after: failure.error) }
       let skipsBackoff = rotation.isHinted && !failure.isOverload
       let wait =
         skipsBackoff
@@ -78,6 +81,7 @@ extension KeyValueClient {
       // An attempt that outlasted the normal timeouts was blocked on a working node, for example
       // waiting for a lock. Do not count that time as an outage.
       if clock.now - startTime > configuration.deadline + Limits.watchIdleTimeout { outage.end() }
+      if failure.isHandover { outage.end() }
       // Do not retry if too little time is left for a reply. The new attempt would time out, and
       // the caller would get an unknown outcome instead of a definite rejection.
       guard clock.now + wait + Limits.minAttemptTime < deadline,
@@ -189,7 +193,7 @@ extension KeyValueClient {
       let timeout = max(.milliseconds(1), min(limit, deadline - .now))
       reply = try await exchange(
         request.withServerTimeout(by: timeout), on: connection, within: timeout)
-      pool.release(connection)
+      if !reply.closesConnection { pool.release(connection) }
     } catch let failure {
       throw RequestAttemptError(failure, at: endpoint)
     }
@@ -251,7 +255,7 @@ extension KeyValueClient {
         .livenessProbe, timeout: TimeAmount(Limits.watchIdleTimeout))
       guard !Task.isCancelled else { return }
       guard let probe, let reply, reply.node == node else { return connection.close() }
-      pool.release(probe)
+      if !reply.closesConnection { pool.release(probe) }
     }
   }
 }

@@ -76,6 +76,7 @@ final class HTTPExchangeHandler: ChannelDuplexHandler {
         status: Int(head.status.code),
         retryAfter: head.headers.first(name: "retry-after").flatMap { Int($0) }, body: [])
       partial?.node = head.headers.first(name: "x-node").flatMap { UInt64($0) }
+      partial?.closesConnection = closesAfterReply
     case .body(let bytes):
       guard let buffered = partial?.body.count else { return }
       guard buffered + bytes.readableBytes <= Limits.replyBytes else {

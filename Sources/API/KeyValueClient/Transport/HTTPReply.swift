@@ -5,6 +5,8 @@ package struct HTTPReply: Sendable {
   package var retryAfter: Int?
   /// The ID of the responding node, from the `X-Node` header.
   var node: UInt64?
+  /// If true, the connection must not be reused, although it may still look open.
+  package var closesConnection = false
   package var body: [UInt8]
 
   package init(status: Int, retryAfter: Int? = nil, body: [UInt8]) {

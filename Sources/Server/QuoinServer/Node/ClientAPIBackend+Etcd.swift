@@ -13,6 +13,7 @@ import Replica
 import WriteAheadLog
 
 extension ClientAPIBackend: EtcdNodeDelegate {
+  var holdsVirtualAddress: Bool { replica?.replica.isServingVIP == true }
   var cluster: ClusterID? { replica?.replica.state.settings.cluster }
 
   var oldestRevision: Revision { replica?.replica.state.store.oldestRevision ?? Revision(1) }
@@ -100,6 +101,9 @@ private final class EtcdJSONResponseSource: EtcdGatewayResponseSource {
   init(_ call: JSONGatewayCall) { self.call = call }
 
   var isStreaming: Bool { call.isStreaming }
+  var wasInterrupted: Bool { call.wasInterrupted }
+
+  func interrupt() { call.interrupt() }
 
   func next(_ completion: @escaping (EtcdGatewayResponseChunk) -> Void) {
     call.next { chunk in

@@ -107,7 +107,11 @@ final class ClientAPIBackend: HTTPNodeDelegate {
           detail: replica.isDiskFull
             ? "the disk is full: free up disk space"
             : replica.isDiskHung ? "the disk does not respond: check the storage device" : ""),
-      ])
+      ] + (replica.isLeaving ? [Self.stoppingCheck] : []))
+  }
+
+  private static var stoppingCheck: NodeHealth.Check {
+    .init(name: "running", isPassed: false, detail: "this node is stopping: use another node")
   }
 
   private func membership(of replica: Replica) -> NodeHealth.Check {

@@ -201,7 +201,6 @@ final class Node: RunningNode {
     relocation?.stop()
     gateway.reporter?.stop()
     let released = address.stop()
-    etcd.drain()
     authentication.stop()
     let idle = services?.stop() ?? loop.makeSucceededVoidFuture()
     return server.drain(within: .seconds(1)).and(released).and(idle).assumeIsolated().flatMap { _ in
@@ -233,8 +232,11 @@ final class Node: RunningNode {
 
 extension Node: ReplicaLoopDelegate {
   func drainClients() {
-    etcd.drain()
-    server.drain(within: .seconds(1)).assumeIsolated().whenComplete { _ in
+    // Without another leader, an idle client has nowhere to go, so it is not worth waiting for.
+    let core = replica.replica.state.core
+    let isLast = core.isLeader || core.leader == nil
+    let notified = isLast ? loop.makeSucceededVoidFuture() : server.endKeepAlive(.all)
+    notified.assumeIsolated().flatMap { self.server.drain(.all) }.whenComplete { _ in
       self.replica.enqueue(.clientsDrained)
     }
   }

@@ -1,0 +1,79 @@
+internal import ClientProtocol
+internal import ClientServices
+internal import NIOCore
+
+extension ClientConnection: DrainableConnection {
+  /// The first phase of a drain: closes the connection if it is long idle, and otherwise waits for
+  /// its next request, whose response has `Connection: close`.
+  func endKeepAlive() -> DrainProgress {
+    guard context != nil, wireProtocol == .http1, exchanges.isEmpty else { return .finished }
+    if isClosing {
+      if isDelivered { closeSocket() }
+      return .finished
+    }
+    return isLongIdle && closeIfIdle() ? .finished : .waitingForClient
+  }
+
+  func drain(isOverdue: Bool) -> DrainProgress {
+    guard context != nil else { return .finished }
+    if let http2 { return http2.drain(isOverdue: isOverdue) }
+    if isClosing { return isDelivered ? .finished : .waitingForClient }
+    interruptStream()
+    switch exchanges.first?.state {
+    case nil:
+      // A new connection is about to carry a request, perhaps after a TLS handshake.
+      if wireProtocol == .http1 || isLongIdle { closeIfIdle() }
+      return .waitingForClient
+    case .receiving?: return isAuthenticating ? .waitingForNode : .waitingForClient
+    case .streaming(let stream)?:
+      return stream.framing == nil && stream.isChunkRequested ? .waitingForNode : .waitingForClient
+    case .waiting?, .rejectionDelayed?, .responseReady?: return .waitingForNode
+    }
+  }
+
+  /// Closes a connection that has outlasted the drain. A reset shows that a response is missing.
+  func abandonDrain() {
+    endStream(or: .interrupted)
+    flush()
+    if exchanges.isEmpty, channelBufferedBytes == 0 { closeSocket() } else { reset() }
+  }
+
+  /// Closes a plaintext connection so that the client reconnects with TLS.
+  func closePlaintext() {
+    if case .streaming? = exchanges.first?.state { return reset() }
+    guard wireProtocol != .http2 else { return reset() }
+    if !exchanges.isEmpty {
+      newestExchange.delivery.persistence = .close
+    } else if case .idle = inputState {
+      closeWhenSent()
+    }
+  }
+
+  private var isLongIdle: Bool { server.tick - stateStartTick >= server.limits.longIdleTicks }
+
+  /// Whether the client's TCP has the final response. Nothing can be retransmitted once the
+  /// virtual IP is gone, and closing over unread input would send a reset.
+  private var isDelivered: Bool {
+    guard outputState == .closed, channelBufferedBytes == 0 else { return false }
+    return TCPSocket(context?.channel).map { $0.isAcknowledged && !$0.isReadable } ?? true
+  }
+
+  @discardableResult
+  private func closeIfIdle() -> Bool {
+    guard case .idle = inputState, TCPSocket(context?.channel)?.isReadable != true else {
+      return false
+    }
+    setInputState(.ended(.afterRequest))
+    closeWhenSent()
+    return true
+  }
+
+  private func interruptStream() {
+    guard case .streaming(let stream)? = exchanges.first?.state else { return }
+    // Only at an address that moves does the same URL lead to a node that can serve it.
+    let mayRedirect = listener.isStandby && !server.isStopping
+    // A watch begins before it is ended, because a browser does not reconnect after an error.
+    guard !stream.source.interrupt(mayRedirect: mayRedirect), stream.framing != nil else { return }
+    endStream(or: .interrupted)
+  }
+}

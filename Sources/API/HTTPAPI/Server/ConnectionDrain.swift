@@ -1,0 +1,94 @@
+internal import ClientServices
+internal import NIOCore
+
+/// Runs one phase of a drain, by visiting the connections in passes until none needs more time.
+///
+/// Polling keeps the bookkeeping out of the request path, and the kernel has no event for "all data
+/// is acknowledged".
+final class ConnectionDrain {
+  private let listeners: [Listener]
+  private let phase: Listener.Phase
+  private let isStopping: Bool
+  private let loop: any EventLoop
+  private let deadline: NIODeadline
+  private let clientTimeout: TimeAmount
+  private var completion: EventLoopPromise<Void>?
+  private var isFinished = false
+
+  /// The connections that the current pass has yet to visit, and the result of those it has.
+  private var unvisited: [ClientConnection] = []
+  private var progress = DrainProgress.finished
+  private var hasTimedOut = false
+
+  /// The time that clients have had. It excludes stalls of the event loop.
+  private var elapsed = TimeAmount.zero
+  private var elapsedAtLastWork = TimeAmount.zero
+  private var lastStep: NIODeadline
+
+  init(
+    _ listeners: [Listener], _ phase: Listener.Phase, of server: HTTPServer,
+    within timeout: TimeAmount
+  ) {
+    (self.listeners, self.phase) = (listeners, phase)
+    (isStopping, loop) = (server.isStopping, server.loop)
+    (lastStep, deadline) = (loop.now, loop.now + timeout)
+    // Only at the virtual IP does waiting for one client pause the others.
+    clientTimeout = phase == .draining && !isStopping ? server.limits.drainClientTimeout : timeout
+  }
+
+  func start() -> EventLoopFuture<Void> {
+    guard !isFinished else { return loop.makeSucceededVoidFuture() }
+    let promise = loop.makePromise(of: Void.self)
+    completion = promise
+    step()
+    return promise.futureResult
+  }
+
+  func finish() {
+    (isFinished, unvisited) = (true, [])
+    completion.take()?.succeed()
+  }
+
+  private var isOverdue: Bool { hasTimedOut || elapsed >= clientTimeout }
+
+  private func step() {
+    guard !isFinished else { return }
+    elapsed += min(loop.now - lastStep, Limits.drainStall)
+    lastStep = loop.now
+    if unvisited.isEmpty { beginPass() }
+    for _ in 0..<Limits.drainBatch {
+      guard let connection = unvisited.popLast() else { break }
+      progress = max(progress, visit(connection))
+    }
+    if unvisited.isEmpty, progress == .finished || hasTimedOut { return finish() }
+    if progress == .waitingForNode { elapsedAtLastWork = elapsed }
+    // Even within a pass there is a delay, or the event loop would not poll its sockets.
+    let delay = unvisited.isEmpty ? Limits.drainInterval : .microseconds(50)
+    loop.assumeIsolated().scheduleTask(in: delay) { self.step() }
+  }
+
+  private func beginPass() {
+    let extra = listeners.contains(where: \.awaitsRetransmission) ? Limits.retransmission : .zero
+    hasTimedOut = loop.now >= deadline || elapsed - elapsedAtLastWork >= clientTimeout + extra
+    progress = .finished
+    for listener in listeners {
+      if phase == .draining || isStopping,
+        !listener.stopAccepting(closes: isStopping || !listener.isStandby, isOverdue: isOverdue)
+      {
+        progress = .waitingForClient
+      }
+      unvisited += listener.connections.values
+    }
+  }
+
+  private func visit(_ connection: ClientConnection) -> DrainProgress {
+    guard phase == .draining else { return connection.endKeepAlive() }
+    let progress = connection.drain(isOverdue: isOverdue)
+    if progress == .finished {
+      connection.closeSocket()
+    } else if hasTimedOut {
+      connection.abandonDrain()
+    }
+    return progress
+  }
+}
