@@ -7,7 +7,7 @@ import Testing
 @Suite("Draining real sockets", .serialized)
 struct SocketDrainTests {
   private static let put = "PUT /v1/kv/a HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\n\r\nx"
-  private static let hosts =
+  private static let hosts: [String] =
     ["127.0.0.1", "::1"].filter { host in
       (try? System.enumerateDevices().contains { $0.address?.ipAddress == host }) == true
     }

@@ -1,4 +1,4 @@
-package import ClientProtocol
+internal import ClientProtocol
 package import RaftTypes
 
 // A leader releases the virtual IP before it transfers leadership, so the result of a transfer

@@ -87,11 +87,9 @@ extension KeyValueClient {
       guard clock.now + wait + Limits.minAttemptTime < deadline,
         !outage.record(failure, at: clock.now)
       else { throw retryPolicy.finalError(outage.cause(of: failure), isUnknown: isUnknown) }
-      if !skipsBackoff {
-        // Stop retrying if the task is canceled during the backoff.
-        do { try await clock.sleep(for: wait) } catch {
-          throw retryPolicy.finalError(failure, isUnknown: isUnknown)
-        }
+      // Stop retrying if the task is canceled during the backoff.
+      if !skipsBackoff, (try? await clock.sleep(for: wait)) == nil {
+        throw retryPolicy.finalError(failure, isUnknown: isUnknown)
       }
     }
   }
