@@ -93,8 +93,7 @@ final class ScriptedHost {
   /// Recalls the address, and waits until it has drained.
   func beginRelease(_ number: UInt64 = 7) {
     perform(.release(number))
-    now = now + AddressHosting.Limits.serviceDrainTime
-    if host.nextDeadline <= now { step { $0.tick(at: now) } }
+    wait(.milliseconds(100))
   }
 
   func release(_ number: UInt64 = 7) {
