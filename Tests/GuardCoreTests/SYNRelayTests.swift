@@ -67,6 +67,17 @@ struct SYNRelayTests {
     #expect(syns.tickledLocally.contains(address))
   }
 
+  @Test(
+    "connections are reset again after the removal, unless it is undone", arguments: [true, false])
+  func secondReset(reclaims: Bool) throws {
+    try wait(2)
+    _ = try harness.send(.release(Term(1)))
+    #expect(harness.host.takeActions() == [.reset, .closed, .removed])
+    if reclaims { try harness.acquire(2, for: .seconds(1)) }
+    try wait(100)
+    #expect(harness.host.actions.contains(.reset) != reclaims)
+  }
+
   @Test("without a next holder, the SYNs are discarded")
   func noSuccessor() throws {
     _ = try harness.send(.release(Term(1)))

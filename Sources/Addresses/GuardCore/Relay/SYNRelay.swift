@@ -34,6 +34,9 @@ struct SYNRelay {
   /// Addresses that this host's own clients may be waiting for. Relaying cannot help those clients,
   /// because the kernel discards packets from outside that have a local source address.
   private var newlyServed: [IPAddress] = []
+  /// Addresses that need a second reset. A local client that reconnects between the first one and
+  /// the address's removal gets that address as its source, and would hang.
+  private var newlyReleased: [IPAddress] = []
   private(set) var deadline = Instant.distantFuture
 
   init(_ kernel: any HostNetwork, log: GuardLogger) { (self.kernel, self.log) = (kernel, log) }
@@ -58,12 +61,14 @@ struct SYNRelay {
 
   mutating func recordRelease(of address: IPAddress) {
     newlyServed.removeAll { $0 == address }
+    if handovers[address] != nil { newlyReleased.append(address) }
     enter(.released, address, for: Limits.successorTimeout)
   }
 
   /// Records that this host accepts connections, after a claim or an abandoned handover.
   mutating func resume(_ addresses: [IPAddress]) {
     for address in addresses { enter(.resumed, address, for: .zero) }
+    newlyReleased.removeAll(where: addresses.contains)
     newlyServed += addresses
     wake(after: Limits.relayDelay)
   }
@@ -118,14 +123,17 @@ struct SYNRelay {
       now >= $1.end && ($1.phase == .released || ($1.held.isEmpty && !hasUnread))
     }
     updateKernel()
-    if !newlyServed.isEmpty {
-      log.attempt { () throws(HostNetworkError) in
-        try kernel.syns.tickleLocalClients(of: newlyServed)
-      }
-      newlyServed = []
-    }
+    wakeLocalClients()
     if hasUnread || hasUnsent { wake(after: Limits.relayStepPause) }
     if isActive || captured != [] || blocked != [] { wake(after: Limits.relayPollPeriod) }
+  }
+
+  private mutating func wakeLocalClients() {
+    log.attempt { () throws(HostNetworkError) in
+      if !newlyServed.isEmpty { try kernel.syns.tickleLocalClients(of: newlyServed) }
+      if !newlyReleased.isEmpty { try kernel.resetConnections(of: newlyReleased) }
+    }
+    (newlyServed, newlyReleased) = ([], [])
   }
 
   /// Returns whether more frames may be waiting.

@@ -1,11 +1,18 @@
 import NetworkTypes
 
-/// Drops other hosts' SYNs to draining addresses, before connection tracking and load balancers see
-/// them. The chain exists only during a handover, so it costs other traffic nothing.
+/// Drops other hosts' SYNs to draining addresses. The chains exist only during a handover, so they
+/// cost other traffic nothing.
 ///
-///     chain draining { tcp flags syn ip daddr @draining4 NOT-A-COPY drop }      # prerouting
+///     chain draining_untrack { tcp flags syn ip daddr @draining4 NOT-A-COPY notrack } # prerouting
+///     chain draining { tcp flags syn ip daddr @draining4 NOT-A-COPY drop }            # input
+///
+/// With br_netfilter, prerouting comes before the capture, and so must not drop. It only exempts
+/// the SYN from NAT, which makes those for load balancers reach input too.
 enum SYNBlockRules {
-  private static let name = "draining"
+  private static let set = "draining"
+  private static let chains:
+    [(name: String, hook: NFTablesBatch.Hook, action: NFTablesExpression)] =
+      [("draining_untrack", .prerouting, .untrack), ("draining", .input, .drop)]
 
   static func add(for addresses: [IPAddress], in batch: inout NFTablesBatch) {
     let isRemoteSYN: [NFTablesExpression] = [
@@ -14,19 +21,21 @@ enum SYNBlockRules {
       .load(.transport, offset: SYNFrame.flagsOffset, count: 1), .mask([SYNFrame.flags.mask]),
       .compare(.equal, [SYNFrame.flags.value]),
     ]
-    batch.addChain(name, at: .prerouting, priority: -499)
+    for chain in chains { batch.addChain(chain.name, at: chain.hook, priority: -499) }
     for family in IPAddress.Family.both {
-      batch.addSet(family.set(name), .plain, key: family.dataType)
+      batch.addSet(family.set(set), .plain, key: family.dataType)
       batch.add(
-        addresses.filter { $0.family == family }.map { .init(key: $0.bytes) }, to: family.set(name))
-      batch.addRule(
-        to: name, isRemoteSYN, family.loadDestination, [.member(of: family.set(name))],
-        FenceRules.unlessCopied, [.drop], comment: FenceRules.unlessCopiedComment)
+        addresses.filter { $0.family == family }.map { .init(key: $0.bytes) }, to: family.set(set))
+      for chain in chains {
+        batch.addRule(
+          to: chain.name, isRemoteSYN, family.loadDestination, [.member(of: family.set(set))],
+          FenceRules.unlessCopied, [chain.action], comment: FenceRules.unlessCopiedComment)
+      }
     }
   }
 
   static func delete(in batch: inout NFTablesBatch) {
-    batch.delete(chain: name)
-    for family in IPAddress.Family.both { batch.delete(set: family.set(name)) }
+    for chain in chains { batch.delete(chain: chain.name) }
+    for family in IPAddress.Family.both { batch.delete(set: family.set(set)) }
   }
 }
