@@ -11,6 +11,8 @@ final class DrainTests {
   private let http: EmbeddedHTTPConnection
   private var backend = StoreBackend()
   private var isComplete = false
+  /// Kept, because releasing a connection cancels all timers of the shared event loop.
+  private var connections: [EmbeddedHTTPConnection] = []
 
   init() throws {
     http = try EmbeddedHTTPConnection()
@@ -20,6 +22,12 @@ final class DrainTests {
   private static func makeVirtual(_ http: EmbeddedHTTPConnection) {
     (http.listener.isVirtual, http.listener.isStandby) = (true, true)
     http.server.virtualListeners.append(http.listener)
+  }
+
+  private func connect() throws -> EmbeddedHTTPConnection {
+    let connection = try http.openAnother()
+    connections.append(connection)
+    return connection
   }
 
   private func track(_ phase: EventLoopFuture<Void>, for milliseconds: Int64 = 5) {
@@ -39,7 +47,7 @@ final class DrainTests {
 
   @Test("an active client learns of the close from its next response; other addresses go on")
   func endsKeepAlive() throws {
-    let own = try http.openAnother()
+    let own = try connect()
     #expect(try isKeptAlive(http))
     track(http.server.endKeepAlive(.virtualAddress), for: 500)
     #expect(http.isOpen && !isComplete)
@@ -92,7 +100,7 @@ final class DrainTests {
 
   @Test("one event-loop iteration closes a bounded number of connections")
   func batches() throws {
-    let others = try (0..<2 * Limits.drainBatch).map { _ in try http.openAnother() }
+    let others = try (0..<2 * Limits.drainBatch).map { _ in try connect() }
     others.forEach(Self.makeVirtual)
     http.advance(ticks: Limits().longIdleTicks)
     drain(for: 0)
@@ -138,7 +146,7 @@ final class DrainTests {
   }
 
   private func queue(after seconds: Int64 = 0) throws -> String {
-    let reader = try http.openAnother()
+    let reader = try connect()
     http.advance(.seconds(seconds))
     try reader.request("GET", "/v1/locks/job")
     backend.serve(reader)
@@ -157,13 +165,13 @@ final class DrainTests {
     "a waiter that follows the redirect keeps its position and its deadline",
     arguments: ["X-None: 1", "Idempotency-Key: k"])
   func redirectedWaiter(header: String) throws {
-    try lock(http.openAnother())
+    try lock(connect())
     try lock(http, "job", header)
     let before = try queue(after: 9)
     drain()
     let redirect = try http.response()
     #expect(redirect.status == 307 && isComplete)
-    let next = try http.openAnother()
+    let next = try connect()
     try lock(next, try #require(redirect.headers["location"]).dropFirst(2), header)
     #expect(try queue(after: 20) == before && next.writes().isEmpty)
     _ = try queue(after: 2)
@@ -174,7 +182,7 @@ final class DrainTests {
     "a waiter that does not return leaves the queue",
     arguments: [("X-None: 1", 307, 6), ("User-Agent: curl/8.5.0", 503, 0)])
   func vanishedWaiter(header: String, status: Int, seconds: Int64) throws {
-    try lock(http.openAnother())
+    try lock(connect())
     let before = try queue()
     try lock(http, "job", header)
     drain()
