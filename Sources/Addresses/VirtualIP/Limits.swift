@@ -13,4 +13,7 @@ enum Limits {
   static let remarkBytes = 700
   /// Maximum number of nodes that an address's condition names. The overview lists them all.
   static let namedNodes = 3
+  /// Maximum number of addresses in a planned move at one time. A host releases and claims them one
+  /// by one, so each would otherwise be down for as long as all of them take.
+  static let concurrentMoves = 8
 }

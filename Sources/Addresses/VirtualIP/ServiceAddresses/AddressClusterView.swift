@@ -16,6 +16,8 @@ package struct AddressClusterView: Hashable, Sendable {
   package var spareVoters: UInt64 = 0
   package var drained: [NodeID] = []
   package var previousLeader: LeaderContact?
+  /// Whether the leader is about to transfer leadership, which would prolong a move.
+  package var isLeaderYielding = false
 
   package init(leader: NodeID, members: [NodeID]) {
     self.leader = leader

@@ -48,6 +48,8 @@ struct AddressLeaseExpiryTracker: Hashable, Sendable {
     return true
   }
 
+  func wasRenewed(_ number: UInt64) -> Bool { renewedAt[number] != nil }
+
   /// Stops renewing the assignment.
   mutating func close(_ number: UInt64) {
     if !closed.contains(number) { closed.append(number) }

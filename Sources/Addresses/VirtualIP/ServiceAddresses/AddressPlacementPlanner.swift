@@ -7,6 +7,7 @@ internal import RaftTypes
 struct PlacementCandidate: Hashable, Sendable {
   let node: NodeID
   var isLeader = false
+  /// Whether the node is drained or stopping.
   var isDrained = false
   var health = SortedMap<IPAddress, ServiceHealth>()
   /// The log index that `health` reflects. Nil below feature level 5.

@@ -22,7 +22,7 @@ struct CandidateHealthRecord: Hashable, Sendable {
   mutating func update(_ new: AddressCandidateReport, at now: Instant, timeout: TimeSpan) -> Bool {
     let isContinuous = isFresh(at: now) && new.life == report.life
     let isSame =
-      isContinuous && new.released == report.released
+      isContinuous && new.released == report.released && new.isLeaving == report.isLeaving
       && new.health.elementsEqual(report.health) {
         $0.0 == $1.0 && $0.1.state == $1.1.state && $0.1.blocksTakeover == $1.1.blocksTakeover
           && $0.1.servedPorts == $1.1.servedPorts

@@ -53,6 +53,7 @@ package struct ServiceAddressHolder: Hashable, Sendable {
   private var reportedIndex = LogIndex.zero
   /// False if this node holds no addresses. It then only says so, for the takeover of units.
   private let servesAddresses: Bool
+  private var isLeaving = false
   private var health = SortedMap<IPAddress, ServiceHealth>()
   /// The IDs of the address assignments that this node has given up. Each is kept until the
   /// replicated address table shows that the assignment has ended.
@@ -63,6 +64,7 @@ package struct ServiceAddressHolder: Hashable, Sendable {
   /// When this node sent the report that the leader has not answered yet, or nil if no report is in
   /// flight.
   private var reportSentAt: Instant?
+  private var respondedAt: Instant?
   private var nextReportAt = Instant(nanoseconds: 0)
   /// An assignment that the leader has renewed, until this node is seen to have applied it.
   private var unappliedAssignment: UInt64?
@@ -155,7 +157,19 @@ package struct ServiceAddressHolder: Hashable, Sendable {
       }
       report.health[address] = level >= .addressConditions ? current : current.belowLevel5
     }
+    if level >= .addressConditions {
+      report.isLeaving = isLeaving
+    } else if isLeaving {
+      report.encodeLeavingAsHealth { states[$0]?.number != nil }
+    }
     return report
+  }
+
+  /// Requests that the leader move this node's addresses, because the node is stopping.
+  package mutating func beginHandover(at now: Instant) -> AddressHandover {
+    isLeaving = true
+    reportSoon(at: now)
+    return AddressHandover(node: node, runID: runID, times, respondedAt: respondedAt ?? now)
   }
 
   /// Combines the host's health with the progress of this node's claim.
@@ -193,6 +207,7 @@ package struct ServiceAddressHolder: Hashable, Sendable {
       nextReportAt = now + times.interval / 4
       return
     }
+    respondedAt = now
     guard let newest = allowed.max() else { return }
     if unappliedAssignment == nil { (unappliedAssignment, laggingSince) = (newest, now) }
     reconcileAt = now

@@ -27,6 +27,8 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
   private var takeovers: UnitTakeoverTracker
   private var electedAt = Instant(nanoseconds: 0)
   private var term = Term.zero
+  /// How many more planned moves the current `decide` may begin.
+  private var moveBudget = 0
   /// Whether an input that affects placement has changed since the last `decide`.
   private var hasChanges = true
   package private(set) var nextDeadline = Instant.distantFuture
@@ -87,6 +89,7 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     _ report: AddressCandidateReport, from node: NodeID, _ entries: [ServiceAddressEntry],
     at now: Instant
   ) -> [UInt64] {
+    let report = report.decodingLeaving()
     for number in report.released { subleases.release(number) }
     var received = reports[node] ?? CandidateHealthRecord(report, at: now)
     if received.update(report, at: now, timeout: times.reportTimeout) { hasChanges = true }
@@ -103,6 +106,23 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
       if report.health[address]?.state == .healthy { servedAt[address] = now }
     }
     return allowed
+  }
+
+  /// Whether every other node is known to be stopping, or to take no addresses.
+  package func hasNoSuccessors(_ cluster: AddressClusterView, at now: Instant) -> Bool {
+    cluster.members.allSatisfy { node in
+      guard node != cluster.leader else { return true }
+      return reports[node].map { $0.report.isLeaving || !$0.report.servesAddresses }
+        ?? (now >= electedAt + times.reportTimeout)
+    }
+  }
+
+  /// Whether a live node has yet to get the first lease of an assignment.
+  package func owesLease(_ entries: [ServiceAddressEntry], at now: Instant) -> Bool {
+    entries.compactMap(\.hold).contains {
+      $0.pin == nil && !$0.isRecalled && !subleases.wasRenewed($0.number)
+        && isHolderAlive($0, at: now)
+    }
   }
 
   /// Whether `decide` could return a new result.
@@ -125,6 +145,11 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     hasChanges = false
     guard !entries.isEmpty else { return [] }
     takeovers.observe(cluster, at: now)
+    // A unit can take a minute to stop, and must not hold up the other addresses.
+    let moving = entries.count { entry in
+      entry.service.options.unit == nil && entry.hold.map { subleases.isClosed($0.number) } == true
+    }
+    moveBudget = cluster.isLeaderYielding ? 0 : Limits.concurrentMoves - moving
     var candidates = candidates(cluster, at: now)
     let awaitsReports = evidence.discardOutdated(in: &candidates, entries)
     if evidence.acceptPartialService(in: &candidates, entries, at: now) || awaitsReports {
@@ -182,7 +207,9 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     case .unassign: if entry.hold == nil { return nil }
     }
     // Wait for reports after an election, or the first node to report would get every address.
-    guard now >= electedAt + times.initialReportWait else {
+    let resumesMove =
+      entry.hold?.isRecalled == true && cluster.members.allSatisfy { reports[$0] != nil }
+    guard resumesMove || now >= electedAt + times.initialReportWait else {
       scheduleWakeup(at: electedAt + times.initialReportWait, after: now)
       return nil
     }
@@ -220,6 +247,11 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     if !assignment.isRecalled, !hasEnded(assignment),
       reports[assignment.node]?.state(for: address, at: now) == .healthy
     {
+      guard moveBudget > 0 || next == nil else {
+        scheduleWakeup(at: now + times.interval, after: now)
+        return nil
+      }
+      moveBudget -= 1
       servedAt[address] = now
     }
     // Stop renewing, so that the holder loses the address even if it sees the revocation late.
@@ -288,7 +320,7 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
       guard received.isFresh(at: now) else { return nil }
       var candidate = PlacementCandidate(node)
       candidate.isLeader = node == cluster.leader
-      candidate.isDrained = cluster.drained.contains(node)
+      candidate.isDrained = cluster.drained.contains(node) || received.report.isLeaving
       candidate.health = received.report.health
       candidate.appliedIndex = received.report.appliedIndex
       candidate.healthySince = received.healthySince
@@ -343,10 +375,15 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
         received?.report.servesAddresses
         ?? entries.contains { $0.hold?.node == node || !cluster.responsive.contains(node) }
       guard mayServe || isDrained else { return nil }
+      var health = received.map { evidence.currentHealth(in: $0.report, at: now) } ?? SortedMap()
+      // A stopping node is no standby.
+      for entry in entries where received?.report.isLeaving == true && entry.hold?.node != node {
+        guard health[entry.service.address]?.state == .healthy else { continue }
+        health[entry.service.address] = .init(.unknown, AddressCandidateReport.leavingRemark)
+      }
       return ServiceAddressOverview.Candidate(
         node: node, isDrained: isDrained,
-        heardMillisecondsAgo: received.map { now.since($0.at).milliseconds },
-        health: received.map { evidence.currentHealth(in: $0.report, at: now) } ?? SortedMap()
+        heardMillisecondsAgo: received.map { now.since($0.at).milliseconds }, health: health
       ).completed(for: entries, isFresh: received?.isFresh(at: now) == true)
     }
     let evaluator = AddressConditionEvaluator(entries, nodes)

@@ -22,8 +22,14 @@ struct ServiceAddressController: Sendable {
   private var proposedThrough = LogIndex.zero
   /// Whether any service address is configured or still being released.
   private var isInUse = false
-  /// Whether this node is drained, and so should neither lead nor hold addresses.
+  /// Whether this node should neither lead nor hold addresses. Besides a drained node, that is a
+  /// stopping one with an address that follows the leader, which would otherwise move twice.
   private(set) var isDrained = false
+  /// Until when a drained leader leaves planned moves to its successor.
+  private var yieldsUntil: Instant?
+  /// Nil unless the node is stopping.
+  private var handover: AddressHandover?
+  private var commits = CommitNotifier()
 
   /// - Parameter runID: Must differ for each process start.
   init(_ settings: ReplicaSettings, runID: UInt64) {
@@ -34,7 +40,9 @@ struct ServiceAddressController: Sendable {
   }
 
   func nextDeadline(_ node: inout ReplicaState) -> Instant {
-    min(scheduler.nextDeadline, holder.nextDeadline(hasLeader: node.core.leader != nil))
+    let next = min(scheduler.nextDeadline, holder.nextDeadline(hasLeader: node.core.leader != nil))
+    guard let end = handover?.deadline, end > node.now else { return next }
+    return min(next, end)
   }
 
   /// - Returns: Whether requests or proposals may have been queued.
@@ -42,8 +50,13 @@ struct ServiceAddressController: Sendable {
     _ requests: inout ClientRequestCoordinator, _ peers: PeerTracker, _ node: inout ReplicaState
   ) -> Bool {
     guard node.store.level > .first else { return false }
+    if node.isLeaving, handover == nil {
+      handover = holder.beginHandover(at: node.now)
+      updateHandover(&node)
+    }
     syncTable(&node)
     guard isInUse else { return false }
+    commits.reconcile(&node)
     node.effects.services += holder.reconcile(at: node.now)
     reportHealth(&requests, peers, &node)
     assign(&node)
@@ -56,7 +69,8 @@ struct ServiceAddressController: Sendable {
     }
     let table = node.store.services
     knownTableHash = table.stateHash
-    isDrained = table.drained.contains(node.settings.id)
+    updateHandover(&node)
+    commits.notifyOfAppliedEntries(&node)
     knownLevel = node.store.level
     let entries = table.entries.values
     // A unit's first takeover waits for every member, including those that serve no addresses.
@@ -102,6 +116,35 @@ struct ServiceAddressController: Sendable {
     }
   }
 
+  // MARK: Handing over before a stop
+
+  private mutating func updateHandover(_ node: inout ReplicaState) {
+    let (table, id) = (node.store.services, node.settings.id)
+    handover?.update(table.entries.values)
+    let followsLeader = table.entries.contains {
+      $1.service.policy == .leader && $1.hold?.node == id && $1.hold?.pin == nil
+    }
+    isDrained = table.drained.contains(id) || node.isLeaving && followsLeader
+    yieldsUntil = isDrained ? yieldsUntil ?? node.now + node.settings.stopTimeout : nil
+  }
+
+  /// Whether a stopping node has nothing left that another node could take over.
+  func hasHandedOver(_ node: ReplicaState) -> Bool {
+    guard isInUse, let handover else { return true }
+    if node.core.isLeader {
+      if scheduler.hasNoSuccessors(node.addressClusterView, at: node.now) { return true }
+      if node.now < yieldsUntil ?? node.now, node.core.hasFitSuccessor { return false }
+      if scheduler.owesLease(node.store.services.entries.values, at: node.now) { return false }
+    }
+    return handover.isFinished(at: node.now)
+  }
+
+  func handoverTimeout(_ node: ReplicaState) -> TimeSpan {
+    let own = node.store.services.entries.values.filter { $0.hold?.node == node.settings.id }
+    return node.settings.stopTimeout
+      + AddressHandover.timeout(for: own, node.settings.addressTiming)
+  }
+
   // MARK: Holding service addresses on this node
 
   mutating func handle(_ event: ServiceAddressEvent, to address: IPAddress, at now: Instant) {
@@ -121,6 +164,7 @@ struct ServiceAddressController: Sendable {
       // new one right away. This node could not renew its address leases during the election, so
       // they could expire before the old report times out.
       knownLeader = leader
+      updateHandover(&node)
       if requests.cancelOwnCalls(newLeader: leader) { holder.handleResponse(nil, at: node.now) }
       holder.reportSoon(at: node.now)
     }
@@ -138,6 +182,7 @@ struct ServiceAddressController: Sendable {
   mutating func receive(_ response: ClientReply.Body, at now: Instant) {
     if case .services(.allowed(let numbers)) = response {
       holder.handleResponse(numbers, at: now)
+      handover?.handleResponse(numbers, at: now)
     } else {
       holder.handleResponse(nil, at: now)
     }
@@ -158,9 +203,10 @@ struct ServiceAddressController: Sendable {
     if node.store.appliedIndex < min(proposedThrough, node.core.log.last.index) {
       scheduler.postponeRetries(at: node.now)
     }
-    let table = node.store.services
-    let operations = scheduler.decide(
-      table.entries.values, node.addressClusterView, at: node.now)
+    var cluster = node.addressClusterView
+    cluster.isLeaderYielding =
+      !node.core.takesProposals || node.now < yieldsUntil ?? node.now && node.core.hasFitSuccessor
+    let operations = scheduler.decide(node.store.services.entries.values, cluster, at: node.now)
     guard !operations.isEmpty else { return }
     for operation in operations { node.propose(.service(operation)) }
     proposedThrough = LogIndex(node.core.log.last.index.number + UInt64(node.queue.proposals.count))

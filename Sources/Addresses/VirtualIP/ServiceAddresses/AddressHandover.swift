@@ -1,0 +1,50 @@
+package import ClientProtocol
+package import Determinism
+internal import RaftTypes
+
+/// Determines how long a stopping node waits for other nodes to take over its service addresses.
+///
+/// The leader stops renewing an assignment as soon as it has a successor. One that it keeps
+/// renewing therefore has none. This needs no new message, so it works with an older leader.
+package struct AddressHandover: Hashable, Sendable {
+  private let node: NodeID
+  private let runID: UInt64
+  private let times: ServiceAddressTiming
+  /// This node's assignments, except pinned ones.
+  private var remaining: [UInt64] = []
+  /// Since when the leader has renewed all of them.
+  private var renewedSince: Instant?
+  private var respondedAt: Instant
+
+  init(node: NodeID, runID: UInt64, _ times: ServiceAddressTiming, respondedAt: Instant) {
+    (self.node, self.runID, self.times, self.respondedAt) = (node, runID, times, respondedAt)
+  }
+
+  /// Covers the units' stop, a release that ends only by expiry, and the leader's pacing.
+  package static func timeout(for entries: [ServiceAddressEntry], _ times: ServiceAddressTiming)
+    -> TimeSpan
+  {
+    (entries.map(\.stopTimeout).max() ?? .zero) + times.sublease * 2
+      + times.interval * UInt64(entries.count / Limits.concurrentMoves)
+  }
+
+  /// Call this when the table or the leader changes, since either can lead to further moves.
+  package mutating func update(_ entries: [ServiceAddressEntry]) {
+    remaining = entries.compactMap(\.hold)
+      .filter { $0.node == node && $0.life == runID && $0.pin == nil }.map(\.number)
+    renewedSince = nil
+  }
+
+  package mutating func handleResponse(_ allowed: [UInt64], at now: Instant) {
+    respondedAt = now
+    renewedSince = remaining.allSatisfy(allowed.contains) ? renewedSince ?? now : nil
+  }
+
+  /// Without a response by this time, the leases have expired and there is nothing to hand over.
+  package var deadline: Instant { respondedAt + times.sublease }
+
+  package func isFinished(at now: Instant) -> Bool {
+    remaining.isEmpty || now >= deadline
+      || respondedAt >= (renewedSince ?? respondedAt) + times.reportTimeout
+  }
+}
