@@ -55,12 +55,12 @@ extension ClientConnection: DrainableConnection {
   /// virtual IP is gone, and closing over unread input would send a reset.
   private var isDelivered: Bool {
     guard outputState == .closed, channelBufferedBytes == 0 else { return false }
-    return TCPSocket(context?.channel).map { $0.isAcknowledged && !$0.isReadable } ?? true
+    return TCPSocket(context?.channel).map { $0.isAcknowledged && !$0.hasUnreadInput } ?? true
   }
 
   @discardableResult
   private func closeIfIdle() -> Bool {
-    guard case .idle = inputState, TCPSocket(context?.channel)?.isReadable != true else {
+    guard case .idle = inputState, TCPSocket(context?.channel)?.hasUnreadInput != true else {
       return false
     }
     setInputState(.ended(.afterRequest))

@@ -40,7 +40,7 @@ final class Listener {
         (dropsSYNs, hasDroppedSYNs) = (true, true)
       }
       hasFinishedHandshakes = hasFinishedHandshakes || !hasHalfOpenConnections()
-      guard isOverdue || (hasFinishedHandshakes && !socket.isReadable) else { return false }
+      guard isOverdue || (hasFinishedHandshakes && !socket.hasBacklog) else { return false }
     }
     if closes { close() }
     return true

@@ -15,8 +15,13 @@ struct TCPSocket {
     self.descriptor = descriptor
   }
 
-  /// Whether there is input to read, or a connection to accept.
-  var isReadable: Bool {
+  var hasUnreadInput: Bool {
+    var count: Int32 = 0
+    return ioctl(descriptor, UInt(FIONREAD), &count) != 0 || count > 0
+  }
+
+  /// Whether a listener has a connection to accept.
+  var hasBacklog: Bool {
     var entry = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
     return poll(&entry, 1, 0) != 0
   }
