@@ -111,6 +111,9 @@ final class SimulationBatch: Sendable {
         \(total.staleReads) stale reads after a start, \(total.staleReadsWithoutLeader) of them \
         without a leader; \(total.changesWithFailedNodes) changes of voters beside a failed node, \
         \(total.demotionsRejected) rejected demotions
+        forwarded writes: \(total.writesWithoutResponse) completed without a response, \
+        \(total.writesResent) resent, \(total.writesHiddenBySnapshot) hidden by a snapshot; \
+        \(total.barriers) barriers
         \(total.leaderBatches) batches of several leaders sent to observers; \
         \(total.movesInterrupted) moves of service addresses interrupted by a change of leader
         \(total.connectionsKept) balanced connections kept through a failover; \

@@ -53,6 +53,8 @@ struct CoordinationTests {
       statistics += report.tally
     }
     #expect(statistics.movesInterrupted > 0)
+    #expect(statistics.writesWithoutResponse > 0 && statistics.writesResent > 0)
+    #expect(statistics.barriers > 0)
     #expect(
       statistics.staleReadsWithoutLeader > 0
         && statistics.staleReads > statistics.staleReadsWithoutLeader)

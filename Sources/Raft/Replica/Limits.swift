@@ -9,6 +9,11 @@ package struct Limits: Hashable, Sendable {
   /// stalls at 20,000 requests per second, this limit is reached and new requests are rejected well
   /// before the default 5 s timeout.
   package var calls = 16_384
+  /// The process runs of one peer whose forwarded writes a leader keeps in order. A frame cannot
+  /// outlive its connection, so only the latest two can matter.
+  static let forwardingRuns = 4
+  /// How many ended forwarding attempts may stay in memory, so that they are removed in batches.
+  static let closedAttempts = 64
   /// Maximum large reads queued for the background thread. Each pins a view of the store in memory.
   /// At a few milliseconds per read, a full queue drains before the requests time out.
   package var scans = 256

@@ -148,7 +148,7 @@ package struct Replica: Sendable {
     case .backupError(let error): statuses.backupError = error
     case .details(let details, let warnings): statuses.host = (details, warnings)
     case .duplicateNode(let id, let address): statuses.duplicates.record(id, at: address, state.now)
-    case .unsent(let frame, let peer): requests.notSent(frame, to: peer, &state)
+    case .unsent(let frame, _): requests.notSent(frame, &state)
     case .call(let call, let tag):
       snapshots.noteRequest(&state)
       requests.begin(call, .local(tag: tag), &state)
@@ -352,7 +352,7 @@ package struct Replica: Sendable {
       state.effects.events.append(.quarantined(quarantine))
       applier.discard()
       snapshots.invalidate(from: quarantine.found.index, &state)
-      requests.failWaitingReads(&state)
+      requests.failWaitingReads(.corruptState, &state)
     }
     for rejection in rare.refusedChanges { requests.wasRejected(rejection, &state) }
   }
@@ -399,7 +399,7 @@ package struct Replica: Sendable {
   }
 
   private mutating func wasApplied(_ entry: Entry, _ result: CommandResult?) {
-    requests.settle(entry.position, result, &state)
+    requests.settle(entry, result, &state)
     switch entry.payload {
     case .command(let bytes): snapshots.noteCommand(size: bytes.count, at: state.now)
     case .genesis(let cluster, _): state.cluster = cluster
@@ -423,7 +423,7 @@ package struct Replica: Sendable {
     applier.discard()
     state.readFloor.raise(to: state.store.appliedIndex)
     snapshots.install(snapshot, &state)
-    requests.snapshotInstalled(through: snapshot.position.index, &state)
+    requests.snapshotInstalled(at: snapshot.position, &state)
     watches.stateReplaced(&state)
   }
 

@@ -35,6 +35,14 @@ extension ReplicaTestCluster {
     return String(decoding: item.value, as: UTF8.self)
   }
 
+  /// Raises the feature level, and waits until every node has applied it.
+  mutating func raiseLevel(to level: FeatureLevel) {
+    let leader = elect()
+    for peer in 1...3 where peer != leader { step(leader, .peerLevel(NodeID(UInt64(peer)), level)) }
+    _ = call(leader, .raiseLevel(to: level))
+    advance(.milliseconds(100))
+  }
+
   /// A cluster with an elected leader and two followers.
   static func withLeader(
     _ change: (inout ReplicaSettings) -> Void = { _ in }

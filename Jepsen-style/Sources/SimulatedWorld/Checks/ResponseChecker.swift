@@ -20,8 +20,10 @@ struct ResponseChecker {
     store.advance(to: entry.logTime)
     if case .level(let level) = entry.payload { store.raise(to: level) }
     if case .command(let bytes) = entry.payload {
-      if let command = try? Command(decoding: bytes) {
-        responses[bytes, default: []].append(store.apply(command, at: entry.index))
+      if var command = try? Command(decoding: bytes) {
+        let result = store.apply(command, at: entry.index)
+        let signed = command.forwardedID.take() == nil ? bytes : command.encoded()[...]
+        responses[signed, default: []].append(result)
       }
     }
     revisions.append((store.revision, max(store.compacted, 1)))

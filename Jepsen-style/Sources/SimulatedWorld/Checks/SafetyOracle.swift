@@ -25,6 +25,7 @@ struct SafetyOracle {
   private(set) var written: Set<UInt64> = []
   private var rejected: Set<UInt64> = []
   var responseChecker = ResponseChecker()
+  var ledger = WriteLedger()
   /// The current simulation time, for lease checks.
   var now = Instant(nanoseconds: 0)
   /// The highest log index in any client response.
@@ -129,6 +130,9 @@ struct SafetyOracle {
     case .command, .termStart, .address, .snapshotMark, .level: break
     }
     guard case .command(let bytes) = slot.entry.payload else { return }
+    if let command = try? Command(decoding: bytes) {
+      try ledger.recordCommit(command, at: position)
+    }
     for value in Self.values(in: bytes) {
       written.insert(value)
       guard !rejected.contains(value) else {

@@ -161,6 +161,7 @@ final class NodeProcess {
   var servedBeforeStart = LogIndex.zero
   var outOfMemorySince: Instant?
   var truncationChecker = LogTruncationChecker()
+  var outcomeChecker = WriteOutcomeChecker()
 
   init(
     _ replica: Replica, _ storage: SimulatedStorageWorker, _ snapshots: SimulatedSnapshotWorker,

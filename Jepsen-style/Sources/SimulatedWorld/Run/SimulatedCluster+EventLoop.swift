@@ -54,6 +54,8 @@ extension SimulatedCluster {
     // Check the Raft state transition only every 64th iteration, because keeping the previous state
     // forces a copy of the log.
     let before = statistics.turns % 64 == 0 ? replica.state.core : nil
+    process.outcomeChecker.record(
+      inputs, at: node.clock.local(now), level: replica.state.store.level, &oracle.ledger)
     let effects = replica.step(
       inputs, at: node.clock.local(now), wallClock: node.clock.wall(now))
     let old = process.view
@@ -67,6 +69,8 @@ extension SimulatedCluster {
       }
     }
     try check(&replica, old, process.view, effects)
+    try process.outcomeChecker.check(
+      effects, at: node.clock.local(now), &oracle.ledger, &statistics)
     return effects
   }
 

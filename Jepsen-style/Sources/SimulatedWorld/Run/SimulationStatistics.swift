@@ -20,6 +20,13 @@ public struct SimulationStatistics: Hashable, Sendable, Codable {
   /// Reads served under a leader lease.
   public var leaseReads = 0
   public var unknown = 0
+  /// Forwarded writes that succeeded without a response from the leader.
+  package var writesWithoutResponse = 0
+  /// Forwarded writes that were sent again after an attempt had no response.
+  package var writesResent = 0
+  package var writesHiddenBySnapshot = 0
+  /// Empty writes that followers sent to learn the outcome of earlier ones.
+  package var barriers = 0
   public var faults = FaultCounts()
   /// The number of faults generated, including those that were skipped to minimize a failure or had
   /// no suitable target.
@@ -95,6 +102,10 @@ public struct SimulationStatistics: Hashable, Sendable, Codable {
     a.answered += b.answered
     a.leaseReads += b.leaseReads
     a.unknown += b.unknown
+    a.writesWithoutResponse += b.writesWithoutResponse
+    a.writesResent += b.writesResent
+    a.writesHiddenBySnapshot += b.writesHiddenBySnapshot
+    a.barriers += b.barriers
     a.faults += b.faults
     a.faultsDrawn += b.faultsDrawn
     a.faultsInjected += b.faultsInjected

@@ -14,6 +14,10 @@ struct PeerTracker: Sendable {
   }
 
   private var published: PeerSetMembershipVersion?
+  /// The members in the last peer set, except those in `removed`.
+  private var connected = SortedMap<NodeID, Member>()
+  /// The members that this node recently removed as leader, and when to disconnect them.
+  private var removed = SortedMap<NodeID, (member: Member, until: Instant)>()
   /// The highest feature level that each peer supports.
   private var levels = SortedMap<NodeID, FeatureLevel>()
   /// The disk incarnation (data directory identity) that each peer reported in its latest
@@ -47,17 +51,26 @@ struct PeerTracker: Sendable {
 
   /// Publishes the set of peers to connect to, based on the current Raft configuration. A removed
   /// member stays connected until the removal commits, because a leader that removes itself still
-  /// needs acknowledgments for its last entry (pitfall 26).
+  /// needs acknowledgments for its last entry (pitfall 26). The leader stays connected until the
+  /// member has stopped forwarding to it, so that every forwarded request gets a response.
   mutating func publishPeers(_ node: inout ReplicaState) {
     guard let index = node.core.configurations.effectiveIndex else { return }
     let current = PeerSetMembershipVersion(
       configuration: index, isCommitted: index <= node.core.commit, level: node.store.level)
+    if !removed.isEmpty, !removed.removeAll(where: { $1.until <= node.now }).isEmpty {
+      published = nil
+    }
     guard current != published, var members = node.core.membership?.members else { return }
     published = current
     if !current.isCommitted {
       for (id, member) in node.core.configurations.at(node.core.commit)?.members ?? SortedMap()
       where members[id] == nil { members[id] = member }
     }
+    for (id, member) in connected where members[id] == nil && node.core.isLeader {
+      removed[id] = (member, node.now + node.settings.consensus.electionMost * 2)
+    }
+    connected = members
+    for (id, former) in removed where members[id] == nil { members[id] = former.member }
     node.effects.peers = PeerSet(members: members, configuration: index, level: current.level)
   }
 
@@ -95,6 +108,13 @@ struct PeerTracker: Sendable {
 }
 
 extension ReplicaState {
+  /// Whether this node is the leader, and `peer` is in neither its latest nor its committed
+  /// configuration.
+  func hasRemoved(_ peer: NodeID) -> Bool {
+    core.membership?.members.keys.contains(peer) == false && core.isLeader
+      && core.configurations.at(core.commit)?.members[peer] == nil
+  }
+
   /// The member list. Only the leader can include each member's match index.
   var membershipResponse: ClientReply.Body {
     guard let membership = core.membership, let index = core.configurations.effectiveIndex else {

@@ -46,9 +46,11 @@ extension ClientError {
       + "`kvctl status` for disks that are full or do not respond")
   static let needsSubscription = badRequest("a watch must be sent as a streaming request")
   static let callerNotAllowed = badRequest("a client cannot specify the caller of a command")
+  static let forwardedIDNotAllowed = badRequest(
+    "a client cannot mark a command as forwarded; encode it with `Command.encoded()`")
   static let logReplaced = unknown(
     .connectionLost,
-    "a new leader's snapshot replaced the log; the request may or may not have been applied")
+    "the leader's snapshot replaced the log; the request may or may not have been applied")
 
   static func notLeader(_ leader: LeaderHint?) -> Self {
     transient(

@@ -5,7 +5,6 @@ internal import KeyValueStore
 internal import PeerProtocol
 internal import RaftCore
 internal import RaftTypes
-internal import VirtualIP
 
 /// Manages every call from arrival to response. A write's response always states whether it was
 /// applied, was not applied, or has an unknown outcome.
@@ -31,7 +30,8 @@ struct ClientRequestCoordinator: Sendable {
   /// Calls that wait for a leader.
   private var queued: [RequestID] = []
   private var nextRetry = Instant.distantFuture
-  private var leaderTracker = LeaderChangeTracker()
+  private var forwarder: RequestForwarder
+  private var filter = ForwardedWriteFilter()
   /// Reads that wait until an index is applied.
   private(set) var waitingReads: [ConfirmedRead] = []
   /// Long reads in progress on another thread.
@@ -41,16 +41,17 @@ struct ClientRequestCoordinator: Sendable {
   /// is fit to lead.
   private var pendingTransfers: [(requestID: RequestID, target: NodeID?, start: Instant)] = []
   private var newestSnapshot = LogIndex.zero
-  /// The header of the latest write response relayed from a leader. This node may not have applied
-  /// that write yet.
-  private(set) var newestRelayed: ReplyHeader?
   private(set) var failedWrites: UInt64 = 0
 
-  var leaderChanges: UInt64 { leaderTracker.changes }
+  var leaderChanges: UInt64 { forwarder.leaderChanges }
+  var newestRelayed: ReplyHeader? { forwarder.newestRelayed }
 
-  init(idOffset: UInt64) { self.idOffset = idOffset }
+  init(idOffset: UInt64) {
+    self.idOffset = idOffset
+    forwarder = RequestForwarder(run: idOffset)
+  }
 
-  var nextDeadline: Instant { min(calls.nextDeadline, nextRetry, leaderTracker.deadline) }
+  var nextDeadline: Instant { min(calls.nextDeadline, nextRetry, forwarder.nextDeadline) }
   var hasDelegatedWork: Bool { !delegatedWork.isEmpty }
 
   mutating func takeDelegatedWork() -> SubsystemRequest? {
@@ -76,6 +77,9 @@ struct ClientRequestCoordinator: Sendable {
     var call = InFlightCall(
       call: call, origin: origin, deadline: node.now + timeout, stage: .proposed)
     if case .write(let command) = call.call.request {
+      if Command.isForwarded(command), case .local = origin {
+        return deliver(.failed(.forwardedIDNotAllowed), to: origin, &node)
+      }
       call.readOnly = Command.readOnlyTransaction(in: command).map(ReadOnlyTransaction.init)
     }
     route(calls.add(call), call, &node)
@@ -86,7 +90,7 @@ struct ClientRequestCoordinator: Sendable {
     _ requestID: RequestID, _ call: InFlightCall, _ node: inout ReplicaState
   ) {
     if call.call.caller != nil, call.mustWaitForTermStart(&node) {
-      return enqueue(requestID, &node)
+      return hold(requestID, &node)
     }
     if node.store.asksWhoCalls, let denial = call.denial(&node) {
       return fail(requestID, ClientError(denial), &node)
@@ -132,7 +136,13 @@ struct ClientRequestCoordinator: Sendable {
     guard let call = calls[requestID] else { return }
     if let error = node.supersededError { return fail(requestID, error, &node) }
     if case .peer = call.origin { return fail(requestID, .notLeader(node.leaderHint), &node) }
-    if case .queued = call.stage {} else { calls.move(requestID, to: .queued(since: node.now)) }
+    hold(requestID, &node)
+  }
+
+  private mutating func hold(_ requestID: RequestID, _ node: inout ReplicaState) {
+    if calls.stage(of: requestID)?.isQueued == false {
+      calls.move(requestID, to: .queued(since: node.now))
+    }
     queued.append(requestID)
     nextRetry = min(nextRetry, node.now + node.settings.consensus.heartbeat)
   }
@@ -154,8 +164,12 @@ struct ClientRequestCoordinator: Sendable {
   }
 
   mutating func roleChanged(_ node: inout ReplicaState) {
-    leaderTracker.observe(
-      node.core.leader, at: node.now, gracePeriod: node.settings.consensus.electionMost)
+    forwarder.roleChanged(&node)
+    filter.observeRole(&node)
+    retrySoon(&node)
+  }
+
+  private mutating func retrySoon(_ node: inout ReplicaState) {
     if node.core.leader != nil, !queued.isEmpty { nextRetry = node.now }
   }
 
@@ -177,7 +191,7 @@ struct ClientRequestCoordinator: Sendable {
     }
     guard !Command.isSigned(command) else { return fail(requestID, .callerNotAllowed, &node) }
     var signed = command
-    if let caller = call.call.caller, node.store.level > FeatureLevel(2) {
+    if let caller = call.call.caller, node.mayLogCaller(of: command) {
       signed = Command.signed(command, by: caller)
     }
     calls.move(requestID, to: .proposed)
@@ -193,15 +207,16 @@ struct ClientRequestCoordinator: Sendable {
     return true
   }
 
-  /// Completes the pending write that was committed at `position`, and retries any writes that the
-  /// entry overwrote.
-  mutating func settle(
-    _ position: LogPosition, _ result: CommandResult?, _ node: inout ReplicaState
-  ) {
+  /// Completes the pending write that `entry` holds, and retries the writes that it rules out.
+  mutating func settle(_ entry: Entry, _ result: CommandResult?, _ node: inout ReplicaState) {
+    if forwarder.hasTrackedWrites {
+      for resolution in forwarder.settle(entry, result, &node) { apply(resolution, &node) }
+    }
+    if !queued.isEmpty, case .termStart = entry.payload { retrySoon(&node) }
     guard !writes.isEmpty else { return }
     var lost: [RequestID] = []
     var applied: RequestID?
-    writes.settle(position) { outcome in
+    writes.settle(entry.position) { outcome in
       switch outcome {
       case .applied(let requestID): applied = requestID
       case .overwritten(let requestID): lost.append(requestID)
@@ -218,7 +233,7 @@ struct ClientRequestCoordinator: Sendable {
     }
     // Retry the overwritten writes. Their original entries can never be committed, so they cannot
     // be applied twice.
-    for requestID in lost { enqueue(requestID, &node) }
+    for requestID in lost { apply(.retry(requestID, immediately: true), &node) }
   }
 
   // MARK: Reads
@@ -264,10 +279,12 @@ struct ClientRequestCoordinator: Sendable {
     for read in due { serve(read.ticket, &node) }
   }
 
-  /// Fails waiting reads after the state was found to be corrupt.
-  mutating func failWaitingReads(_ node: inout ReplicaState) {
-    for read in waitingReads { fail(read.ticket, .corruptState, &node) }
-    waitingReads = []
+  /// Fails the reads that wait for an index after `index`.
+  mutating func failWaitingReads(
+    after index: LogIndex = .zero, _ error: ClientError, _ node: inout ReplicaState
+  ) {
+    for read in waitingReads where read.index > index { fail(read.ticket, error, &node) }
+    waitingReads.removeAll { $0.index > index }
   }
 
   private mutating func serve(_ requestID: RequestID, _ node: inout ReplicaState) {
@@ -331,77 +348,65 @@ struct ClientRequestCoordinator: Sendable {
       return enqueue(requestID, &node)
     }
     calls.move(requestID, to: .forwarded(leader))
-    let bytes = call.call.encoded()[...]
-    node.send(.forward(PeerRPCMessage(id: remoteID(of: requestID), bytes: bytes)), to: leader)
+    forwarder.forward(requestID, call.call, to: leader, &node)
   }
 
   mutating func receiveForwarded(
-    _ call: PeerRPCMessage, from peer: NodeID, _ node: inout ReplicaState
+    _ message: PeerRPCMessage, from peer: NodeID, _ node: inout ReplicaState
   ) {
-    do throws(BinaryDecodingError) {
-      begin(try ClientCall(decoding: call.bytes), .peer(peer, id: call.id), &node)
-    } catch {
-      deliver(.failed(.unreadableCall(error)), to: .peer(peer, id: call.id), &node)
+    let origin = InFlightCall.Requester.peer(peer, id: message.id)
+    let call: ClientCall
+    do throws(BinaryDecodingError) { call = try ClientCall(decoding: message.bytes) } catch {
+      return deliver(.failed(.unreadableCall(error)), to: origin, &node)
     }
+    if case .write(let command) = call.request, Command.isForwarded(command) {
+      guard let id = ForwardedWriteID(of: command), id.node == peer else {
+        return deliver(.failed(.forwardedIDNotAllowed), to: origin, &node)
+      }
+      guard filter.admit(id, &node) else { return }
+    }
+    guard !node.hasRemoved(peer) else { return deliver(.failed(.notMember), to: origin, &node) }
+    begin(call, origin, &node)
   }
 
   /// Passes the leader's response on to the client.
   mutating func relay(_ response: PeerRPCMessage, from peer: NodeID, _ node: inout ReplicaState) {
-    let requestID = requestID(ofRemote: response.id)
-    guard calls.stage(of: requestID) == .forwarded(peer) else { return }
-    var reply: ClientReply
-    do throws(BinaryDecodingError) { reply = try ClientReply(decoding: response.bytes) } catch {
-      return fail(requestID, .unreadableResponse(error), &node)
-    }
-    switch reply.body {
-    case .failed(let error) where error.code == .notLeader && error.outcome == .notApplied:
-      return enqueue(requestID, &node)
-    // Delay the response until this node has written the snapshot too, because the client may
-    // download it from this node next.
-    case .snapshotTaken(let position, _) where position.index > newestSnapshot:
-      return calls.move(requestID, to: .snapshotting(position.index))
-    case .written where reply.stamp.index > newestRelayed?.index ?? .zero:
-      newestRelayed = reply.stamp
-    case .services(.overview(let overview)):
-      let completed = overview.withConditions(node.settings.addressTiming)
-      reply = ClientReply(stamp: reply.stamp, body: .services(.overview(completed)))
-    case _: break
-    }
-    guard let call = calls.remove(requestID) else { return }
-    deliver(
-      ClientReply(stamp: reply.stamp, body: call.adjustedForResend(reply.body)), to: call.origin,
-      &node)
+    if let resolution = forwarder.receive(response, from: peer, &node) { apply(resolution, &node) }
   }
 
-  /// Requeues a forwarded call whose frame was never sent.
-  mutating func notSent(_ frame: PeerFrame, to peer: NodeID, _ node: inout ReplicaState) {
-    guard case .forward(let call) = frame else { return }
-    let requestID = requestID(ofRemote: call.id)
-    if calls.stage(of: requestID) == .forwarded(peer) { enqueue(requestID, &node) }
+  mutating func notSent(_ frame: PeerFrame, _ node: inout ReplicaState) {
+    if let resolution = forwarder.notSent(frame, &node) { apply(resolution, &node) }
   }
 
-  /// Handles a closed peer connection. Unsent forwarded calls are retried. Calls already sent fail
-  /// instead, because the leader may have applied them (pitfall 60).
   mutating func linkLost(_ peer: NodeID, _ loss: PeerDisconnect, _ node: inout ReplicaState) {
-    for frame in loss.unsent { notSent(frame, to: peer, &node) }
-    for (requestID, call) in calls.all where call.stage == .forwarded(peer) {
-      fail(requestID, .linkLost(during: call), &node)
+    // Calls forwarded earlier in this event-loop iteration have not left the replica yet.
+    var unsent = loss.unsent
+    node.effects.frames.removeAll { outbound in
+      guard outbound.to == peer, case .forward = outbound.frame else { return false }
+      unsent.append(outbound.frame)
+      return true
     }
+    for frame in unsent { notSent(frame, &node) }
+    for resolution in forwarder.linkLost(peer, &calls, &node) { apply(resolution, &node) }
   }
 
-  /// Handles requests that were forwarded to a former leader. Lease renewals that are safe to
-  /// repeat, and requests without side effects, are resent to the new leader. All others fail with
-  /// an unknown outcome.
-  private mutating func resolveForwarded(newLeader leader: NodeID, _ node: inout ReplicaState) {
-    for (requestID, call) in calls.all {
-      guard case .forwarded(let peer) = call.stage, peer != leader else { continue }
-      guard !call.hasEffect || call.isRenewal else {
-        fail(requestID, .leaderChanged(during: call, node.leaderHint), &node)
-        continue
-      }
-      if call.hasEffect { calls.markResent(requestID) }
+  private mutating func apply(_ resolution: RequestForwarder.Resolution, _ node: inout ReplicaState)
+  {
+    switch resolution {
+    case .fail(let requestID, let error): fail(requestID, error, &node)
+    case .retry(let requestID, let immediately):
       enqueue(requestID, &node)
-      nextRetry = node.now
+      if immediately { retrySoon(&node) }
+    case .respond(let requestID, let reply):
+      // Delay the response until this node has written the snapshot too, because the client may
+      // download it from this node next.
+      if case .snapshotTaken(let position, _) = reply.body, position.index > newestSnapshot {
+        return calls.move(requestID, to: .snapshotting(position.index))
+      }
+      guard let call = calls.remove(requestID) else { return }
+      deliver(
+        ClientReply(stamp: reply.stamp, body: call.adjustedForResend(reply.body)), to: call.origin,
+        &node)
     }
   }
 
@@ -413,6 +418,7 @@ struct ClientRequestCoordinator: Sendable {
     for (requestID, call) in calls.all where call.origin == .selfIssued {
       if case .forwarded(let peer) = call.stage, peer != leader { _ = calls.remove(requestID) }
     }
+    forwarder.removeEndedCalls(calls)
     return calls.count < count
   }
 
@@ -473,8 +479,10 @@ struct ClientRequestCoordinator: Sendable {
     }
   }
 
-  /// Resolves the pending calls affected when the leader's snapshot replaces the log up to `index`.
-  mutating func snapshotInstalled(through index: LogIndex, _ node: inout ReplicaState) {
+  /// Resolves the pending calls affected when the leader's snapshot replaces the log.
+  mutating func snapshotInstalled(at position: LogPosition, _ node: inout ReplicaState) {
+    let index = position.index
+    for resolution in forwarder.snapshotInstalled(at: position) { apply(resolution, &node) }
     newestSnapshot = max(newestSnapshot, index)
     for requestID in writes.forget(through: index) { fail(requestID, .logReplaced, &node) }
     // Retry snapshot requests that wait for an index covered by the installed snapshot. This node
@@ -494,10 +502,17 @@ struct ClientRequestCoordinator: Sendable {
       fail(
         requestID, .timeout(of: call, electionTimeout: node.settings.consensus.electionMost), &node)
     }
-    // Drop expired reads, because the index they wait for may never be applied.
-    if !expired.isEmpty { waitingReads.removeAll { calls.stage(of: $0.ticket) == nil } }
-    if let leader = leaderTracker.successor(at: node.now) {
-      resolveForwarded(newLeader: leader, &node)
+    if !expired.isEmpty {
+      // Drop expired reads, because the index they wait for may never be applied.
+      waitingReads.removeAll { calls.stage(of: $0.ticket) == nil }
+      forwarder.removeEndedCalls(calls)
+    }
+    if !waitingReads.isEmpty, node.isRemoved {
+      // A removed member receives no more entries.
+      failWaitingReads(after: node.core.commit, .notMember, &node)
+    }
+    if node.now >= forwarder.nextDeadline {
+      for resolution in forwarder.handleDeadlines(&calls, &node) { apply(resolution, &node) }
     }
     if node.now >= nextRetry { retryQueued(&node) }
     guard !pendingTransfers.isEmpty else { return }

@@ -36,6 +36,8 @@ struct InFlightCall: Sendable {
     /// The call is waiting for this node to write a snapshot at or after the given index.
     case snapshotting(LogIndex)
     case collectingStatus
+
+    var isQueued: Bool { if case .queued = self { true } else { false } }
   }
 
   let call: ClientCall
@@ -84,6 +86,8 @@ struct InFlightCall: Sendable {
     // could be rejected even though the first attempt was applied.
     return command.stamp == nil && command.lock == nil
   }
+
+  var isRepeatable: Bool { !hasEffect || isRenewal }
 
   var isStaleRead: Bool {
     switch call.request {
@@ -166,11 +170,19 @@ struct InFlightCall: Sendable {
   func mustWaitForTermStart(_ node: inout ReplicaState) -> Bool {
     let needsState =
       switch call.request {
-      case .write: node.store.level <= FeatureLevel(2)
+      case .write(let command): !node.mayLogCaller(of: command)
       case .takeSnapshot, .transferLeadership, .changeMembership, .raiseLevel: true
       case .read, .examine, .watch, .awaitChange, .services, .clusterStatus, .membership: false
       }
     return needsState && node.core.isLeader && !node.hasAppliedInTerm
+  }
+}
+
+extension ReplicaState {
+  /// Whether the feature level is known to allow a caller in `command`. A `ForwardedWriteID` proves
+  /// that it does, even if this node has yet to apply the level.
+  func mayLogCaller(of command: Bytes) -> Bool {
+    store.level > FeatureLevel(2) || Command.isForwarded(command)
   }
 }
 

@@ -10,8 +10,8 @@ struct PendingWrites: Sendable {
   enum Outcome: Sendable {
     /// The write's entry was committed and is being applied.
     case applied(RequestID)
-    /// Another entry was committed at that index, so the write will never be applied (§5.3, Log
-    /// Matching).
+    /// Another entry was committed at that index, or an entry of a later term before it, so the
+    /// write will never be applied (§5.3, Log Matching).
     case overwritten(RequestID)
   }
 
@@ -21,8 +21,9 @@ struct PendingWrites: Sendable {
 
     var isDone: Bool { head == writes.count }
 
-    mutating func settle(through index: LogIndex, _ body: (AppendedProposal) -> Void) {
-      while head < writes.count, writes[head].position.index <= index {
+    mutating func settle(while isDecided: (LogPosition) -> Bool, _ body: (AppendedProposal) -> Void)
+    {
+      while head < writes.count, isDecided(writes[head].position) {
         head += 1
         body(writes[head - 1])
       }
@@ -46,11 +47,14 @@ struct PendingWrites: Sendable {
     }
   }
 
-  /// Calls `body` for each pending write up to the committed `position`, reporting whether it was
-  /// applied or overwritten.
+  /// Calls `body` for each pending write that the committed `position` decides, reporting whether
+  /// it was applied or overwritten.
   mutating func settle(_ position: LogPosition, _ body: (Outcome) -> Void) {
+    func isDecided(_ own: LogPosition) -> Bool {
+      own.index <= position.index || own.term < position.term
+    }
     for i in sequences.indices {
-      sequences[i].settle(through: position.index) { write in
+      sequences[i].settle(while: isDecided) { write in
         body(write.position == position ? .applied(write.ticket) : .overwritten(write.ticket))
       }
     }
@@ -64,7 +68,7 @@ struct PendingWrites: Sendable {
   mutating func forget(through index: LogIndex) -> [RequestID] {
     var requestIDs: [RequestID] = []
     for i in sequences.indices {
-      sequences[i].settle(through: index) { requestIDs.append($0.ticket) }
+      sequences[i].settle(while: { $0.index <= index }, { requestIDs.append($0.ticket) })
     }
     return requestIDs
   }
