@@ -118,6 +118,8 @@ struct ClientRequestCoordinator: Sendable {
     case .transferLeadership(let target) where node.core.isLeader:
       transfer(requestID, to: target, since: node.now, &node)
     case .changeMembership(let change) where node.core.isLeader:
+      // The Raft core rejects changes until the term's first entry is committed.
+      guard node.isEstablishedLeader else { return hold(requestID, &node) }
       if let error = call.moveRejection(&node) { return fail(requestID, error, &node) }
       calls.move(requestID, to: .proposed)
       node.queue.inputs.append(.changeMembership(change, requestID))
