@@ -12,6 +12,7 @@ import VirtualIP
 final class ScriptedHost {
   static let unit = GuardEndpoint.unit("db.service")
 
+  private let settings: ServiceAddressHost.Settings
   var entry: ServiceAddressEntry
   /// The conditions that are repeated while time passes. Removing one makes its sender silent.
   var conditions: [HostCondition.Kind: HostCondition.Status] = [
@@ -29,10 +30,13 @@ final class ScriptedHost {
   private(set) var health: ServiceHealth?
   private(set) var events: [ServiceAddressEvent] = []
   private(set) var requests: [GuardRequest] = []
+  private(set) var pin = HostPin.unknown
+  private(set) var isMarkedAsPinned = false
   private(set) var notices = 0
   private(set) var checks = 0
   private(set) var hooks: [(id: UInt32, action: AddressHookScheduler.Action)] = []
   private(set) var channels: [GuardEndpoint: UInt32] = [:]
+  private(set) var hellos: [GuardEndpoint: GuardHello] = [:]
 
   /// Defines the address, and completes the handshake and conflict detection.
   init(unreleased: [AssignmentHook] = [], _ define: (inout ServiceAddress) -> Void = { _ in })
@@ -41,7 +45,7 @@ final class ScriptedHost {
     var service = ServiceAddress(try #require(IPAddress("10.0.0.80")), name: "db", policy: .spread)
     define(&service)
     entry = ServiceAddressEntry(service)
-    let settings = ServiceAddressHost.Settings(
+    settings = ServiceAddressHost.Settings(
       cluster: ClusterID(1, epoch: 1), node: NodeID(1),
       networks: [try #require(IPNetwork("10.0.0.0/24"))], port: 7379,
       times: .init(maxElectionTimeout: .milliseconds(600), heartbeat: .milliseconds(50)))
@@ -65,6 +69,14 @@ final class ScriptedHost {
     host.reply(.ready([]), from: unit)
     host.wait(.milliseconds(100))
     return host
+  }
+
+  /// Starts another kvnode, which has not read its address table yet.
+  func restart(unreleased: [AssignmentHook] = []) {
+    host = ServiceAddressHost(settings, seed: 2)
+    (channels, events, requests, hooks, pin) = ([:], [], [], [], .unknown)
+    let pinned = isMarkedAsPinned ? [entry.service.address] : []
+    step { $0.start(unreleased: unreleased, pinned: pinned, at: now) }
   }
 
   func update() { step { $0.update([entry], at: now) } }
@@ -124,7 +136,8 @@ final class ScriptedHost {
     var results: [HostingEvent] = []
     for action in host.takeActions() {
       switch action {
-      case .open(let id, let endpoint, _): channels[endpoint] = id
+      case .open(let id, let endpoint, let handshake):
+        (channels[endpoint], hellos[endpoint]) = (id, handshake.hello)
       case .close(let id): channels = channels.filter { $0.value != id }
       case .send(_, let request):
         requests.append(request)
@@ -143,6 +156,10 @@ final class ScriptedHost {
         results.append(.registrations(id, found))
       case .report(.balancer(let update)):
         if case .status(let new) = update.content { statuses = new }
+      case .start(let id, .markPinned(_, let isPinned)):
+        isMarkedAsPinned = isPinned
+        results.append(.finished(id, failure: nil))
+      case .report(.service(_, .hostPin(let new))): pin = new
       case .start(let id, _): results.append(.finished(id, failure: nil))
       case .report(.service(_, .health(let new))): health = new
       case .report(.service(_, let event)): events.append(event)

@@ -15,7 +15,7 @@ final class FakeHostNetwork: HostNetwork {
   /// The calls that are counted rather than recorded.
   enum Call: CaseIterable {
     case observe, sysctl, route, verify, firewall, setSysctl, install, installBalancer, deleteFlows,
-      removeLeftovers, listen, scan, restore
+      removeLeftovers, listen, scan, restore, listPins, storePin
   }
 
   var clock = Instant(nanoseconds: 1_000_000_000)
@@ -25,6 +25,8 @@ final class FakeHostNetwork: HostNetwork {
   var own: [HostObservation.Address] = []
   var managed: [IPAddress: (link: Int32, until: Instant)] = [:]
   var sysctls = ["net/ipv4/conf/eth0/forwarding": 1, "net/ipv6/conf/eth0/disable_ipv6": 0]
+  private var pinned: Set<IPAddress> = []
+  var pinRecords: [IPAddress: [UInt8]] = [:]
   var hasRoutes = true
   var blockedBackend: PortForwardingRule.Target?
   var blockedPort: UInt16?
@@ -70,7 +72,7 @@ final class FakeHostNetwork: HostNetwork {
   /// The addresses for which this host answers or forwards.
   var served: Set<IPAddress> {
     flows.union(managed.filter { clock < $1.until }.keys).filter {
-      !isIntact || clock < fences[$0] ?? clock
+      !isIntact || rules[$0]?.isPinned == true || clock < fences[$0] ?? clock
     }
   }
 
@@ -90,7 +92,9 @@ final class FakeHostNetwork: HostNetwork {
     try count(.observe)
     let added = managed.filter { clock < $1.until }.compactMap { address, entry in
       IPNetwork(address, length: address.bytes.count * 8).map {
-        HostObservation.Address($0, link: entry.link, isManaged: true)
+        var found = HostObservation.Address($0, link: entry.link, isManaged: true)
+        found.isPinned = pinned.contains(address)
+        return found
       }
     }
     return HostObservation(
@@ -158,6 +162,28 @@ final class FakeHostNetwork: HostNetwork {
     try record(.added)
     if isIntact, rules[address]?.isFullFence != true { Issue.record("\(address) has no fence") }
     managed[address] = (link.index, clock + .seconds(UInt64(lifetimeSeconds)))
+    pinned.remove(address)
+  }
+
+  func addPinned(_ address: IPAddress, to link: Link) throws(HostNetworkError) {
+    try record(.added)
+    #expect(!pinRecords.isEmpty, "\(address) is pinned without a record")
+    managed[address] = (link.index, .distantFuture)
+    pinned.insert(address)
+  }
+
+  func pinnedAddresses() throws(HostNetworkError) -> [IPAddress] {
+    try count(.listPins)
+    return pinRecords.keys.sorted()
+  }
+
+  func pinRecord(of address: IPAddress) -> [UInt8] { pinRecords[address] ?? [] }
+
+  func storePinRecord(_ bytes: [UInt8]?, of address: IPAddress) throws(HostNetworkError) {
+    try count(.storePin)
+    let isPinned = managed[address]?.until == .distantFuture || rules[address]?.isPinned == true
+    #expect(bytes != nil || !isPinned, "the record of \(address) is removed too early")
+    pinRecords[address] = bytes
   }
 
   func remove(_ address: IPAddress, from link: Int32) throws(HostNetworkError) {

@@ -82,6 +82,12 @@ final class GuardHarness {
     reconciler.connect(1, process: 8, user: 0)
   }
 
+  /// Kills the guard and starts another.
+  func restart() {
+    reconciler = GuardReconciler(kernel: host, settings: settings) { [unowned self] in record($0) }
+    reconciler.connect(1, process: 7, user: 0)
+  }
+
   func handle(_ event: HostNetworkEvent) -> [GuardReply] {
     reconciler.handle(event)
     return takeReplies()

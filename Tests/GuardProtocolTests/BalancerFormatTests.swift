@@ -2,6 +2,7 @@ import BinaryCodec
 import Determinism
 import GuardProtocol
 import NetworkTypes
+import RaftTypes
 import Testing
 
 @Suite("Wire format of load balancers and flow copies")
@@ -39,6 +40,15 @@ struct BalancerFormatTests {
     let reply = GuardReply.backends(targets.map { _ in seen }, at: .distantFuture)
     #expect(GuardPacket.multiplexed([.init(reply, on: 1)]).encoded[0].count <= Limits.packetBytes)
     var generator = RandomMessageGenerator(seed: 1)
+    let hello = GuardHello(
+      cluster: ClusterID(1, epoch: 1), node: NodeID(1),
+      addresses: (0..<Limits.addresses).map { _ in
+        .init(address: generator.address(16), interface: String(repeating: "x", count: 15))
+      }, lifetimeSeconds: 2, port: 1)
+    let pin = GuardPin(Term(1), unit: .init(String(repeating: "x", count: 512), stopSeconds: 2))
+    let pinned = GuardReply.pinned(
+      PinRecord(pin, of: hello, forwarding: rules), rejection: seen.problem)
+    #expect(GuardPacket.multiplexed([.init(pinned, on: 1)]).encoded[0].count <= Limits.packetBytes)
     let flows = Array(repeating: generator.flowOverride(16), count: Limits.copiedFlows + 1)
     let chunk = FlowChunk(0, of: flows, copy: 1)
     #expect(chunk.bytes.count <= FlowOverride.chunkBytes)

@@ -78,8 +78,14 @@ struct RandomMessageGenerator {
       clientPort: 1, backend: .init(address(addressBytes), port: 2), sourcePort: 3)
   }
 
+  private mutating func pin() -> GuardPin {
+    GuardPin(
+      term(), isForced: random.chance(1, in: 2),
+      unit: random.chance(1, in: 2) ? .init("db.service", stopSeconds: 9) : nil)
+  }
+
   mutating func request() -> GuardRequest {
-    switch random.below(14) {
+    switch random.below(17) {
     case 0: .hello(hello())
     case 1: .probe
     case 2: .claim(term(), until: instant())
@@ -93,12 +99,15 @@ struct RandomMessageGenerator {
     case 10: .update(hello())
     case 11: .drain(term())
     case 12: .resume(term())
+    case 13: .pin(pin())
+    case 14: .unpin(term(), until: instant())
+    case 15: .forceClaim(term(), until: instant())
     default: .tickle((0..<random.below(9)).map { _ in flow() })
     }
   }
 
   mutating func reply() throws -> GuardReply {
-    switch random.below(16) {
+    switch random.below(18) {
     case 0:
       try .ready(
         (0...random.below(UInt64(Limits.addresses) - 1)).map { _ in
@@ -123,6 +132,8 @@ struct RandomMessageGenerator {
     case 12: .flowCopyProblem(random.chance(1, in: 2) ? message() : nil)
     case 13: .updated(rejection: random.chance(1, in: 2) ? message() : nil)
     case 14: .draining(term())
+    case 15: .pinned(nil, rejection: message())
+    case 16: .pinned(PinRecord(pin(), of: hello(), forwarding: [rule(port: 80)]), rejection: nil)
     default: .conflict(address(), try hardware())
     }
   }

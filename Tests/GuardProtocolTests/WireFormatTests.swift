@@ -97,7 +97,7 @@ struct WireFormatTests {
         try GuardRequest(packet: [1, kind])
       }
     }
-    for kind in [UInt8(0), 17, 255] {
+    for kind in [UInt8(0), 99, 255] {
       #expect(throws: BinaryDecodingError.unknown("reply", value: UInt64(kind))) {
         try GuardReply(packet: [1, kind])
       }

@@ -1,3 +1,4 @@
+import GuardProtocol
 import UnitSupervision
 
 /// A wrapper and its member. Jobs end at once, unless a test says otherwise.
@@ -12,6 +13,8 @@ struct ScriptedUnitHost: UnitHost {
   var isKillable = true
   var pending: SystemdRequest?
   var requests = 0
+  var pin = StoredUnitPin.absent
+  var pinError: String?
   private var starts: Int32 = 0
 
   var member: UnitStatus {
@@ -34,7 +37,7 @@ struct ScriptedUnitHost: UnitHost {
     guard isResponding else { return nil }
     if request == .start, isPermitted, snapshot.jobError == nil {
       snapshot.units[0].state = .active
-      if startsAs != .inactive { startMember() }
+      if startsAs != .inactive, member.state != .active { startMember() }
     } else if case .stop = request {
       snapshot.units[0].state = .inactive
       if let lingersAs {
@@ -54,6 +57,13 @@ struct ScriptedUnitHost: UnitHost {
   mutating func setPermit(_ isPermitted: Bool) -> String? {
     self.isPermitted = isPermitted
     return nil
+  }
+
+  func storedPin() -> StoredUnitPin { pin }
+
+  mutating func storePin(_ record: PinRecord?) -> String? {
+    if pinError == nil { pin = record.map(StoredUnitPin.present) ?? .absent }
+    return pinError
   }
 
   func processes(of unit: UnitStatus) -> [Int32]? {

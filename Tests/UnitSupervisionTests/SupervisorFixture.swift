@@ -54,7 +54,7 @@ final class SupervisorFixture {
   }
 
   func send(_ request: GuardRequest) {
-    supervisor.receive(request, at: now)
+    supervisor.receive(request, on: &host, at: now)
     step()
   }
 

@@ -26,6 +26,15 @@ struct FlagsTests {
     #expect(try mode("--socket", "/run/g", "--help") == .help)
   }
 
+  @Test("removes all pins only if told to")
+  func unpin() throws {
+    let address = try #require(IPAddress("fd00::1"))
+    #expect(try mode("--unpin", "all") == .unpin(nil, socket: "/run/quoin/vipguard.sock"))
+    #expect(try mode("--socket", "/g", "--unpin", "fd00::1") == .unpin([address], socket: "/g"))
+    #expect(throws: SystemError.self) { try mode("--unpin") }
+    #expect(throws: SystemError.self) { try mode("--unpin", "web") }
+  }
+
   @Test("limits the VIP, and names the sysctls to keep")
   func limits() throws {
     let network = try #require(IPNetwork("10.0.0.0/8"))

@@ -85,7 +85,9 @@ package final class SimulatedHost {
     }
     vip?.update { $0.tick(at: $1) }
     services = HostingDriver(ServiceAddressHost(settings, seed: context.random.next()), on: self)
-    services?.update { $0.start(unreleased: programs.unreleased, at: $1) }
+    services?.update {
+      $0.start(unreleased: programs.unreleased, pinned: programs.markedAsPinned, at: $1)
+    }
   }
 
   /// Shuts down after the replica has stopped.

@@ -17,9 +17,11 @@ package enum AddressGuardDaemon {
     guard signals >= 0 else { throw SystemError("signalfd", code: -signals) }
     let listener = try SeqPacketSocket.listen(at: path, owner: settings.user)
     defer { unlink(path) }
+    let pins = PinDirectory(socket: path)
+    defer { pins.removeIfEmpty() }
     try ProcessCapabilities.dropAllExceptNetwork()
     raiseFileLimit()
-    let loop = try GuardEventLoop(listener, signals: signals, settings: settings)
+    let loop = try GuardEventLoop(listener, signals: signals, pins: pins, settings: settings)
     _ = process_notify("READY=1\nSTATUS=waiting for kvnode at \(path)")
     try loop.run()
     _ = process_notify("STOPPING=1")

@@ -25,9 +25,12 @@ final class GuardEventLoop {
   private var watchdog: Instant
 
   /// - Parameter signals: a signalfd(2) descriptor. Any signal received on it ends the loop.
-  init(_ listener: SeqPacketSocket, signals: Int32, settings: GuardSettings) throws {
+  init(_ listener: SeqPacketSocket, signals: Int32, pins: PinDirectory, settings: GuardSettings)
+    throws
+  {
     (self.listener, self.signals, self.settings) = (listener, signals, settings)
     network = try LinuxHostNetwork()
+    network.pins = pins
     epoll = try EpollSet()
     watchdog = watchdogPeriod == .zero ? .distantFuture : BootClock.now()
     for descriptor in [signals, listener.descriptor] + network.descriptors {

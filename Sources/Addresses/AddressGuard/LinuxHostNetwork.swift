@@ -18,6 +18,8 @@ package final class LinuxHostNetwork: HostNetwork {
   private let directBackends: DirectBackendResolver
   private let leftovers: LeftoverRemover
   private let firewall: FirewallInspector
+  /// Without it, pins are rejected.
+  var pins: PinDirectory?
   /// This host's MAC addresses at the last observation. Frames from them are not conflicts.
   private var ownHardware: Set<HardwareAddress> = []
 
@@ -47,6 +49,14 @@ package final class LinuxHostNetwork: HostNetwork {
     do {
       return try LeftoverRemover(sparing: InterfaceAddresses(owner: nil), NFTablesSocket())
         .remove(only: Set(addresses), mayBlock: true)
+    } catch { throw HostNetworkError(error) }
+  }
+
+  /// Like `clean`, after removing the selected pinned addresses.
+  static func unpin(where isSelected: (IPAddress) -> Bool) throws -> [String] {
+    do {
+      return try LeftoverRemover(sparing: InterfaceAddresses(owner: nil), NFTablesSocket())
+        .unpin(where: isSelected)
     } catch { throw HostNetworkError(error) }
   }
 
@@ -81,7 +91,9 @@ package final class LinuxHostNetwork: HostNetwork {
       ownHardware = Set(links.compactMap(\.hardware))
       let entries = try addresses.exceptOtherGuards().compactMap { entry in
         IPNetwork(entry.address, length: Int(entry.prefixLength)).map {
-          HostObservation.Address($0, link: entry.interface, isManaged: entry.isOurs)
+          var address = HostObservation.Address($0, link: entry.interface, isManaged: entry.isOurs)
+          address.isPinned = entry.isPinned
+          return address
         }
       }
       ownSubnets = entries.filter { !$0.isManaged }.map(\.network)
@@ -118,7 +130,10 @@ package final class LinuxHostNetwork: HostNetwork {
   package func install(_ rules: [AddressRules], replacing: Bool) throws(HostNetworkError) {
     if rules.isEmpty, ruleset == nil { return }
     let entries = rules.map {
-      GuardRuleset.Entry($0.address, isFullFence: $0.isFullFence, forwarding: $0.forwarding)
+      var entry = GuardRuleset.Entry(
+        $0.address, isFullFence: $0.isFullFence, forwarding: $0.forwarding)
+      entry.isPinned = $0.isPinned
+      return entry
     }
     do { try requireRuleset().install(entries, replacing: replacing) } catch {
       throw HostNetworkError(error)
@@ -179,6 +194,32 @@ package final class LinuxHostNetwork: HostNetwork {
 
   package func removeLeftovers() throws(HostNetworkError) -> [String] {
     do { return try leftovers.remove(mayBlock: false) } catch { throw HostNetworkError(error) }
+  }
+
+  // MARK: Pins
+
+  package func addPinned(_ address: IPAddress, to link: Link) throws(HostNetworkError) {
+    flows.expectFlows(of: [address])
+    do { try addresses.add(address, to: (link.index, link.name), seconds: nil) } catch {
+      throw HostNetworkError("\(address) on \(link.name): \(error.message)")
+    }
+  }
+
+  package func pinnedAddresses() throws(HostNetworkError) -> [IPAddress] {
+    do { return try pins?.addresses() ?? [] } catch { throw HostNetworkError("\(error)") }
+  }
+
+  package func pinRecord(of address: IPAddress) throws(HostNetworkError) -> [UInt8] {
+    do { return try requirePins().record(of: address) } catch { throw HostNetworkError("\(error)") }
+  }
+
+  package func storePinRecord(_ bytes: [UInt8]?, of address: IPAddress) throws(HostNetworkError) {
+    do { try requirePins().store(bytes, of: address) } catch { throw HostNetworkError("\(error)") }
+  }
+
+  private func requirePins() throws(SystemError) -> PinDirectory {
+    guard let pins else { throw SystemError(message: "this guard has no directory for pins") }
+    return pins
   }
 
   // MARK: The network segment

@@ -13,8 +13,7 @@ final class SeqPacketSocket {
   /// crash is replaced. A socket on which another process still listens is not replaced.
   static func listen(at path: String, owner: uid_t) throws(SystemError) -> SeqPacketSocket {
     let address = try Self.address(path)
-    let probe = try make()
-    if address.withSockAddr({ connect(probe.descriptor, $0, $1) }) == 0 {
+    if try isListening(at: path) {
       throw SystemError(message: "another vipguard is already listening at \(path)")
     }
     unlink(path)
@@ -35,6 +34,12 @@ final class SeqPacketSocket {
       throw SystemError("cannot listen at \(path)")
     }
     return listener
+  }
+
+  static func isListening(at path: String) throws(SystemError) -> Bool {
+    try withExtendedLifetime(make()) { probe throws(SystemError) in
+      try address(path).withSockAddr { connect(probe.descriptor, $0, $1) } == 0
+    }
   }
 
   struct PeerCredentials {

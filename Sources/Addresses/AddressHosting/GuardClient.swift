@@ -41,6 +41,8 @@ struct GuardClient: Sendable {
   private(set) var conflicts: UInt64 = 0
   private(set) var lastConflict: (address: IPAddress, host: HardwareAddress, at: Instant)?
 
+  private(set) var pin = PinEvidence()
+
   private let endpoint: GuardEndpoint
   private var id: UInt32?
   private var reopenAt = Instant(nanoseconds: 0)
@@ -99,14 +101,15 @@ struct GuardClient: Sendable {
 
   func nextDeadline(after now: Instant) -> Instant {
     guard id != nil else { return reopenAt }
-    let retry = updateRejection?.retryAt.ifAfter(now) ?? .distantFuture
+    let retry = min(
+      updateRejection?.retryAt.ifAfter(now) ?? .distantFuture, pin.retryAt.ifAfter(now))
     return conditions.reduce(min(answerDeadline, failureExpiry, retry)) {
       min($0, ($1.observedAt + HostCondition.validity).ifAfter(now))
     }
   }
 
   private var answerDeadline: Instant {
-    guard let unansweredSince else { return .distantFuture }
+    guard let unansweredSince else { return pin.answerDeadline }
     let wait = isStoppingUnit ? HostCondition.validity : Limits.minAnswerTime
     return max(confirmedUntil, unansweredSince + wait)
   }
@@ -140,6 +143,7 @@ struct GuardClient: Sendable {
       context.perform(.close(id))
     }
     defer { phase = .free }
+    pin.recordClose()
     (statuses, conditions, unansweredSince) = (nil, [], nil)
     (pendingUpdate, updateRejection, unansweredDrains) = (nil, nil, 0)
     (failure, failureExpiry) = (reason, .distantFuture)
@@ -157,15 +161,17 @@ struct GuardClient: Sendable {
     if let id, isReady { context.perform(.registerNotice(id, notice)) }
   }
 
-  mutating func claim(_ term: Term, until: Instant, _ context: inout HostingContext) {
+  mutating func claim(
+    _ term: Term, until: Instant, isForced: Bool = false, _ context: inout HostingContext
+  ) {
     precondition(isReady && phase == .free, "GuardClient: a claim while \(phase)")
     (phase, confirmedUntil, unansweredSince) = (.claiming(term), until, context.now)
     leaseEnd = max(leaseEnd ?? until, until)
-    send(.claim(term, until: until), &context)
+    send(isForced ? .forceClaim(term, until: until) : .claim(term, until: until), &context)
   }
 
   mutating func renew(_ term: Term, until: Instant, _ context: inout HostingContext) {
-    guard self.term == term, let end = leaseEnd, until > end else { return }
+    guard self.term == term, pin.record == nil, let end = leaseEnd, until > end else { return }
     leaseEnd = until
     unansweredSince = unansweredSince ?? context.now
     send(.renew(term, until: until), &context)
@@ -178,7 +184,7 @@ struct GuardClient: Sendable {
 
   /// Changes the handshake under a running lease. Call this until `uses(hello)`.
   mutating func update(to hello: GuardHello, _ context: inout HostingContext) {
-    guard case .holding = phase, hello != handshake.hello else {
+    guard case .holding = phase, !pin.isPossible, hello != handshake.hello else {
       updateRejection = nil
       return
     }
@@ -196,8 +202,27 @@ struct GuardClient: Sendable {
     send(.drain(term), &context)
   }
 
+  /// Call this until `pin.confirms(wanted)`.
+  mutating func pin(as wanted: GuardPin, _ context: inout HostingContext) {
+    if case .releasing = phase { return }
+    guard isReady, !pin.confirms(wanted), pin.beginRequest(at: context.now) else { return }
+    send(.pin(wanted), &context)
+  }
+
+  /// Turns a pin into a lease, or renews the lease that it has become.
+  mutating func unpin(to term: Term, until: Instant, _ context: inout HostingContext) {
+    guard pin.isPossible else { return renew(term, until: until, &context) }
+    guard case .holding = phase, context.now < until, pin.beginRequest(at: context.now) else {
+      return
+    }
+    (phase, leaseEnd, confirmedUntil) = (.holding(term), until, until)
+    send(.unpin(term, until: until), &context)
+  }
+
   /// Releases what is claimed or held. `phase` becomes `free` on confirmation.
   mutating func release(_ context: inout HostingContext) {
+    // A supervisor that accepts a pin starts the unit, so the reply decides what to release.
+    if endpoint != .vipguard, pin.isAwaitingReply { return }
     guard let term else { return }
     (phase, unansweredSince) = (.releasing(term), unansweredSince ?? context.now)
     send(.release(term), &context)
@@ -229,7 +254,9 @@ struct GuardClient: Sendable {
     case .unusable(let reason):
       backoff.useMaxDelay()
       return close(because: reason, &context)
+    case .pinned(let record, let rejection): return receivePin(record, rejection, &context)
     case .condition(let condition):
+      if !pin.isKnown { _ = receivePin(nil, nil, &context) }
       conditions.removeAll { $0.kind == condition.kind }
       conditions.append(condition)
     case .claimed(let term) where phase == .claiming(term):
@@ -261,6 +288,27 @@ struct GuardClient: Sendable {
       break
     }
     return nil
+  }
+
+  private mutating func receivePin(
+    _ record: PinRecord?, _ rejection: String?, _ context: inout HostingContext
+  ) -> Change? {
+    if let record, record.hello.cluster.number != handshake.hello?.cluster.number {
+      pin.recordForeign()
+      backoff.useMaxDelay()
+      let advice = PinRecord.removalAdvice(for: record.address)
+      return close(because: "\(record.address) is pinned for another cluster; \(advice)", &context)
+    }
+    // A unit whose pin has ended has its whole stop timeout ahead of it.
+    if pin.isPossible, record == nil, term == nil, endpoint != .vipguard { leaseEnd = context.now }
+    pin.recordReply(record, rejection: rejection, at: context.now)
+    guard let record else { return nil }
+    if endpoint == .vipguard { handshake = .serve(record.hello) }
+    (statuses, leaseEnd) = (statuses ?? [], nil)
+    backoff.reset()
+    if case .releasing = phase { return nil }
+    (phase, unansweredSince) = (.holding(record.pin.term), nil)
+    return .ready
   }
 
   private mutating func confirm(_ until: Instant, at now: Instant) {

@@ -23,6 +23,12 @@ enum Limits {
   static let namedBackends = 4
   /// How soon a rejected change of a held group or stop timeout is tried again.
   static let updateRetry = TimeSpan.seconds(2)
+  /// How long a pin may take: to connect, probe for 4 s and stop a stray unit if it is forced.
+  static let pinTimeout = TimeSpan.seconds(15)
+  /// How soon a rejected pin or unpin is sent again.
+  static let pinRetry = TimeSpan.milliseconds(250)
+  /// How long a restarted kvnode waits for its first checks before it changes a pin's backends.
+  static let inheritedBackendsTimeout = TimeSpan.seconds(60)
   /// How long a host stays ineligible after a rejected claim, so that the leader tries another.
   static let claimPenalty = TimeSpan.seconds(3)
   /// How long a host stays ineligible after its unit has failed. Only another start can show that

@@ -49,10 +49,15 @@ package struct ServiceAddressHost: HostReconciler, Sendable {
   }
 
   /// Runs the release hooks that an earlier process left undone. Call this first.
-  package mutating func start(unreleased hooks: [AssignmentHook], at now: Instant) {
-    for hook in hooks {
-      guard let address = IPAddress(hook.address) else { continue }
-      addresses[address] = HostedAddress(address, settings, unreleased: hook)
+  /// - Parameter pinned: the addresses that it may have left pinned. Their hooks wait for vipguard.
+  package mutating func start(
+    unreleased hooks: [AssignmentHook], pinned: [IPAddress] = [], at now: Instant
+  ) {
+    for address in hooks.compactMap({ IPAddress($0.address) }) + pinned
+    where addresses[address] == nil {
+      addresses[address] = HostedAddress(
+        address, settings, unreleased: hooks.first { IPAddress($0.address) == address },
+        mayBePinned: pinned.contains(address))
       step(address, at: now) { _, _ in }
     }
   }
@@ -73,8 +78,14 @@ package struct ServiceAddressHost: HostReconciler, Sendable {
   package mutating func perform(
     _ action: AddressLeaseAction, on address: IPAddress, at now: Instant
   ) {
-    if case .claim(let number, _) = action, addresses[address] == nil {
-      context.report(.service(address, .refused(number)))
+    if addresses[address] == nil {
+      switch action {
+      case .claim(let number, _): context.report(.service(address, .refused(number)))
+      case .pin, .forcePin:
+        context.report(
+          .service(address, .pinFinished(failure: "this node does not serve \(address)")))
+      case .renew, .release, .unpin: break
+      }
     }
     step(address, at: now) { $0.perform(action, &$1) }
   }
@@ -85,6 +96,7 @@ package struct ServiceAddressHost: HostReconciler, Sendable {
   }
 
   /// Stops the units, releases the addresses and runs the release hooks, until `hasStopped`.
+  /// What is pinned stays.
   package mutating func stop(at now: Instant) {
     isStopping = true
     for address in addresses.keys { step(address, at: now) { $0.stop(&$1) } }

@@ -8,6 +8,8 @@ package struct AddressRules: Hashable, Sendable {
   package var isFullFence: Bool
   /// Requires the full fence.
   package var forwarding: [PortForwardingRule]
+  /// Whether the fence is lifted. It can be opened meanwhile, so that it returns open.
+  package var isPinned = false
 
   package init(_ address: IPAddress, isFullFence: Bool, forwarding: [PortForwardingRule] = []) {
     (self.address, self.isFullFence, self.forwarding) = (address, isFullFence, forwarding)

@@ -53,6 +53,8 @@ final class GuardLogger {
     case .updated(let reason?): writeOnce("\(name)cannot change the group: \(reason)")
     case .updated(nil):
       write("\(name)now holds " + channel.addresses.map { "\($0)" }.joined(separator: ", "))
+    case .pinned(_, let reason?): writeOnce("\(name)cannot change the pin: \(reason)")
+    case .pinned(let record, nil): write(name + (record == nil ? "is not pinned" : "is pinned"))
     case .announced, .detected, .renewed, .condition, .backends, .flows, .draining: break
     }
   }

@@ -6,12 +6,15 @@ import RaftTypes
 // From a claim to a lease.
 extension GuardReconciler {
   func beginClaim(_ claim: GuardChannel.Claim, on channel: GuardChannel) {
+    guard !channel.isPinned else {
+      return send(.refused(claim.term, .unavailable("the address is pinned")), on: channel)
+    }
     release(channel, resetting: true)
     channel.detection = nil
     if let rejection = rejection(of: claim, on: channel) {
       return send(.refused(claim.term, rejection), on: channel)
     }
-    channels.record(claim.term, of: channel)
+    if !claim.isForced { channels.record(claim.term, of: channel) }
     channel.phase = .probing(claim)
     if let sent = channel.probedAt, kernel.now() >= sent + Limits.probeValidity {
       channel.probedAt = nil
@@ -75,7 +78,7 @@ extension GuardReconciler {
   private func rejection(of claim: GuardChannel.Claim, on channel: GuardChannel)
     -> AddressClaimRejection?
   {
-    if let known = channels.latestTerm(of: channel), claim.term < known {
+    if !claim.isForced, let known = channels.latestTerm(of: channel), claim.term < known {
       return .staleTerm(known: known)
     }
     guard kernel.now() < claim.until else { return .late }

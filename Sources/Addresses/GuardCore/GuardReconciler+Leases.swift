@@ -52,6 +52,7 @@ extension GuardReconciler {
     do throws(HostNetworkError) {
       if lease.needsAdding { try addAddresses(of: channel, under: lease) }
     } catch {
+      lease.needsAdding = true
       return suspend(channel, because: error.description)
     }
     guard kernel.now() < lease.until else { return lose(channel, .expired) }
@@ -70,12 +71,19 @@ extension GuardReconciler {
     lease.refreshLifetimeAt = kernel.now() + TimeSpan.seconds(UInt64(seconds)) / 3
     (lease.needsAdding, lease.isMissing) = (false, false)
     try add(channel.placements, of: channel, under: lease)
+    // The dead guard's tables have now become leftovers.
+    if lease.isInherited { observations.request() }
+    lease.isInherited = false
   }
 
   func add(_ placements: [AddressPlacement], of channel: GuardChannel, under lease: HeldLease)
     throws(HostNetworkError)
   {
     for placement in placements where kernel.now() < lease.until {
+      if lease.isPinned {
+        try kernel.addPinned(placement.address, to: placement.link)
+        continue
+      }
       try kernel.add(
         placement.address, to: placement.link,
         lifetimeSeconds: settings.enforcesLeases ? UInt32(channel.hello.lifetimeSeconds) : .max)
@@ -85,8 +93,10 @@ extension GuardReconciler {
   /// Accepts a renewal, and returns whether it must be passed to `confirmRenewals`. One that
   /// expired before it was read has no effect.
   func extend(_ channel: GuardChannel, in term: Term, until: Instant) -> Bool {
-    if let claim = channel.claim, claim.term == term {
-      channel.phase = .probing(.init(term: term, until: max(until, claim.until), isRenewed: true))
+    guard !channel.isPinned else { return false }
+    if var claim = channel.claim, claim.term == term {
+      (claim.until, claim.isRenewed) = (max(until, claim.until), true)
+      channel.phase = .probing(claim)
     }
     let now = kernel.now()
     guard let lease = channel.lease, lease.term == term, now < max(until, lease.until) else {
@@ -108,9 +118,9 @@ extension GuardReconciler {
     }
   }
 
-  /// Ends a lease on the guard's own initiative.
+  /// Ends a lease on the guard's own initiative, unless it is pinned.
   func lose(_ channel: GuardChannel, _ reason: AddressLossReason) {
-    guard let lease = channel.lease else { return }
+    guard let lease = channel.lease, !lease.isPinned else { return }
     release(channel, resetting: false)
     send(.lost(lease.term, reason), on: channel)
   }
@@ -130,6 +140,7 @@ extension GuardReconciler {
     guard let lease else { return }
     rejectUpdate(of: channel, because: "this host no longer holds \(channel.addresses[0])")
     retire(channel.placements, of: channel, under: lease, resetting: resetting)
+    if lease.storedPin != nil { retirePin(of: channel, under: lease) }
   }
 
   /// Takes addresses out of a lease.
@@ -162,6 +173,12 @@ extension GuardReconciler {
       }
     }
     rules.close(batch.addresses)
+    if !batch.pinned.isEmpty { try removePinned(batch.pinned.flatMap(\.self)) }
+    try removeReleased(batch)
+    for group in batch.pinned { try kernel.storePinRecord(nil, of: group[0]) }
+  }
+
+  private func removeReleased(_ batch: ReleaseBatch) throws(HostNetworkError) {
     if rules.state == .needsRewrite { rules.scheduleUpdate() }
     let isRemoved =
       log.attempt { () throws(HostNetworkError) in

@@ -7,6 +7,7 @@ extension GuardReconciler {
   func observe() throws(AddressReleaseError) {
     let now = kernel.now()
     let parts = observations.begin(at: now)
+    if pinListingFailure != nil || !unreadablePins.isEmpty { adoptPins() }
     if parts.removesLeftovers || leftoverFailure != nil { removeLeftovers() }
     queries.invalidate()
     var failure: String?
@@ -26,6 +27,7 @@ extension GuardReconciler {
         channel.health.suspension = nil
       }
       if failure == nil { compare(channel, hostHasChanged: hasChanged) }
+      updatePinRecord(of: channel)
       if parts.repeatsConditions { channel.health.isRepeatDue = true }
       queueCheck(of: channel)
       schedule(channel)
@@ -50,6 +52,7 @@ extension GuardReconciler {
   }
 
   private func compare(_ channel: GuardChannel, hostHasChanged: Bool) {
+    if let reason = foreignPin(on: channel) { return reject(channel, because: reason) }
     do throws(HostNetworkError) {
       let placements =
         hostHasChanged || !channel.isPlaced ? try place(channel) : channel.placements
@@ -121,6 +124,7 @@ extension GuardReconciler {
   }
 
   private func compareAddresses(of channel: GuardChannel) {
+    if channel.isPinned, !channel.isPlaced || channel.health.suspension != nil { return }
     var foreignCopy: String?
     var missing: IPAddress?
     for (index, address) in channel.addresses.enumerated() {
@@ -157,6 +161,9 @@ extension GuardReconciler {
         + "remove it there, or choose another address"
     }
     guard !released.contains(address) else { return nil }
+    guard !copy.isPinned || channels[address]?.isPinned == true else {
+      return "\(address) is pinned on this host; \(PinRecord.removalAdvice(for: address))"
+    }
     do throws(HostNetworkError) { try kernel.remove(address, from: copy.link) } catch {
       return error.description
     }

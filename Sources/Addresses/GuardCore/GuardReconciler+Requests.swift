@@ -16,8 +16,12 @@ extension GuardReconciler {
     case .forward(let balancers): forward(balancers, on: channel)
     case .flows(let chunk): receiveFlows(chunk, on: channel)
     case .update(let hello): beginUpdate(to: hello, on: channel)
-    case .claim(let term, let until):
-      beginClaim(.init(term: term, until: until), on: channel)
+    case .pin(let wanted): reportPin(of: channel, rejection: pin(channel, as: wanted))
+    case .unpin(let term, let until):
+      reportPin(of: channel, rejection: unpin(channel, to: term, until: until))
+    case .claim(let term, let until), .forceClaim(let term, let until):
+      let isForced = !channel.isVIP && request == .forceClaim(term, until: until)
+      beginClaim(.init(term: term, until: until, isForced: isForced), on: channel)
       // `advance` schedules the channel after it has sent the probe.
       return batch.claimed.append(channel)
     case .renew(let term, let until):
@@ -31,6 +35,7 @@ extension GuardReconciler {
       releases.addresses += channel.addresses.filter {
         released.hasFlows($0) || released.isConfigured($0)
       }
+      if channel.isPinned { send(.pinned(nil, rejection: nil), on: channel) }
       release(channel, resetting: true)
       send(.released(term), on: channel)
     case .announce(let term):
@@ -53,7 +58,10 @@ extension GuardReconciler {
         endpoint.socket, because: "protocol error: request received before the handshake")
     }
     let channel = GuardChannel(hello, isVIP: request == .hello(hello), at: endpoint)
-    if let reason = channels.rejection(of: channel) { return reject(channel, because: reason) }
+    guard !attachToPin(channel) else { return }
+    if let reason = channels.rejection(of: channel) ?? unknownPin(on: channel) {
+      return reject(channel, because: reason)
+    }
     if channel.isVIP, let peer = channels.sockets[endpoint.socket] {
       log.writeOnce("serving process \(peer.process) of user \(peer.user)")
     }
@@ -68,6 +76,7 @@ extension GuardReconciler {
     }
     let isFirst = channel.forwarding.isEmpty
     channel.forwarding = balancers
+    updatePinRecord(of: channel)
     if isFirst, channel.lease == nil, channel.isFenced, !rules.isAbsent,
       !released.hasFlows(channel.addresses[0])
     {
@@ -103,6 +112,7 @@ extension GuardReconciler {
   }
 
   private func end(_ channel: GuardChannel, notifying: Bool) {
+    guard !channel.isPinned else { return channels.move(channel, to: .detached) }
     if notifying, channel.lease != nil, let notice = channel.releaseNotice {
       outbox.notices.append(notice)
     }

@@ -17,9 +17,10 @@ extension GuardReconciler {
           } else {
             released.forwarding(of: address)
           }
-        desired.append(
-          AddressRules(
-            address, isFullFence: isFull || released.contains(address), forwarding: forwarding))
+        var wanted = AddressRules(
+          address, isFullFence: isFull || released.contains(address), forwarding: forwarding)
+        wanted.isPinned = channel.lease?.isFenceLifted == true
+        desired.append(wanted)
       }
     }
     return desired
@@ -79,7 +80,7 @@ extension GuardReconciler {
   func openFences(of holders: [GuardChannel]) throws(HostNetworkError) -> [IPAddress] {
     var leases: [(address: IPAddress, until: Instant)] = []
     for channel in holders {
-      guard let lease = channel.lease, !lease.awaitsForwarding else { continue }
+      guard let lease = channel.lease, !lease.awaitsForwarding, !lease.isPinned else { continue }
       for address in channel.addresses { leases.append((address, lease.until)) }
     }
     return try rules.open(leases)

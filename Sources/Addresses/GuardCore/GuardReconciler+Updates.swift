@@ -22,6 +22,7 @@ extension GuardReconciler {
   private func rejection(ofUpdate hello: GuardHello, on channel: GuardChannel) -> String? {
     guard !channel.isVIP else { return "only the group of a service address can change" }
     guard channel.lease != nil else { return "this host does not hold \(channel.addresses[0])" }
+    guard !channel.isPinned else { return "\(channel.addresses[0]) is pinned; unpin it first" }
     let kept = hello.addresses.filter { channel.addresses.contains($0.address) }
     guard hello.cluster == channel.hello.cluster, hello.addresses[0] == channel.hello.addresses[0],
       kept.allSatisfy(channel.hello.addresses.contains)

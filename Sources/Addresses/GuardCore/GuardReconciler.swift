@@ -16,6 +16,7 @@ import NetworkTypes
 /// - A closed fence opens only after all load balancers and copied flows are in the kernel.
 /// - A claim with a lower term than an earlier claim is rejected.
 /// - A channel holds all of its addresses or none.
+/// - A pin is the exception to deadlines and fences: see GuardReconciler+Pins.swift.
 package final class GuardReconciler<Kernel: HostNetwork> {
   let kernel: Kernel
   let settings: GuardSettings
@@ -46,6 +47,9 @@ package final class GuardReconciler<Kernel: HostNetwork> {
   var relay: SYNRelay
   /// While set, a killed guard's rules may still block or forward any address.
   var leftoverFailure: String?
+  /// Why the pin records cannot be listed. While set, any service address may be pinned.
+  var pinListingFailure: String?
+  var unreadablePins = SortedMap<IPAddress, String>()
 
   /// - Parameter output: performs an action at once. It must not call the reconciler.
   package init(kernel: Kernel, settings: GuardSettings, output: @escaping (GuardOutput) -> Void) {
@@ -57,6 +61,7 @@ package final class GuardReconciler<Kernel: HostNetwork> {
     released = ReleasedAddresses(kernel)
     relay = SYNRelay(kernel, log: log)
     sysctls = ForwardingSysctls(kernel, families: settings.forwarding, log: log)
+    adoptPins()
   }
 
   /// When `tick` must be called next. Any call may change it.
@@ -156,14 +161,17 @@ package final class GuardReconciler<Kernel: HostNetwork> {
     flush()
   }
 
-  /// Releases everything before the process exits. A fence stays if its address or its flows cannot
-  /// be removed; the next guard or `vipguard --clean` finishes the job.
+  /// Releases everything but pins before the process exits. A fence stays if its address or its
+  /// flows cannot be removed; the next guard or `vipguard --clean` finishes the job.
   package func shutDown() throws(AddressReleaseError) {
     for socket in channels.sockets.keys {
       forget(socket, notifying: false)
       outbox.closing.append(socket)
     }
     try commit()
+    for _ in 0..<Limits.cleanupStepsAtExit where channels.all.contains(where: \.needsRepair) {
+      try advance(channels.all)
+    }
     for _ in 0..<Limits.cleanupStepsAtExit where !released.addresses.isEmpty {
       cleanUp(at: .distantFuture)
     }

@@ -46,8 +46,19 @@ package protocol HostNetwork: AnyObject {
   func deleteTrackedFlows(of addresses: [IPAddress]) throws(HostNetworkError) -> Bool
   /// Removes what no running guard owns: addresses first, then tracked flows, then tables. Such
   /// things come from a killed guard or a saved ruleset. Cheap if there are none.
+  /// Pinned addresses stay, and so do their load balancers until this guard calls `addPinned`.
   /// - Returns: a description of each thing removed.
   func removeLeftovers() throws(HostNetworkError) -> [String]
+
+  // MARK: Pins
+
+  /// Adds the address without a lifetime, marked as pinned. `add` reverts both.
+  func addPinned(_ address: IPAddress, to link: Link) throws(HostNetworkError)
+  /// The addresses for which this guard or its predecessors have stored a record since the boot.
+  func pinnedAddresses() throws(HostNetworkError) -> [IPAddress]
+  func pinRecord(of address: IPAddress) throws(HostNetworkError) -> [UInt8]
+  /// Atomically writes or removes a record.
+  func storePinRecord(_ bytes: [UInt8]?, of address: IPAddress) throws(HostNetworkError)
 
   // MARK: Load balancers
 

@@ -23,6 +23,8 @@ package struct HostObservation: Hashable, Sendable {
     package var link: Int32
     /// Whether a vipguard added the address.
     package var isManaged: Bool
+    /// Whether it was added with `addPinned`, by any vipguard.
+    package var isPinned = false
 
     package init(_ network: IPNetwork, link: Int32, isManaged: Bool) {
       (self.network, self.link, self.isManaged) = (network, link, isManaged)

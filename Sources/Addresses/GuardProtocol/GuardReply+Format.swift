@@ -6,7 +6,7 @@ internal import RaftTypes
 extension GuardReply {
   private enum WireTag: UInt8 {
     case ready = 1, unusable, claimed, refused, released, lost, announced, conflict, carrier,
-      detected, renewed, condition, backends, flows, flowCopyProblem, updated, draining
+      detected, renewed, condition, backends, flows, flowCopyProblem, updated, draining, pinned
   }
 
   package var bytes: [UInt8] {
@@ -43,6 +43,9 @@ extension GuardReply {
     case .flows(let chunk): writer.write(flowChunk: chunk)
     case .flowCopyProblem(let reason), .updated(let reason):
       writer.write(optional: reason) { $0.write(message: $1) }
+    case .pinned(let record, let rejection):
+      writer.write(optional: record) { $0.write(sized: $1.bytes) }
+      writer.write(optional: rejection) { $0.write(message: $1) }
     case .carrier(let hasCarrier): writer.write(hasCarrier)
     case .conflict(let address, let hardware):
       address.write(to: &writer)
@@ -70,6 +73,7 @@ extension GuardReply {
     case .flows: .flows
     case .flowCopyProblem: .flowCopyProblem
     case .updated: .updated
+    case .pinned: .pinned
     }
   }
 
@@ -109,6 +113,11 @@ extension GuardReply {
     case .flows: self = .flows(Array(try reader.readSized(limit: FlowOverride.chunkBytes)))
     case .flowCopyProblem: self = .flowCopyProblem(try reader.readOptionalMessage())
     case .updated: self = .updated(rejection: try reader.readOptionalMessage())
+    case .pinned:
+      let record =
+        try reader.readBool()
+        ? PinRecord(decoding: reader.readSized(limit: Limits.packetBytes)) : nil
+      self = .pinned(record, rejection: try reader.readOptionalMessage())
     case .carrier: self = .carrier(try reader.readBool())
     case .detected: self = .detected(try reader.readBool() ? try reader.readHardwareAddress() : nil)
     case .conflict:

@@ -41,6 +41,10 @@ package enum GuardReply: Hashable, Sendable {
   case flowCopyProblem(String?)
   /// The result of one `update`. A rejected update has changed nothing.
   case updated(rejection: String?)
+  /// The pin that is in effect after `pin`, `unpin` or the release of a pin. If a handshake finds a
+  /// pin, this is its first reply, and stands for `ready` and `claimed`. A channel whose first
+  /// condition comes without it has no pin; where that is unknown, the reply is `unusable`.
+  case pinned(PinRecord?, rejection: String?)
 }
 
 package struct GuardedAddressStatus: Hashable, Sendable {

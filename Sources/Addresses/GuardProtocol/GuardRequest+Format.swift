@@ -8,7 +8,7 @@ internal import RaftTypes
 extension GuardRequest {
   private enum WireTag: UInt8 {
     case hello = 1, probe, claim, renew, release, announce, tickle, releaseNotice, serve, detect,
-      forward, close, forwardList, flows, update, drain, resume
+      forward, close, forwardList, flows, update, drain, resume, forceClaim, pin, unpin
   }
 
   package var bytes: [UInt8] {
@@ -22,7 +22,9 @@ extension GuardRequest {
       writer.write(optional: rules.first) { $1.writeVersion1(to: &$0) }
     case .forward(let rules): rules.write(to: &writer)
     case .flows(let chunk): writer.write(flowChunk: chunk)
-    case .claim(let term, let until), .renew(let term, let until):
+    case .pin(let pin): pin.write(to: &writer)
+    case .claim(let term, let until), .renew(let term, let until), .forceClaim(let term, let until),
+      .unpin(let term, let until):
       writer.write(term.number)
       writer.write(until.nanoseconds)
     case .release(let term), .announce(let term), .drain(let term), .resume(let term):
@@ -51,6 +53,9 @@ extension GuardRequest {
     case .update: .update
     case .claim: .claim
     case .renew: .renew
+    case .forceClaim: .forceClaim
+    case .pin: .pin
+    case .unpin: .unpin
     case .drain: .drain
     case .resume: .resume
     case .release: .release
@@ -87,6 +92,11 @@ extension GuardRequest {
       self = .renew(try reader.readTerm(), until: Instant(nanoseconds: try reader.readUInt64()))
     case .drain: self = .drain(try reader.readTerm())
     case .resume: self = .resume(try reader.readTerm())
+    case .forceClaim:
+      self = try .forceClaim(reader.readTerm(), until: Instant(nanoseconds: reader.readUInt64()))
+    case .pin: self = .pin(try GuardPin(from: &reader))
+    case .unpin:
+      self = .unpin(try reader.readTerm(), until: Instant(nanoseconds: try reader.readUInt64()))
     case .release: self = .release(try reader.readTerm())
     case .announce: self = .announce(try reader.readTerm())
     case .releaseNotice:

@@ -5,7 +5,7 @@ package import RaftTypes
 /// A message from kvnode to vipguard. Instants use CLOCK_BOOTTIME, which both
 /// processes share.
 ///
-/// Closing the socket implies `close`, so a dead process holds no address.
+/// Closing the socket implies `close`, so a dead process holds no address unless it is pinned.
 package enum GuardRequest: Hashable, Sendable {
   /// The handshake for the VIP, sent once. The reply is `ready` or `unusable`.
   case hello(GuardHello)
@@ -27,7 +27,14 @@ package enum GuardRequest: Hashable, Sendable {
   case drain(Term)
   /// Abandon a planned handover, and accept connections again. There is no reply.
   case resume(Term)
-  /// Release immediately. The reply is `released`, even if nothing was held.
+  /// Like `claim`, for a forced pin. Its term is not compared with others, now or later.
+  case forceClaim(Term, until: Instant)
+  /// Keep what is held without renewal, even after the channel or the process ends, or change the
+  /// terms of an existing pin. The reply is `pinned`.
+  case pin(GuardPin)
+  /// Turn the pin into a lease that ends at `until`. The reply is `pinned`.
+  case unpin(Term, until: Instant)
+  /// Release immediately, also a pin. The reply is `released`, even if nothing was held.
   case release(Term)
   /// Repeat the ARP or NDP announcement of the addresses acquired in the given term. The only
   /// possible reply is `announced`.
@@ -60,7 +67,7 @@ extension GuardRequest {
     switch self {
     case .hello(let hello), .serve(let hello): hello
     case .probe, .claim, .renew, .release, .announce, .releaseNotice, .tickle, .detect, .forward,
-      .flows, .update, .close, .drain, .resume:
+      .flows, .update, .close, .drain, .resume, .forceClaim, .pin, .unpin:
       nil
     }
   }

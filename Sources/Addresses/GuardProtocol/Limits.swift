@@ -34,6 +34,8 @@ package enum Limits {
   static let targets = 65
   /// What the vipguard of release 0.2.0 accepts.
   static let version1Targets = 64
+  /// The first byte of a `PinRecord`.
+  static let pinRecordVersion: UInt8 = 1
   /// The first byte of a `FlowChunk`.
   static let flowChunkVersion: UInt8 = 1
   /// A chunk is restored in one step of a few milliseconds. With IPv6 it has 22 kB.

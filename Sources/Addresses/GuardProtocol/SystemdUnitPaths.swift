@@ -2,7 +2,7 @@
 /// address (a floating IP). The paths are shared by kvnode, systemd and the vipguard process that
 /// supervises the unit.
 package enum SystemdUnitPaths {
-  private static let directory = "/run/quoin-units"
+  package static let directory = "/run/quoin-units"
 
   /// The path of the socket through which systemd activates the vipguard process that supervises
   /// `unit`.
@@ -10,6 +10,14 @@ package enum SystemdUnitPaths {
 
   /// The path of the permit file. systemd starts `unit` only while this file exists.
   package static func permit(of unit: String) -> String { "\(directory)/\(unit).held" }
+
+  /// The `PinRecord` of `unit`. While it exists, the unit outlives its supervisor.
+  package static func pin(of unit: String) -> String { "\(directory)/\(unit).pinned" }
+
+  /// The unit whose permit or pin record has this file name.
+  package static func runningUnit(ofFile name: String) -> String? {
+    [".held", ".pinned"].first(where: name.hasSuffix).map { String(name.dropLast($0.count)) }
+  }
 
   /// The script that systemd runs if the supervisor of `unit` dies or hangs.
   package static func killScript(of unit: String) -> String { "\(directory)/\(unit).kill" }

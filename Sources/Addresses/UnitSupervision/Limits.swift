@@ -33,6 +33,9 @@ package enum Limits {
   /// is off for managed units, because it would also reject takeovers.
   package static let crashes = 3
   package static let crashWindow = TimeSpan.seconds(60)
+  /// How long a pinned unit stays down after a failure. No other host can take over, so it is
+  /// started again, but not in a tight loop.
+  package static let pinnedRetry = TimeSpan.seconds(10)
   /// Replies that wait for the end of a stop. kvnode waits only for the latest ones.
   static let deferredReplies = 16
   /// Process IDs per unit in a message, which must fit in a status line.

@@ -52,6 +52,9 @@ extension UnitSupervisor {
         run.changingSince == nil
         ? observed(.unitActive, .isTrue, at: now)
         : HostCondition(.unitActive, .unknown, change, at: now)
+      if let reason = pinFailure?.reason {
+        active = HostCondition(.unitActive, .isFalse, reason, at: now)
+      }
     }
     return [manageable, contained, active]
   }

@@ -3,6 +3,7 @@ package import GuardProtocol
 internal import RaftTypes
 
 /// Runs a systemd unit while kvnode renews a lease on it, and keeps it stopped otherwise.
+/// A pinned unit needs no renewal, and outlives the supervisor.
 ///
 /// The driver passes inputs to `receive` and `complete`. It calls `step` after them and at
 /// `nextStep`, sends the replies, and exits once `isFinished`. A closed socket is `close`.
@@ -30,7 +31,7 @@ package struct UnitSupervisor: Sendable {
   }
 
   let unit: String
-  private(set) var phase = Phase.awaitingHandshake
+  var phase = Phase.awaitingHandshake
   private(set) var snapshot: UnitSnapshot?
   /// When `snapshot` was requested.
   private(set) var observedAt = Instant(nanoseconds: 0)
@@ -39,11 +40,16 @@ package struct UnitSupervisor: Sendable {
   private var isRequestCurrent = false
   private var isRequestInProgress = false
   private var requestedAt = Instant(nanoseconds: 0)
-  private var stopTimeout = TimeSpan.seconds(2)
+  private(set) var stopTimeout = TimeSpan.seconds(2)
   /// Outside `running`, this is a claim that waits for a stop to end.
-  private var lease: Lease?
-  private var isClosed = false
-  private var replies: [GuardReply] = []
+  var lease: Lease?
+  var isClosed = false
+  var hello: GuardHello?
+  /// Set exactly while the host has the record. The lease then has no deadline.
+  var pin: PinRecord?
+  /// Why the pinned unit is down, and when to start it again.
+  var pinFailure: (reason: String, retryAt: Instant)?
+  var replies: [GuardReply] = []
   /// Replies that state that every process is gone.
   private var deferred: [GuardReply] = []
   private var reported: [HostCondition] = []
@@ -65,16 +71,27 @@ package struct UnitSupervisor: Sendable {
     return Self.clamp(stop.deadline.since(now + Limits.killAllowance), to: Limits.watchdog)
   }
 
-  package mutating func receive(_ request: GuardRequest, at now: Instant) {
+  package mutating func receive(
+    _ request: GuardRequest, on host: inout some UnitHost, at now: Instant
+  ) {
     guard !isClosed else { return }
     expireLease(at: now)
     switch request {
     case .hello(let hello), .serve(let hello):
       guard case .awaitingHandshake = phase else { return }
       stopTimeout = .seconds(UInt64(hello.lifetimeSeconds))
+      self.hello = hello
+      guard !adoptPin(for: hello, on: host, at: now) else { return }
       enter(.stopping(Stop(began: now, deadline: now + stopTimeout)))
       replyWhenStopped(.ready([]))
-    case .claim(let term, let until):
+    case .pin(let wanted):
+      let rejection = setPin(wanted, on: &host, at: now)
+      replies.append(.pinned(pin, rejection: rejection))
+    case .unpin(let term, let until): unpin(term, until: until, on: &host, at: now)
+    case .claim(let term, let until), .forceClaim(let term, let until):
+      guard pin == nil else {
+        return replies.append(.refused(term, .unavailable("\(unit) is pinned")))
+      }
       if case .awaitingHandshake = phase {
         return replies.append(.refused(term, .unavailable("the claim preceded the handshake")))
       }
@@ -82,16 +99,17 @@ package struct UnitSupervisor: Sendable {
       if lease?.term != term { endLease(at: now) }
       lease = Lease(term: term, until: max(until, lease?.until ?? until))
     case .renew(let term, let until):
-      guard let old = lease, old.term == term else { return }
+      guard pin == nil, let old = lease, old.term == term else { return }
       lease?.until = max(old.until, until)
       replies.append(.renewed(term, until: max(old.until, until)))
     case .release(let term):
+      guard removePin(on: &host) else { return close(because: "cannot unpin \(unit)") }
       if let lease, lease.term > term { replyWhenStopped(.lost(lease.term, .deleted)) }
       endLease(at: now)
       replyWhenStopped(.released(term))
     case .close:
       isClosed = true
-      endLease(at: now)
+      if pin == nil { endLease(at: now) }
     case .update(let hello):
       replies.append(.updated(rejection: setStopTimeout(.seconds(UInt64(hello.lifetimeSeconds)))))
     case .probe, .announce, .releaseNotice, .tickle, .detect, .forward, .flows, .drain, .resume:
@@ -120,7 +138,8 @@ package struct UnitSupervisor: Sendable {
     guard isSnapshotCurrent, case .running(var run) = phase else { return }
     let failure = run.observe(result, at: now)
     phase = .running(run)
-    if let failure { fail(failure, at: now) }
+    if let failure { return fail(failure, at: now) }
+    if run.changingSince == nil { pinFailure = nil }
   }
 
   /// Compares the host with the lease, acts on the difference, and returns the replies to send.
@@ -129,7 +148,12 @@ package struct UnitSupervisor: Sendable {
       isFinished = isClosed
       return takeReplies()
     }
+    if isClosed, pin != nil {
+      isFinished = true
+      return takeReplies()
+    }
     expireLease(at: now)
+    retryPinnedUnit(on: &host, at: now)
     nextStep = min(now + Limits.idleStep, lease?.until ?? .distantFuture)
     if case .running(let run) = phase { watch(run, on: host, at: now) }
     let remnants = isRunning ? [] : remnants(on: host)
@@ -144,11 +168,13 @@ package struct UnitSupervisor: Sendable {
       startIfClaimed(on: &host, at: now)
     }
     if !isFinished { submitRequest(to: &host, at: now) }
-    // Conditions go first, so that kvnode handles each reply with the facts that led to it.
-    return report(conditions(remnants: remnants, at: now), at: now) + takeReplies()
+    // Conditions go first, so that kvnode handles each reply with the facts that led to it. But
+    // kvnode reads the first condition as the absence of a pin, unless one was reported before.
+    let conditions = report(conditions(remnants: remnants, at: now), at: now)
+    return pin == nil ? conditions + takeReplies() : takeReplies() + conditions
   }
 
-  private mutating func enter(_ next: Phase) {
+  mutating func enter(_ next: Phase) {
     (phase, isSnapshotCurrent, isRequestCurrent) = (next, false, false)
   }
 
@@ -158,7 +184,16 @@ package struct UnitSupervisor: Sendable {
     endLease(at: now)
   }
 
-  private mutating func fail(_ failure: String, at now: Instant) {
+  mutating func fail(_ failure: String, at now: Instant) {
+    guard pin == nil else {
+      let retryAt = min(pinFailure?.retryAt ?? .distantFuture, now + Limits.pinnedRetry)
+      pinFailure = (failure, retryAt)
+      if case .running(var run) = phase {
+        run.noteChange(at: now)
+        phase = .running(run)
+      }
+      return
+    }
     if let lease { replyWhenStopped(.lost(lease.term, .deleted)) }
     endLease(at: now, failure: failure)
   }

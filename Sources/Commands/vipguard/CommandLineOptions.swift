@@ -11,6 +11,8 @@ struct CommandLineOptions: Equatable {
     /// Remove the listed IP addresses left behind by an earlier vipguard process, then exit. An
     /// empty list removes all of them.
     case clean([IPAddress])
+    /// Remove the pins of the listed service addresses, or all pins if nil, then exit.
+    case unpin([IPAddress]?, socket: String)
     /// Run the named systemd unit for as long as kvnode keeps renewing the lease for it. The
     /// renewals arrive on standard input.
     case hold(String)
@@ -45,6 +47,9 @@ struct CommandLineOptions: Equatable {
         }
         mode = .filterRouting(filter)
         return
+      case "--unpin":
+        mode = try Self.unpin(rest, socket: socket)
+        return
       case "--clean": wantsClean = true
       case "--socket": socket = try Self.value(of: argument, in: &rest)
       case "--uid":
@@ -75,6 +80,16 @@ struct CommandLineOptions: Equatable {
     guard let socket else { throw SystemError(message: "--socket PATH is required; see --help") }
     settings.user = user ?? 0
     mode = .serve(socket: socket, settings)
+  }
+
+  private static func unpin(_ arguments: ArraySlice<String>, socket: String?) throws(SystemError)
+    -> RunMode
+  {
+    let addresses = arguments.compactMap { IPAddress($0) }
+    guard arguments == ["all"] || !addresses.isEmpty && addresses.count == arguments.count else {
+      throw SystemError(message: "--unpin comes last, and takes service addresses or all")
+    }
+    return .unpin(addresses.isEmpty ? nil : addresses, socket: socket ?? "/run/quoin/vipguard.sock")
   }
 
   /// Parses a user ID or name. `uid_t.max` is rejected because chown(2) reserves it.
@@ -121,6 +136,7 @@ extension CommandLineOptions {
     usage: vipguard --socket PATH [--uid USER] [--networks LIST]
                     [--vip-networks LIST] [--forwarding LIST]
            vipguard --clean [ADDRESS ...]
+           vipguard [--socket PATH] --unpin ADDRESS ... | all
            vipguard --hold UNIT    used by the units that kvctl setup --unit writes
            vipguard --no-routing LIST [INTERFACE ...]
                                    used by the unit of kvctl setup --balancer
@@ -138,6 +154,9 @@ extension CommandLineOptions {
                        ipv4, ipv6 or ipv4,ipv6. Default: change no sysctl.
       --clean          Remove the addresses and nftables rules that a killed
                        vipguard left behind (default: all), and exit. Those of a
-                       running vipguard are skipped.
+                       running vipguard, and pinned addresses, are skipped.
+      --unpin          Remove pinned addresses from this host, stop their units,
+                       and exit. For a host that has left its cluster. Stop
+                       kvnode and vipguard first.
     """
 }

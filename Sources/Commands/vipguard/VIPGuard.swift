@@ -21,6 +21,7 @@ enum VIPGuard {
       case .hold(let unit): try SystemdUnitSupervisor(unit).run()
       case .filterRouting(let filter): try RoutingFilterDaemon.run(filter)
       case .clean(let addresses): try AddressGuardDaemon.clean(addresses)
+      case .unpin(let addresses, let socket): try PinRemover.run(addresses, socket: socket)
       case .serve(let socket, let settings):
         try AddressGuardDaemon.serve(at: socket, settings: settings)
       }

@@ -6,13 +6,14 @@ extension KernelTests {
   @Suite("The simulator's model")
   struct HostNetworkModelTests {
     enum Script: CaseIterable {
-      case lease, firewalls, interfaces, leftovers
+      case lease, firewalls, interfaces, leftovers, pins
 
       /// The state is compared after each group of steps.
       var groups: [[HostScriptRunner.Step]] {
         let hold: [HostScriptRunner.Step] = [
           .install(balancer: true, replacing: true), .open(), .add(),
         ]
+        let lift = HostScriptRunner.Step.install(balancer: true, pinned: true)
         return switch self {
         case .lease:
           [
@@ -38,6 +39,13 @@ extension KernelTests {
             [.other(.deleteLink), .add(), .remove], [.close, .other(.createLink), .add()],
             [.open()],
             [.other(.renameLink("lan0"))], [.close],
+          ]
+        case .pins:
+          [
+            hold + [.close, .addPinned], [.restartGuard, .clean], [.removeLeftovers, lift],
+            [.addPinned, .removeLeftovers], [.open(), .install(balancer: true), .add()], [.close],
+            [.open(), .addPinned, lift], [.install(balancer: true)],
+            [lift, .other(.saveRuleset), .other(.loadRuleset)], [.other(.flushRuleset)],
           ]
         case .leftovers:
           [

@@ -6,12 +6,15 @@ import SimulatedHosts
 /// Performs operations on one address, and describes what a guard and a client see afterwards.
 final class HostScriptRunner {
   enum Step: Sendable {
-    case install(full: Bool = true, balancer: Bool = false, replacing: Bool = false)
+    case install(
+      full: Bool = true, balancer: Bool = false, replacing: Bool = false, pinned: Bool = false)
     case uninstall
+    /// Like `removeLeftovers`, where the model does not count the tables as Linux does.
+    case clean
     case open(milliseconds: UInt64 = 50_000)
     case close
     case add(seconds: UInt32 = 60)
-    case remove, removeLeftovers, restartGuard
+    case addPinned, remove, removeLeftovers, restartGuard
     case elapse(milliseconds: UInt64)
     case other(KernelChange)
   }
@@ -33,9 +36,10 @@ final class HostScriptRunner {
     let link = try NamespaceLab.require(link)
     do {
       switch step {
-      case .install(let full, let balancer, let replacing):
+      case .install(let full, let balancer, let replacing, let pinned):
         let rule = balancer ? [VIPHolder.forwarding(to: backend, ports: [8080])] : []
-        let rules = AddressRules(address, isFullFence: full, forwarding: rule)
+        var rules = AddressRules(address, isFullFence: full, forwarding: rule)
+        rules.isPinned = pinned
         try network.install([rules], replacing: replacing)
       case .uninstall: try network.install([], replacing: false)
       case .open(let milliseconds):
@@ -43,8 +47,10 @@ final class HostScriptRunner {
         return "late: \(try network.openFences([(address, until)]))"
       case .close: try network.closeFences([address])
       case .add(let seconds): try network.add(address, to: link, lifetimeSeconds: seconds)
+      case .addPinned: try network.addPinned(address, to: link)
       case .remove: try network.remove(address, from: link.index)
       case .removeLeftovers: return "found some: \(try !network.removeLeftovers().isEmpty)"
+      case .clean: _ = try network.removeLeftovers()
       case .restartGuard: network = try host.startGuard()
       case .elapse(let milliseconds): host.elapse(milliseconds: milliseconds)
       case .other(let change): try host.apply(change)
@@ -66,6 +72,7 @@ final class HostScriptRunner {
       backends: [.init(backend, port: 8080)])
     let facts = [
       ("carrier", link?.hasCarrier == true), ("intact", try network.areRulesIntact()),
+      ("pinned", addresses.contains(where: \.isPinned)),
       ("route", try network.route(to: backend) != nil),
       ("firewall", try link != nil && network.firewallProblem(for: traffic) != nil),
       ("resolves", try host.resolves(address)), ("accepts", try host.accepts(address)),

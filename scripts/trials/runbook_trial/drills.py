@@ -18,6 +18,7 @@ from interference_drill import InterferenceDrill
 from nspawn import Failed, Machine, prepare_network, wait_until
 from pair_drill import PairDrill
 from permission_drill import PermissionDrill
+from pin_drill import PinDrill
 from placement_drill import PlacementDrill
 from protocol_drill import ProtocolDrill
 from routing_drill import RoutingDrill
@@ -49,6 +50,7 @@ _SERVICE_DRILLS: dict[str, Callable[[ServiceCluster, int], None]] = {
     "protocols": lambda cluster, _: ProtocolDrill(cluster).run(),
     "bird": lambda cluster, _: BirdDrill(cluster).run(),
     "cloud": lambda cluster, _: CloudDrill(cluster).run(),
+    "pin": lambda cluster, _: PinDrill(cluster).run(),
     "faults": lambda cluster, seed: FaultDrill(cluster, seed).run(),
     "backends": lambda cluster, _: BackendDrill(cluster).run(),
     "throughput": lambda cluster, _: ThroughputDrill(cluster).run(),

@@ -16,6 +16,7 @@ package final class OperatorPrograms {
   package private(set) var hookedAssignment: UInt64?
   /// The claims recorded on disk.
   private(set) var unreleased: [AssignmentHook] = []
+  private(set) var markedAsPinned: [IPAddress] = []
 
   private let kernel: SimulatedKernel
   private let segment: SimulatedSegment
@@ -57,6 +58,8 @@ package final class OperatorPrograms {
       return process.schedule(within: .milliseconds(100)) { [self] in
         completion(.finished(id, failure: finish(action, hook)))
       }
+    case .markPinned(let address, let isPinned):
+      markedAsPinned = markedAsPinned.filter { $0 != address } + (isPinned ? [address] : [])
     case .findHook, .findUnit: break
     case .readRegistrations: event = .registrations(id, [])
     }

@@ -58,13 +58,14 @@ final class SupervisorDaemon: UnitHost {
   }
 
   private func read(_ packet: GuardPacket<GuardRequest>?) {
+    var host = self
     if case .multiplexed(let envelopes) = packet {
       for envelope in envelopes {
         channel = envelope.channel
-        supervisor.receive(envelope.message, at: context.now)
+        supervisor.receive(envelope.message, on: &host, at: context.now)
       }
     } else {
-      supervisor.receive(.close, at: context.now)
+      supervisor.receive(.close, on: &host, at: context.now)
     }
     step()
   }
@@ -90,6 +91,13 @@ final class SupervisorDaemon: UnitHost {
 
   func setPermit(_ isPermitted: Bool) -> String? {
     systemd.isPermitted = isPermitted
+    return nil
+  }
+
+  func storedPin() -> StoredUnitPin { systemd.pin.map(StoredUnitPin.present) ?? .absent }
+
+  func storePin(_ record: PinRecord?) -> String? {
+    systemd.pin = record
     return nil
   }
 

@@ -8,6 +8,7 @@ struct GuardTables {
     var isFull: Bool
     var forwarding: [PortForwardingRule]
     var openUntil: Instant?
+    var isLifted = false
   }
 
   let owner: Int
@@ -20,7 +21,7 @@ struct GuardTables {
   var isIntact: Bool { hasInet && hasARP && !isCopy }
 
   func isClosed(_ address: IPAddress, at now: Instant) -> Bool {
-    fences[address].map { isCopy || $0.openUntil ?? now <= now } ?? false
+    fences[address].map { !$0.isLifted && (isCopy || $0.openUntil ?? now <= now) } ?? false
   }
 
   func blocksResolution(of address: IPAddress, at now: Instant) -> Bool {

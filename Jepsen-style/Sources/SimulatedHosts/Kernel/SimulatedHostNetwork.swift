@@ -35,7 +35,11 @@ package final class SimulatedHostNetwork: HostNetwork {
     return HostObservation(
       links: [kernel.link],
       addresses: ownNetworks.map { .init($0, link: index, isManaged: false) }
-        + managed.map { .init($0, link: index, isManaged: true) })
+        + managed.map {
+          var address = HostObservation.Address($0, link: index, isManaged: true)
+          address.isPinned = kernel.isPinned($0.address)
+          return address
+        })
   }
 
   package func sysctl(_ key: String) throws(HostNetworkError) -> Int? {
@@ -77,7 +81,10 @@ package final class SimulatedHostNetwork: HostNetwork {
     var new = SortedMap<IPAddress, GuardTables.Fence>()
     for rule in rules {
       var fence = GuardTables.Fence(isFull: rule.isFullFence, forwarding: rule.forwarding)
-      if !isRewrite, let kept = old[rule.address] { fence.openUntil = kept.openUntil }
+      fence.isLifted = rule.isPinned
+      if !isRewrite, let kept = old[rule.address], kept.isLifted || !fence.isLifted {
+        fence.openUntil = kept.openUntil
+      }
       new[rule.address] = fence
     }
     if isRewrite {
@@ -124,13 +131,19 @@ package final class SimulatedHostNetwork: HostNetwork {
   package func add(_ address: IPAddress, to link: Link, lifetimeSeconds: UInt32)
     throws(HostNetworkError)
   {
+    try add(address, to: link, lifetime: .seconds(UInt64(lifetimeSeconds)))
+  }
+
+  private func add(_ address: IPAddress, to link: Link, lifetime: TimeSpan?)
+    throws(HostNetworkError)
+  {
     try beginChange(on: link)
     guard address.family == .v4 || kernel.sysctls[.disableIPv6] == 0 else {
       throw HostNetworkError("IPv6 is disabled on \(link.name)")
     }
     let isNew = !kernel.has(address)
     let lateness = kernel.context.random.span(from: .zero, to: Limits.addressExpiryLateness)
-    kernel.addressExpiry[address] = now() + .seconds(UInt64(lifetimeSeconds)) + lateness
+    kernel.addressExpiry[address] = lifetime.map { now() + $0 + lateness } ?? .distantFuture
     if !added.contains(address) { added.append(address) }
     if isNew, kernel.neverReleases { kernel.addressesEverAdded.append(address) }
     if isNew { kernel.onExposure(address) }
@@ -157,7 +170,7 @@ package final class SimulatedHostNetwork: HostNetwork {
 
   package func removeLeftovers() throws(HostNetworkError) -> [String] {
     try beginQuery()
-    let addresses = kernel.addresses.filter { !added.contains($0) }
+    let addresses = kernel.addresses.filter { !added.contains($0) && !kernel.isPinned($0) }
     let tables = kernel.tables.filter { $0.owner != own.owner }
     guard !tables.isEmpty || !addresses.isEmpty else { return [] }
     try beginChange()
@@ -167,10 +180,40 @@ package final class SimulatedHostNetwork: HostNetwork {
       addresses + tables.filter(\.hasInet).flatMap { $0.fences.filter { $1.isFull } }.map(\.0)
     let unheld = named.filter { !kernel.has($0) }
     kernel.flows.removeAll { unheld.contains($0.address) }
-    kernel.tables.removeAll { $0.owner != own.owner }
+    let kept = tables.compactMap(unadoptedPart)
+    kernel.tables = kernel.tables.filter { $0.owner == own.owner } + kept
+    for address in kernel.addresses where kernel.isPinned(address) { kernel.onExposure(address) }
     kernel.noteRepair()
     return addresses.map { "removed \($0)" }
-      + tables.map { "removed the tables of guard \($0.owner)" }
+      + tables.filter { unadoptedPart(of: $0) == nil }.map {
+        "removed the tables of guard \($0.owner)"
+      }
+  }
+
+  // MARK: Pins
+
+  /// The load balancers of pinned addresses that this guard has not adopted, without any fence.
+  private func unadoptedPart(of tables: GuardTables) -> GuardTables? {
+    var part = tables
+    part.fences.removeAll { $1.forwarding.isEmpty || !kernel.isPinned($0) || added.contains($0) }
+    part.fences.updateAll { $1.isLifted = true }
+    return part.hasInet && !part.fences.isEmpty ? part : nil
+  }
+
+  package func addPinned(_ address: IPAddress, to link: Link) throws(HostNetworkError) {
+    try add(address, to: link, lifetime: nil)
+  }
+
+  package func pinnedAddresses() -> [IPAddress] { kernel.pinRecords.keys }
+
+  package func pinRecord(of address: IPAddress) throws(HostNetworkError) -> [UInt8] {
+    try beginQuery()
+    return kernel.pinRecords[address] ?? []
+  }
+
+  package func storePinRecord(_ bytes: [UInt8]?, of address: IPAddress) throws(HostNetworkError) {
+    try beginChange()
+    kernel.pinRecords[address] = bytes
   }
 
   // MARK: Load balancers

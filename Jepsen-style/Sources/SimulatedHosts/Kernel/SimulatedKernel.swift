@@ -17,6 +17,8 @@ package final class SimulatedKernel {
   /// When the kernel removes each address that a guard has added.
   var addressExpiry = SortedMap<IPAddress, Instant>()
   var tables: [GuardTables] = []
+  /// The guard's files, which a reboot removes.
+  var pinRecords = SortedMap<IPAddress, [UInt8]>()
   var lastGuardID = 0
   var flows = FlowTable()
   /// The backends that do not respond to this host.
@@ -60,6 +62,8 @@ package final class SimulatedKernel {
   func has(_ address: IPAddress) -> Bool {
     addressExpiry[address].map { context.now < $0 } ?? false
   }
+
+  package func isPinned(_ address: IPAddress) -> Bool { addressExpiry[address] == .distantFuture }
 
   /// Whether the host responds in any way as the owner of the address.
   package func answers(_ address: IPAddress) -> Bool {
@@ -178,7 +182,7 @@ package final class SimulatedKernel {
 
   /// The host will boot with the ruleset that was saved last.
   func losePower() {
-    (addressExpiry, flows) = (SortedMap(), FlowTable())
+    (addressExpiry, pinRecords, flows) = (SortedMap(), SortedMap(), FlowTable())
     replaceRules(with: savedRuleset)
   }
 

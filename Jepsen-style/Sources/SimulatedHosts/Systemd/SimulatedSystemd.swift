@@ -1,4 +1,5 @@
 internal import Determinism
+internal import GuardProtocol
 internal import UnitSupervision
 
 /// systemd with one managed unit and its `PartOf=` members, behaving as `UnitHost` describes.
@@ -9,6 +10,7 @@ final class SimulatedSystemd {
   private(set) var starts = 0
   private(set) var reexecutedAt: Instant?
   var isPermitted = false
+  var pin: PinRecord?
   /// Called when a unit may have a new process.
   var onChange: () -> Void = {}
   private let context: HostContext
@@ -58,6 +60,7 @@ final class SimulatedSystemd {
   /// The supervisor's `ExecStopPost=`.
   func runKillScript(completion: @escaping () -> Void) {
     process.schedule(within: Limits.systemctlDelay) { [unowned self] in
+      guard pin == nil else { return completion() }
       isPermitted = false
       update {
         $0.queue(.stop)
@@ -90,7 +93,7 @@ final class SimulatedSystemd {
   func losePower() {
     process.exit()
     process = SimulatedProcess("systemd", context)
-    isPermitted = false
+    (isPermitted, pin) = (false, nil)
     update { $0.losePower() }
   }
 

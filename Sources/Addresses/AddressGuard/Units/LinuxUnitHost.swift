@@ -64,6 +64,26 @@ final class LinuxUnitHost: UnitHost {
     } catch { return error.description }
   }
 
+  func storedPin() -> StoredUnitPin {
+    let path = SystemdUnitPaths.pin(of: unit)
+    do {
+      return try UnitFileAccess.readBytes(path).map { .present(try PinRecord(decoding: $0[...])) }
+        ?? .absent
+    } catch { return .unreadable("\(path): \(error)") }
+  }
+
+  func storePin(_ record: PinRecord?) -> String? {
+    let path = SystemdUnitPaths.pin(of: unit)
+    do throws(SystemError) {
+      if let record {
+        try UnitFileAccess.write(record.bytes, to: path)
+      } else {
+        try UnitFileAccess.remove(path)
+      }
+      return nil
+    } catch { return error.description }
+  }
+
   func processes(of unit: UnitStatus) -> [Int32]? {
     guard let cgroup = unit.cgroup else { return [] }
     return try? inspector.hierarchy?.processes(in: cgroup)

@@ -14,23 +14,42 @@ package final class SystemdUnitSupervisor {
   private let unit: String
   private var supervisor: UnitSupervisor
   private var host: LinuxUnitHost
-  private var channel = UnitChannel(STDIN_FILENO)
+  private var channel: UnitChannel?
   private var notifiedAt = Instant(nanoseconds: 0)
 
   package init(_ unit: String) {
     (self.unit, supervisor, host) = (unit, UnitSupervisor(unit: unit), LinuxUnitHost(unit))
   }
 
-  /// Serves the connection on standard input. The unit is stopped when this returns.
+  /// Serves the connection on standard input. When this returns, the unit is stopped or pinned.
   package func run() throws {
+    channel = UnitChannel(STDIN_FILENO)
+    try supervise()
+  }
+
+  /// Removes the unit's pin and stops it, without kvnode.
+  func stopPinnedUnit(as hello: GuardHello) throws {
+    if let error = host.storePin(nil) { throw SystemError(message: error) }
+    for request in [GuardRequest.serve(hello), .close] {
+      supervisor.receive(request, on: &host, at: BootClock.now())
+    }
+    try supervise()
+  }
+
+  private func supervise() throws {
     signal(SIGPIPE, SIG_IGN)
     while true {
-      for request in channel.receive() { supervisor.receive(request, at: BootClock.now()) }
+      for request in channel?.receive() ?? [] {
+        supervisor.receive(request, on: &host, at: BootClock.now())
+      }
       host.advance { supervisor.complete($0, at: BootClock.now()) }
-      channel.send(supervisor.step(on: &host, at: BootClock.now()))
+      let replies = supervisor.step(on: &host, at: BootClock.now())
+      channel?.send(replies)
       if supervisor.isFinished { break }
       wait(until: min(supervisor.nextStep, notifyWatchdog()))
     }
+    // The next supervisor may unpin the unit, and die, before it has written the script.
+    guard host.storedPin() == .absent else { return }
     try UnitFileAccess.remove(SystemdUnitPaths.killScript(of: unit))
   }
 
@@ -50,7 +69,7 @@ package final class SystemdUnitSupervisor {
   private func wait(until deadline: Instant) {
     let descriptors = host.descriptors
     var interests =
-      [channel.interest]
+      (channel.map { [$0.interest] } ?? [])
       + descriptors.map { pollfd(fd: $0 ?? -1, events: Int16(POLLIN), revents: 0) }
     let milliseconds = descriptors.contains(nil) ? 0 : deadline.since(BootClock.now()).milliseconds
     _ = poll(&interests, nfds_t(interests.count), Int32(clamping: milliseconds + 1))

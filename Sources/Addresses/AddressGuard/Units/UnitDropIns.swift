@@ -18,21 +18,23 @@ package struct UnitDropIns: Sendable {
   }
 
   package var supervisorText: String {
-    """
-    # Written by Quoin.
-    [Unit]
-    # Only keeps the unit loaded, so that systemd does not parse it again for each query.
-    PropagatesReloadTo=\(unit)
+    let unlessPinned = #"sh -c 'test -e "$$0" || exec "$$@"' "# + SystemdUnitPaths.pin(of: unit)
+    let script = SystemdUnitPaths.killScript(of: unit)
+    return """
+      # Written by Quoin.
+      [Unit]
+      # Only keeps the unit loaded, so that systemd does not parse it again for each query.
+      PropagatesReloadTo=\(unit)
 
-    [Service]
-    # For a supervisor that died or hung.
-    ExecStopPost=
-    ExecStopPost=-rm -f \(SystemdUnitPaths.permit(of: unit))
-    ExecStopPost=-sh -c 'test ! -e "$$0" || . "$$0"' \(SystemdUnitPaths.killScript(of: unit))
-    ExecStopPost=-systemctl kill --quiet --signal=KILL \(unit)
-    ExecStopPost=-systemctl stop --no-block \(unit)
+      [Service]
+      # For a supervisor that died or hung, unless the unit is pinned.
+      ExecStopPost=
+      ExecStopPost=-\(unlessPinned) rm -f \(SystemdUnitPaths.permit(of: unit))
+      ExecStopPost=-\(unlessPinned) sh -c 'test ! -e "$$0" || . "$$0"' \(script)
+      ExecStopPost=-\(unlessPinned) systemctl kill --quiet --signal=KILL \(unit)
+      ExecStopPost=-\(unlessPinned) systemctl stop --no-block \(unit)
 
-    """
+      """
   }
 
   /// The units that have a drop-in for this unit's permit, in ascending order.

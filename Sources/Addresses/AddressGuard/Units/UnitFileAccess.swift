@@ -1,9 +1,13 @@
 import Glibc
 
-/// File operations for drop-ins and cgroups, which tell a missing file from an unreadable one.
+/// File operations for drop-ins, cgroups and pins. They tell a missing file from an unreadable one.
 enum UnitFileAccess {
   /// Nil if the file does not exist.
   static func read(_ path: String) throws(SystemError) -> String? {
+    try readBytes(path).map { String(decoding: $0, as: UTF8.self) }
+  }
+
+  static func readBytes(_ path: String) throws(SystemError) -> [UInt8]? {
     let file = open(path, O_RDONLY | O_CLOEXEC)
     var (code, bytes) = (errno, [UInt8]())
     if file >= 0 {
@@ -14,7 +18,7 @@ enum UnitFileAccess {
     // processes. A process that exits during the read yields ESRCH.
     if [ENOENT, ENODEV, EOPNOTSUPP, ESRCH].contains(code) { return nil }
     guard code == 0 else { throw SystemError("cannot read \(path)", code: code) }
-    return String(decoding: bytes, as: UTF8.self)
+    return bytes
   }
 
   /// Appends what can be read. Returns 0 at the end of the file, and otherwise an errno value.
@@ -31,11 +35,15 @@ enum UnitFileAccess {
 
   /// Replaces a file atomically, and creates its directory if necessary.
   static func write(_ text: String, to path: String) throws(SystemError) {
+    try write(Array(text.utf8), to: path)
+  }
+
+  static func write(_ bytes: [UInt8], to path: String) throws(SystemError) {
     mkdir(parent(of: path), 0o755)
     let file = open(path + ".new", O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o644)
     guard file >= 0 else { throw SystemError("cannot create \(path)") }
     defer { close(file) }
-    guard Glibc.write(file, text, text.utf8.count) == text.utf8.count,
+    guard Glibc.write(file, bytes, bytes.count) == bytes.count,
       rename(path + ".new", path) == 0
     else { throw SystemError("cannot write \(path)") }
   }
@@ -54,6 +62,13 @@ enum UnitFileAccess {
   }
 
   static func subdirectories(of path: String) throws(SystemError) -> [String] {
+    // A symbolic link may lead to a directory, and some file systems report no type.
+    try entries(of: path) { $0 != DT_REG }
+  }
+
+  static func entries(of path: String, ofType isWanted: (UInt8) -> Bool = { _ in true })
+    throws(SystemError) -> [String]
+  {
     guard let directory = opendir(path) else {
       guard errno == ENOENT else { throw SystemError("cannot list \(path)") }
       return []
@@ -64,8 +79,7 @@ enum UnitFileAccess {
     errno = 0
     while let entry = readdir(directory) {
       defer { errno = 0 }
-      // A symbolic link may lead to a directory, and some file systems report no type.
-      guard entry.pointee.d_type != DT_REG, let start = entry.pointer(to: \.d_name.0) else {
+      guard isWanted(entry.pointee.d_type), let start = entry.pointer(to: \.d_name.0) else {
         continue
       }
       names.append(String(cString: start))

@@ -20,6 +20,7 @@ struct AddressBalancers: Sendable {
   }
 
   var rules: [PortForwardingRule] { pools.compactMap(\.rule) }
+  var isChecked: Bool { pools.allSatisfy(\.isChecked) }
   var nextDeadline: Instant { pools.reduce(reportAt) { min($0, $1.nextDeadline) } }
 
   /// The worst of the load balancers' health, or nil if there is none.

@@ -177,6 +177,13 @@ struct BackendPool: Sendable {
 
   // MARK: Results
 
+  /// Whether the rule rests on a verdict for every backend. vipguard observes only the backends
+  /// that it has, so any observation counts.
+  var isChecked: Bool {
+    registry?.isRead != false && members.allSatisfy { $0.monitor?.verdict != .pending }
+      && (!config.isDirect || members.isEmpty || !observations.isEmpty)
+  }
+
   private func verdict(of member: Member) -> (BalancerStatus.Verdict, String) {
     let (target, source) = (member.status.target, role.source ?? address)
     guard isAllowed(target) else { return (.down, ServiceHealth.outsideNetworks) }

@@ -13,6 +13,8 @@ package enum HostTask: Hashable, Sendable {
   case findHook(String)
   /// Fails only if root has not allowed the named unit on this host.
   case findUnit(String)
+  /// Records on disk whether the address may be pinned, for the next `ServiceAddressHost.start`.
+  case markPinned(IPAddress, Bool)
   /// Reads the values under a key prefix. The result is `HostingEvent.registrations`.
   case readRegistrations(String)
 }

@@ -52,5 +52,5 @@ struct AddressConflictDetector: Sendable {
     state = .conflict(host)
   }
 
-  private mutating func clear() { (state, conflicts, nextDeadline) = (.clear, 0, .distantFuture) }
+  mutating func clear() { (state, conflicts, nextDeadline) = (.clear, 0, .distantFuture) }
 }

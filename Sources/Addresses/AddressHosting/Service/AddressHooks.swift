@@ -57,10 +57,21 @@ struct AddressHooks: Sendable {
     schedule.released(at: now)
   }
 
-  mutating func reconcile(_ context: inout HostingContext) {
+  /// Continues the assignment whose claim hook an earlier kvnode has run.
+  mutating func adoptPinned(at now: Instant) {
+    guard let claimed else { return }
+    (wanted, isReleaseDue) = (claimed, false)
+    schedule.claimed(claimed.fencingToken)
+    schedule.finished(claimed.fencingToken, failure: nil, at: now)
+  }
+
+  /// Runs no more hooks. The claim stays on disk.
+  mutating func abandon() { (wanted, claimed, isReleaseDue) = (nil, nil, false) }
+
+  mutating func reconcile(mayRelease: Bool, _ context: inout HostingContext) {
     finder?.reconcile(&context)
     guard running == nil else { return }
-    if isReleaseDue, let hook = claimed.take() {
+    if isReleaseDue, mayRelease, let hook = claimed.take() {
       isReleaseDue = false
       run(.release, hook, &context)
     } else if claimed == nil, let wanted {

@@ -56,6 +56,7 @@ struct GuardedAddresses: Sendable {
   }
 
   var isOutdated: Bool { channel.handshake.hello != wanted.hello || channel.pendingUpdate != nil }
+  var isOutsideNetworks: Bool { violation != nil }
   var isConfirmed: Bool { channel.uses(wanted.hello) }
 
   /// Why the holder keeps its earlier group. This evicts no holder, because the next one
@@ -110,7 +111,8 @@ struct GuardedAddresses: Sendable {
       channel.nextDeadline(after: now), channel.isReady ? conflicts.nextDeadline : .distantFuture)
   }
 
-  mutating func reconcile(forwarding rules: [PortForwardingRule], _ context: inout HostingContext)
+  /// - Parameter rules: nil to keep those that vipguard has.
+  mutating func reconcile(forwarding rules: [PortForwardingRule]?, _ context: inout HostingContext)
     -> GuardClient.Change?
   {
     guard violation == nil else { return nil }
@@ -122,7 +124,7 @@ struct GuardedAddresses: Sendable {
     }
     if conflicts.takeDueProbe(at: context.now) { channel.send(.detect, &context) }
     if wanted.violation == nil { channel.update(to: wanted.hello, &context) }
-    if forwarding != rules, channel.pendingUpdate == nil {
+    if let rules, forwarding != rules, channel.pendingUpdate == nil {
       if forwarding.isEmpty { forwardingSince = context.now }
       forwarding = rules
       channel.send(.forward(rules), &context)
@@ -133,7 +135,9 @@ struct GuardedAddresses: Sendable {
   mutating func handle(_ event: HostingEvent, _ context: inout HostingContext)
     -> GuardClient.Change?
   {
+    let wasReady = channel.isReady
     let change = channel.handle(event, &context)
+    if !wasReady, let record = channel.pin.record { forwarding = record.forwarding }
     if case .detected(let host) = change {
       rejectedAddress = nil
       conflicts.detected(host, at: context.now)

@@ -10,8 +10,8 @@ internal import VirtualIP
 /// Invariant: the end of a hold is reported only after the addresses are released and the unit has
 /// stopped, because the leader then assigns the address without waiting.
 struct HostedAddress: Sendable {
-  private struct Hold: Sendable {
-    let term: Term
+  struct Hold: Sendable {
+    var term: Term
     let service: ServiceAddress
     /// Whether vipguard has confirmed the claim, and not yet its end.
     var hasAddress = false
@@ -19,20 +19,26 @@ struct HostedAddress: Sendable {
     var end: ServiceAddressEvent?
     /// When a planned release goes ahead. Until then, requests that have begun can finish.
     var drainEnd: Instant?
+    /// True from the request for a pin until it has become a lease again.
+    var isPinned = false
+    /// Whether vipguard's channel closed between a lease and a pin. If no pin is found afterwards,
+    /// the lease may still be running, and the peers may have its release notice.
+    var mayHaveLease = false
   }
 
   /// Nil once the address is removed, or the node stops.
   private(set) var entry: ServiceAddressEntry?
   private(set) var nextDeadline = Instant.distantFuture
 
-  private let address: IPAddress
-  private let settings: ServiceAddressHost.Settings
-  private var guarded: GuardedAddresses?
-  private var unit: ManagedUnit?
+  let address: IPAddress
+  let settings: ServiceAddressHost.Settings
+  var guarded: GuardedAddresses?
+  var unit: ManagedUnit?
   private var check = ServiceCheck()
-  private var balancers: AddressBalancers
-  private var hooks: AddressHooks
-  private var hold: Hold?
+  var balancers: AddressBalancers
+  var hooks: AddressHooks
+  var hold: Hold?
+  var pinning: PinProgress
   /// A failure that only another attempt could disprove. It counts for a while, so that the leader
   /// tries another host first.
   private var penalty: (health: ServiceHealth, until: Instant)?
@@ -42,15 +48,20 @@ struct HostedAddress: Sendable {
   private var noticeSentBy = Instant(nanoseconds: 0)
 
   init(
-    _ address: IPAddress, _ settings: ServiceAddressHost.Settings, unreleased: AssignmentHook? = nil
+    _ address: IPAddress, _ settings: ServiceAddressHost.Settings,
+    unreleased: AssignmentHook? = nil,
+    mayBePinned: Bool = false
   ) {
     (self.address, self.settings) = (address, settings)
     balancers = AddressBalancers(address, networks: settings.networks)
     hooks = AddressHooks(firstRetry: settings.firstHookRetry, unreleased: unreleased)
+    pinning = PinProgress(isMarked: mayBePinned)
+    if mayBePinned { guarded = GuardedAddresses(placeholder, settings) }
   }
 
   func isFinished(at now: Instant) -> Bool {
-    entry == nil && hold == nil && hooks.isIdle && now >= noticeSentBy
+    entry == nil && hold == nil && hooks.isIdle && guarded == nil && pinning.markTask == nil
+      && now >= noticeSentBy
   }
 
   // MARK: Inputs
@@ -64,8 +75,12 @@ struct HostedAddress: Sendable {
     }
     guard let new else { return }
     let service = new.service
+    if old == nil, pinning.reported != .unknown {
+      context.report(.service(address, .hostPin(pinning.reported)))
+    }
     guarded?.configure(service, settings)
     unit?.configure(service.options.unit, at: address, settings)
+    guard !isPinned else { return }
     // A new unit also needs a new channel, because the old one has a release notice.
     if old == nil || service.interface != old?.interface
       || service.options.unit?.name != old?.options.unit?.name
@@ -77,6 +92,7 @@ struct HostedAddress: Sendable {
 
   private mutating func replaceChannel(for service: ServiceAddress, _ context: inout HostingContext)
   {
+    if hold == nil, pinning.request?.isForced == true { pinning.request?.stage = .waiting }
     closeChannel(&context)
     guarded = GuardedAddresses(service, settings)
   }
@@ -106,7 +122,12 @@ struct HostedAddress: Sendable {
     case .renew(let number, let until):
       guarded?.channel.renew(Term(number), until: until, &context)
       unit?.renew(Term(number), until: until, &context)
-    case .pin, .forcePin, .unpin: break
+    case .pin(let number): requestPin(Term(number), isForced: false, at: context.now)
+    case .forcePin(let number): requestPin(Term(number), isForced: true, at: context.now)
+    case .unpin(let number, let until): requestUnpin(to: Term(number), until: until, &context)
+    // The number of a pin may be changing.
+    case .release(let number) where isPinned:
+      if hold?.end != .guardGone { hold?.end = .released(number) }
     case .release(let number):
       guard hold?.term.number == number, hold?.end == nil else { return }
       hold?.end = .released(number)
@@ -138,8 +159,8 @@ struct HostedAddress: Sendable {
   }
 
   /// vipguard cannot confirm that a unit has stopped, so it gets no notice while there is one.
-  private func registerNotice(_ context: inout HostingContext) {
-    guard let hold, unit == nil else { return }
+  func registerNotice(_ context: inout HostingContext) {
+    guard let hold, !hold.isPinned, pinning.request?.isForced != true, unit == nil else { return }
     guarded?.channel.register(.assignment(hold.term.number), &context)
   }
 
@@ -150,6 +171,7 @@ struct HostedAddress: Sendable {
     check.handle(event, &context)
     balancers.handle(event, &context)
     hooks.handle(event, &context)
+    pinning.handle(event, &context)
   }
 
   private mutating func apply(_ change: GuardClient.Change, _ context: inout HostingContext) {
@@ -174,8 +196,10 @@ struct HostedAddress: Sendable {
     case .lost(_, let loss):
       context.log(.error, "lost \(address): \(loss)")
       giveUp()
+    case .closed where isPinned: if guarded?.channel.leaseEnd != nil { hold?.mayHaveLease = true }
+    case .detected(let host): finishProbe(answeredBy: host, at: context.now)
     case .closed(let phase): if phase != .free { hold?.end = .guardGone }
-    case .ready, .detected, .draining: break
+    case .ready, .draining: break
     }
   }
 
@@ -189,6 +213,7 @@ struct HostedAddress: Sendable {
   }
 
   private mutating func giveUp() {
+    guard !isPinned else { return }
     if let number = hold?.term.number, hold?.end == nil { hold?.end = .refused(number) }
   }
 
@@ -202,21 +227,26 @@ struct HostedAddress: Sendable {
   mutating func reconcile(_ context: inout HostingContext) {
     let now = context.now
     if let until = penalty?.until, now >= until { penalty = nil }
+    observePin(&context)
     reconcileBalancers(&context)
-    if let change = guarded?.reconcile(forwarding: balancers.rules, &context) {
+    let rules = forwardingRules(at: now)
+    if let change = guarded?.reconcile(forwarding: rules, &context) {
       apply(change, &context)
+      observePin(&context)
     }
     reconcileUnit(&context)
+    advancePin(&context)
     // A unit starts once per lease, so a restart ends the hold, and the address is claimed again.
-    if let failure = check.takeDueRestart(at: now), hold?.end == nil {
+    if let failure = check.takeDueRestart(at: now), hold?.end == nil, !isPinned {
       context.log(.error, "releasing \(address) to restart its unit: \(failure)")
       giveUp()
     }
     if isNodeStopping { shutDown(&context) }
     let end = finishHold(&context)
+    reportPin(&context)
     if hold == nil { replaceOutdatedParts(&context) }
     check.reconcile(entry?.service, unitRuns: unit?.activity(at: now)?.status == .isTrue, &context)
-    hooks.reconcile(&context)
+    hooks.reconcile(mayRelease: !isAwaitingPinReport, &context)
     // The health goes first, so that the leader does not hand the address back to a failed host.
     if entry != nil, case let health = health(at: now), health != reportedHealth {
       reportedHealth = health
@@ -229,7 +259,7 @@ struct HostedAddress: Sendable {
         balancers.nextDeadline),
       min(unit?.nextDeadline(after: now) ?? .distantFuture, hooks.nextDeadline),
       min(penalty?.until ?? .distantFuture, noticeSentBy.ifAfter(now)),
-      hold?.drainEnd?.ifAfter(now) ?? .distantFuture)
+      hold?.drainEnd?.ifAfter(now) ?? .distantFuture, pinning.request?.deadline ?? .distantFuture)
   }
 
   private mutating func reconcileBalancers(_ context: inout HostingContext) {
@@ -242,7 +272,8 @@ struct HostedAddress: Sendable {
   private mutating func reconcileUnit(_ context: inout HostingContext) {
     let isOurs = entry?.hold != nil || guarded?.conflicts.state == .clear
     unit?.reconcile(mayTakeControl: isOurs, &context)
-    guard unit?.isLeased == false, hold?.hasAddress == true, hold?.end == nil, !isNodeStopping
+    guard unit?.isLeased == false, !isPinned, hold?.hasAddress == true, hold?.end == nil,
+      !isNodeStopping
     else { return }
     if let failure = unit?.failure {
       context.log(.error, "releasing \(address): \(failure)")
@@ -268,7 +299,9 @@ struct HostedAddress: Sendable {
       return nil
     }
     unit?.stop(&context)
+    if isPinned, unit?.isUnpinned == false { return nil }
     guarded?.channel.release(&context)
+    if isPinned, guarded?.channel.pin.isAbsent == false { return nil }
     guard guarded?.channel.phase ?? .free == .free else { return nil }
     if hold?.hasAddress == true {
       hold?.hasAddress = false
@@ -281,7 +314,7 @@ struct HostedAddress: Sendable {
   }
 
   private mutating func replaceOutdatedParts(_ context: inout HostingContext) {
-    if entry == nil { closeChannel(&context) }
+    if entry == nil, !isAwaitingPinReport { closeChannel(&context) }
     if let service = entry?.service, guarded?.isOutdated == true {
       replaceChannel(for: service, &context)
       updateConflictDetector(at: context.now)
@@ -296,6 +329,7 @@ struct HostedAddress: Sendable {
   /// The replica has stopped and reports nothing more. So the unit stops first, and closing the
   /// channel then makes vipguard send the release notice.
   private mutating func shutDown(_ context: inout HostingContext) {
+    guard !isPinned, !isAwaitingPinReport else { return leavePin(&context) }
     unit?.stop(&context)
     guard unit?.isPastKillDeadline(at: context.now) != false else { return }
     let hasStopped = unit?.hasStopped(at: context.now)
@@ -313,7 +347,7 @@ struct HostedAddress: Sendable {
   // MARK: Health
 
   /// Whether this host could take the address, apart from the health of the service.
-  private func readiness(at now: Instant) -> HealthSummary {
+  func readiness(at now: Instant) -> HealthSummary {
     var summary = HealthSummary()
     summary.add(guarded?.readiness(at: now), ifFalse: .unable)
     summary.add(unit?.readiness(at: now), ifFalse: .unable)
@@ -341,6 +375,7 @@ struct HostedAddress: Sendable {
     var health = summary.health
     let isFirst = entry?.hold == nil && entry?.past.isEmpty == true
     health.blocksTakeover = unit?.blocksTakeover(isFirstTakeover: isFirst, at: now) ?? false
+    if hold == nil, unit?.mayBePinned == true { health.blocksTakeover = true }
     health.isReconfiguring =
       entry?.hold?.retired != nil && (guarded?.isConfirmed != true || unit?.isConfirmed == false)
     return health

@@ -124,6 +124,21 @@ struct ManagedUnit: Sendable {
     channel.close(because: "", &context)
   }
 
+  // MARK: The pin
+
+  var pin: PinEvidence { channel.pin }
+  var isControlled: Bool { controlledSince != nil }
+  var isUnpinned: Bool { isForbidden && !channel.isReady || pin.isAbsent && hasConfirmedStop }
+  var mayBePinned: Bool { pin.isPossible && !isUnpinned }
+
+  mutating func pin(as wanted: GuardPin, _ context: inout HostingContext) {
+    channel.pin(as: wanted, &context)
+  }
+
+  mutating func unpin(to term: Term, until: Instant, _ context: inout HostingContext) {
+    channel.unpin(to: term, until: until, &context)
+  }
+
   // MARK: Observing
 
   func nextDeadline(after now: Instant) -> Instant {
@@ -162,7 +177,9 @@ struct ManagedUnit: Sendable {
   private mutating func apply(_ change: GuardClient.Change) {
     let name = definition.name
     switch change {
-    case .ready: (hasConfirmedStop, isForbidden) = (true, false)
+    case .ready:
+      (hasConfirmedStop, isForbidden) = (true, false)
+      if mayBePinned { failure = nil }
     // A lease that came or was renewed too late is not the unit's fault.
     case .rejected(_, .late), .lost(_, .expired): break
     case .rejected(_, let rejection): failure = "cannot start \(name): \(rejection)"

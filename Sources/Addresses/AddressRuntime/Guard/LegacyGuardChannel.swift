@@ -47,6 +47,9 @@ final class LegacyGuardChannel {
     case .flows, .resume: break
     // That vipguard relays no SYN, so clients that connect during a handover wait a second.
     case .drain(let term): onReply(.draining(term))
+    case .pin, .unpin: onReply(.pinned(nil, rejection: Self.lack(of: "pin an address")))
+    case .forceClaim(let term, _):
+      onReply(.refused(term, .unavailable(Self.lack(of: "pin an address"))))
     case .update: end(lacking: "change a held address")
     case .forward(let rules):
       guard let plain = rules.inVersion1 else { return end(lacking: "run these load balancers") }
@@ -58,8 +61,11 @@ final class LegacyGuardChannel {
   }
 
   private func end(lacking ability: String) {
-    onReply(
-      .unusable("vipguard is older than kvnode and cannot \(ability); restart or upgrade vipguard"))
+    onReply(.unusable(Self.lack(of: ability)))
+  }
+
+  private static func lack(of ability: String) -> String {
+    "vipguard is older than kvnode and cannot \(ability); restart or upgrade vipguard"
   }
 
   private func transmit(_ request: GuardRequest) {

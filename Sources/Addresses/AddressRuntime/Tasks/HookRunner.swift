@@ -6,21 +6,33 @@ internal import Foundation
 internal import Logging
 internal import NIOCore
 internal import NIOPosix
+internal import NetworkTypes
 internal import NodeRuntime
 
 /// Runs the operator's hook programs.
 ///
 /// A file is written before a claim hook and deleted after the release hook. After a crash, the
-/// remaining files show which release hooks still need to run.
+/// remaining files show which release hooks still need to run. An empty file marks an address that
+/// may be pinned, whose release hook must wait.
 struct HookRunner {
+  private static let pinSuffix = ".pinned"
+
   let programs: String?
   let directory: String
   let loop: any EventLoop
   let log: Logger
 
+  private var names: [String] {
+    (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
+  }
+
+  var markedAsPinned: [IPAddress] {
+    names.filter { $0.hasSuffix(Self.pinSuffix) }
+      .compactMap { IPAddress(String($0.dropLast(Self.pinSuffix.count))) }
+  }
+
   var unreleased: [AssignmentHook] {
-    let names = (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
-    return names.compactMap { FileManager.default.contents(atPath: "\(directory)/\($0)") }
+    names.compactMap { FileManager.default.contents(atPath: "\(directory)/\($0)") }
       .compactMap { try? JSONDecoder().decode(AssignmentHook.self, from: $0) }
       .filter { ServiceAddress.isName($0.hook) }
   }
@@ -48,6 +60,23 @@ struct HookRunner {
       // address.
       (action == .release ? deleteRecord(of: claim) : done).map { failure }
     }.whenSuccess(completion)
+  }
+
+  /// The file needs no sync, because a pin ends when the host loses power.
+  func mark(_ address: IPAddress, _ isPinned: Bool, completion: @escaping (String?) -> Void) {
+    let path = "\(directory)/\(address)\(Self.pinSuffix)"
+    NIOThreadPool.singleton.runIfActive(eventLoop: loop) { () -> String? in
+      if isPinned {
+        try FileManager.default.createDirectory(
+          atPath: directory, withIntermediateDirectories: true)
+        try Data().write(to: URL(filePath: path))
+      } else if unlink(path) != 0, errno != ENOENT {
+        throw IOError(errnoCode: errno, reason: "unlink")
+      }
+      return nil
+    }.recover {
+      "cannot update \(path): \($0); without that file, kvnode's next start runs the release hook"
+    }.assumeIsolated().whenSuccess(completion)
   }
 
   private func execute(_ action: AddressHookScheduler.Action, _ claim: AssignmentHook)

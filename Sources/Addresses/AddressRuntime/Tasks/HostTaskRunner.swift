@@ -6,6 +6,7 @@ internal import Glibc
 internal import GuardProtocol
 package import Logging
 package import NIOCore
+package import NetworkTypes
 
 /// Runs checks, hooks and lookups for the service addresses. Confined to the node's event loop.
 package final class HostTaskRunner {
@@ -30,6 +31,7 @@ package final class HostTaskRunner {
   }
 
   package var unreleasedHooks: [AssignmentHook] { hooks.unreleased }
+  package var markedAsPinned: [IPAddress] { hooks.markedAsPinned }
 
   func start(_ task: HostTask, as id: UInt32) {
     let finish: (String?) -> Void = { [weak self] in
@@ -47,6 +49,7 @@ package final class HostTaskRunner {
       cancellations[id] = check.cancel
       check.start(probe, on: loop)
     case .hook(let action, let hook): hooks.run(action, hook, completion: finish)
+    case .markPinned(let address, let isPinned): hooks.mark(address, isPinned, completion: finish)
     case .findHook(let name): finish(hooks.problem(with: name))
     case .findUnit(let name):
       let path = SystemdUnitPaths.path(of: name)

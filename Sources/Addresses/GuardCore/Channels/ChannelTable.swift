@@ -26,7 +26,7 @@ struct ChannelTable {
 
   mutating func insert(_ channel: GuardChannel) {
     all.insert(channel, at: channel.isVIP ? 0 : all.count)
-    byEndpoint[channel.endpoint] = channel
+    move(channel, to: channel.endpoint)
     for address in channel.addresses { byAddress[address] = channel }
   }
 
@@ -34,6 +34,12 @@ struct ChannelTable {
     if let index = all.firstIndex(where: { $0 === channel }) { all.remove(at: index) }
     byEndpoint[channel.endpoint] = nil
     for address in channel.addresses { byAddress[address] = nil }
+  }
+
+  mutating func move(_ channel: GuardChannel, to endpoint: GuardChannel.Endpoint) {
+    byEndpoint[channel.endpoint] = nil
+    channel.endpoint = endpoint
+    if endpoint != .detached { byEndpoint[endpoint] = channel }
   }
 
   mutating func regroup(_ channel: GuardChannel, as hello: GuardHello) {
@@ -74,6 +80,10 @@ struct ChannelTable {
 
   func rejection(of addresses: [IPAddress], on channel: GuardChannel) -> String? {
     if let taken = addresses.first(where: { byAddress[$0] ?? channel !== channel }) {
+      if let other = byAddress[taken], other.endpoint == .detached {
+        let advice = PinRecord.removalAdvice(for: other.addresses[0])
+        return "\(taken) is pinned on this host for another group or a newer kvnode; \(advice)"
+      }
       return "vipguard already manages \(taken) for another client; check for a second kvnode"
     }
     guard let networks = channel.isVIP ? settings.vipNetworks : settings.networks,

@@ -7,6 +7,9 @@ import RaftTypes
 final class GuardChannel {
   /// Where a channel's replies go.
   struct Endpoint: Comparable {
+    /// The endpoint of a pinned channel that has no kvnode.
+    static let detached = Endpoint(socket: -1, number: 0)
+
     let socket: GuardSocketID
     /// Nil in protocol version 1, where the channel has the socket to itself.
     let number: UInt32?
@@ -21,6 +24,8 @@ final class GuardChannel {
     var until: Instant
     /// Whether a renewal arrived, which is confirmed together with the claim.
     var isRenewed = false
+    /// Whether the term is exempt from the order of claims.
+    var isForced = false
   }
 
   enum Phase {
@@ -31,7 +36,7 @@ final class GuardChannel {
     case ended
   }
 
-  let endpoint: Endpoint
+  var endpoint: Endpoint
   var hello: GuardHello { didSet { addresses = hello.addresses.map(\.address) } }
   private(set) var addresses: [IPAddress]
   let isVIP: Bool
@@ -59,6 +64,7 @@ final class GuardChannel {
   var lease: HeldLease? { if case .holding(let lease) = phase { lease } else { nil } }
   var claim: Claim? { if case .probing(let claim) = phase { claim } else { nil } }
   var hasEnded: Bool { if case .ended = phase { true } else { false } }
+  var isPinned: Bool { lease?.isPinned == true }
   var isMultiplexed: Bool { endpoint.number != nil }
   var isPlaced: Bool { !placements.isEmpty && health.placementProblem == nil }
   var hasCarrier: Bool { isPlaced && placements.allSatisfy(\.link.hasCarrier) }
@@ -83,6 +89,8 @@ final class GuardChannel {
     lease.map { $0.awaitsForwarding || $0.forwarding != forwarding } ?? false
   }
 
+  var needsRepair: Bool { isPinned && deadline == .immediately }
+
   /// When the channel next has work, apart from periodic announcements.
   var deadline: Instant {
     switch phase {
@@ -90,6 +98,8 @@ final class GuardChannel {
     case .free: detection?.next ?? .distantFuture
     case .probing(let claim):
       probedAt.map { min(claim.until, $0 + Limits.probeTimeout) } ?? .immediately
+    // A pin outlasts what would end a lease, and waits for an observation that allows a repair.
+    case .holding where isPinned && (!isPlaced || health.suspension != nil): .distantFuture
     case .holding(let lease):
       lease.needsAdding || !lease.tickles.isEmpty || isForwardingOutdated
         ? .immediately

@@ -10,6 +10,7 @@ struct GuardOutbox {
   private var batches = SortedMap<GuardSocketID, [GuardPacket<GuardReply>.Envelope]>()
 
   mutating func append(_ reply: GuardReply, to endpoint: GuardChannel.Endpoint) {
+    guard endpoint != .detached else { return }
     guard let number = endpoint.number else {
       return singles.append(.send(.single(reply), to: endpoint.socket))
     }

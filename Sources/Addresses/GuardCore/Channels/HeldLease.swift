@@ -1,11 +1,18 @@
 import Determinism
+import GuardProtocol
 import NetworkTypes
 import RaftTypes
 
 /// The state of a channel whose addresses are on this host.
 final class HeldLease {
-  let term: Term
+  var term: Term
   var until: Instant
+  /// While this is set, `until` is the distant future, and only kvnode can end the lease.
+  var pin: GuardPin?
+  /// What the next guard would find.
+  var storedPin: PinRecord?
+  /// Whether a dead guard's load balancers may still be serving the pinned addresses.
+  var isInherited = false
   /// The earliest time at which a renewal also restarts the addresses' lifetime in the kernel.
   var refreshLifetimeAt = Instant.immediately
   /// Whether the addresses must be added again, to restart their lifetime or to restore them.
@@ -40,6 +47,8 @@ final class HeldLease {
     (self.term, self.until, announcements) = (term, until, AnnouncementSchedule(from: now))
   }
 
+  var isPinned: Bool { pin != nil }
+  var isFenceLifted: Bool { isPinned && (isInherited || !awaitsForwarding) }
   var isForwarding: Bool { !forwarding.isEmpty && !awaitsForwarding }
 
   /// Adds or changes one load balancer, and drops the unwanted ones. Installing all of an address's

@@ -5,4 +5,6 @@ struct ReleaseBatch {
   var addresses: [IPAddress] = []
   /// Those whose connections are reset first, while the resets can still reach the clients.
   var resetting: [IPAddress] = []
+  /// The groups that were pinned, and so have no fence to close.
+  var pinned: [[IPAddress]] = []
 }

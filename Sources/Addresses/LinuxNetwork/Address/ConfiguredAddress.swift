@@ -15,6 +15,7 @@ package struct ConfiguredAddress: Equatable {
   package let isOurs: Bool
   /// The guard that added the address. Earlier releases did not record it.
   let owner: GuardID?
+  package var isPinned: Bool { owner == .pinned }
 
   /// Parses an RTM_NEWADDR or RTM_DELADDR message. Returns nil for other or truncated messages.
   init?(_ reply: NetlinkReply) {
@@ -38,12 +39,14 @@ package struct ConfiguredAddress: Equatable {
     let isTagged = payload(11).map { Array($0) == [RTNetlinkMessages.tag] } ?? false
     let flags = payload(8).flatMap { ByteOrder.host($0, at: 0, as: UInt32.self) } ?? 0
     let looksLikeLease = address.family == .v6 && Self.looksLikeLease(flags, lifetimes: payload(6))
+    let metric = payload(9).flatMap { ByteOrder.host($0, at: 0) }.map(GuardID.init(port:))
     // Treat only /32 and /128 addresses as added by Quoin, so that an operator's subnet address
     // with the same tag is never removed.
     isOurs =
       Int(prefixLength) == address.family.byteCount * 8
-      && (isTagged || looksLikeLease || label?.hasSuffix(RTNetlinkMessages.labelSuffix) == true)
-    owner = isOurs ? payload(9).flatMap { ByteOrder.host($0, at: 0) }.map(GuardID.init(port:)) : nil
+      && (isTagged || looksLikeLease || metric == .pinned
+        || label?.hasSuffix(RTNetlinkMessages.labelSuffix) == true)
+    owner = isOurs ? metric : nil
   }
 
   /// Guesses whether Quoin added an IPv6 address. Kernels before 5.18 do not store the IFA_PROTO

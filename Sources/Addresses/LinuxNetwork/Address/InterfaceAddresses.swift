@@ -42,12 +42,14 @@ package final class InterfaceAddresses {
 
   /// Adds the address or restarts its lifetime. The kernel may expire it up to 0.7 s late. Throws
   /// `addressTaken` instead of replacing another program's address, which would then expire.
+  /// - Parameter seconds: nil pins the address: it never expires, and is never a leftover.
   package func add(
-    _ address: IPAddress, to interface: (index: Int32, name: String), seconds: UInt32
+    _ address: IPAddress, to interface: (index: Int32, name: String), seconds: UInt32?
   ) throws(NetworkError) {
     func send(_ mode: NetlinkMessage.Flags) throws(NetworkError) {
       let message = RTNetlinkMessages.setAddress(
-        address, on: interface, seconds: seconds, owner: owner, mode: mode)
+        address, on: interface, seconds: seconds ?? .max, owner: seconds == nil ? .pinned : owner,
+        mode: mode)
       try socket.request([message], "add the address")
     }
     let entry = AddressOnInterface(address, on: interface.index)
@@ -77,7 +79,7 @@ package final class InterfaceAddresses {
   /// remove as stale.
   package func exceptOtherGuards() throws(NetworkError) -> [ConfiguredAddress] {
     let entries = try all()
-    let others = Set(entries.compactMap(\.owner).filter { $0 != owner })
+    let others = Set(entries.compactMap(\.owner).filter { $0 != owner && $0 != .pinned })
     let running = others.subtracting(try GuardID.dead(among: others))
     return entries.filter { $0.owner.map(running.contains) != true }
   }

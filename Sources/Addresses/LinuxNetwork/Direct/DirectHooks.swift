@@ -17,14 +17,17 @@ import NetworkTypes
 struct DirectHooks {
   static let backends = "backends"
   private static let addresses = "addresses"
+  /// The sets in the fence's table that admit an address's packets.
+  static let portSet = "direct_ports"
+  static let addressSet = "direct_addresses"
 
   let family: IPAddress.Family
   let owner: GuardID
 
   var table: NFTable { NFTable(family: family == .v4 ? .ip : .ip6, name: owner.table) }
   private var inet: NFTable { NFTable(family: .inet, name: owner.table) }
-  private var ports: String { family.set("direct_ports") }
-  private var served: String { family.set("direct_addresses") }
+  private var ports: String { family.set(Self.portSet) }
+  private var served: String { family.set(Self.addressSet) }
   private var untrack: String { family.set("direct_untrack") }
   private var admit: String { family.set("direct_admit") }
   private var drop: String { family.set("direct_drop") }

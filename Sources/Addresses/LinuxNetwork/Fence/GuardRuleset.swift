@@ -9,6 +9,8 @@ package final class GuardRuleset {
     let address: IPAddress
     let isFullFence: Bool
     let forwarding: [PortForwardingRule]
+    /// A pinned address has no fence, so a saved ruleset says nothing about it.
+    package var isPinned = false
 
     package init(_ address: IPAddress, isFullFence: Bool, forwarding: [PortForwardingRule] = []) {
       (self.address, self.forwarding) = (address, forwarding)
@@ -21,6 +23,8 @@ package final class GuardRuleset {
   let rules: FenceRules
   private var fenced: Set<IPAddress> = []
   private(set) var full: Set<IPAddress> = []
+  /// The members of `fenced` and `full` that the kernel's sets omit.
+  private var pinned: Set<IPAddress> = []
   /// The load balancers in NAT mode.
   private(set) var balancers: [LoadBalancerRules.ID: LoadBalancerRules] = [:]
   let direct: DirectRuleset
@@ -70,6 +74,7 @@ package final class GuardRuleset {
 
   /// Whether the address has a fence that is closed now.
   package func isClosed(_ address: IPAddress) -> Bool {
+    guard !pinned.contains(address) else { return false }
     guard let end = leases.closingTime(of: address) else { return fenced.contains(address) }
     return clocks().boot >= end
   }
@@ -90,8 +95,9 @@ package final class GuardRuleset {
     }
     let newFull = Set(entries.filter(\.isFullFence).map(\.address) + wanted.map(\.source))
     let newFenced = newFull.union(entries.lazy.map(\.address))
+    let newPinned = Set(entries.lazy.filter(\.isPinned).map(\.address))
     if replacing || fenced.isEmpty || entries.isEmpty {
-      try replaceTables(fenced: newFenced, full: newFull)
+      try replaceTables(fenced: newFenced, full: newFull, pinned: newPinned)
     } else {
       try direct.removeAll(where: { !newFull.contains($0.address) }, commit: commitDirect)
       // A port that changes its mode must not reach this host's own service in between.
@@ -108,17 +114,31 @@ package final class GuardRuleset {
         }
       }
       try close(Array(fenced.subtracting(newFenced)))
-      var batch = NFTablesBatch(rules.inet)
-      rules.update(FenceRules.fenced, from: fenced, to: newFenced, in: &batch)
-      rules.update(FenceRules.full, from: full, to: newFull, in: &batch)
-      try commit(&batch, "update the nftables fence")
+      // An existing fence is lifted only after the load balancers are installed.
+      let unfenced = newPinned.subtracting(fenced.subtracting(pinned))
+      try updateSets(fenced: newFenced, full: newFull, pinned: unfenced)
     }
-    (fenced, full) = (newFenced, newFull)
     for new in wanted where new != balancers[new.id] { try setBalancer(new, new.id) }
     try setDirectBalancers(of: entries)
     let forwarding = Dictionary(entries.map { ($0.address, $0.forwarding) }, uniquingKeysWith: +)
     try direct.removeAll(
       where: { forwarding[$0.address]?.contains($0.rule) != true }, commit: commitDirect)
+    let lifted = newPinned.subtracting(pinned)
+    guard !lifted.isEmpty else { return }
+    try updateSets(fenced: fenced, full: full, pinned: newPinned)
+    try close(Array(lifted))
+  }
+
+  private func updateSets(fenced: Set<IPAddress>, full: Set<IPAddress>, pinned: Set<IPAddress>)
+    throws(NetworkError)
+  {
+    var batch = NFTablesBatch(rules.inet)
+    let sets = [(FenceRules.fenced, self.fenced, fenced), (FenceRules.full, self.full, full)]
+    for (set, old, new) in sets {
+      rules.update(set, from: old.subtracting(self.pinned), to: new.subtracting(pinned), in: &batch)
+    }
+    try commit(&batch, "update the nftables fence")
+    (self.fenced, self.full, self.pinned) = (fenced, full, pinned)
   }
 
   /// Makes the connections of the address's direct load balancers continue on their backends.
@@ -154,7 +174,9 @@ package final class GuardRuleset {
     }
   }
 
-  private func replaceTables(fenced: Set<IPAddress>, full: Set<IPAddress>) throws(NetworkError) {
+  private func replaceTables(fenced: Set<IPAddress>, full: Set<IPAddress>, pinned: Set<IPAddress>)
+    throws(NetworkError)
+  {
     var batch = NFTablesBatch(rules.inet)
     for table in rules.tables + direct.tables {
       batch.table = table
@@ -162,8 +184,8 @@ package final class GuardRuleset {
     }
     if !fenced.isEmpty {
       rules.addTables(in: &batch)
-      rules.update(FenceRules.fenced, from: [], to: fenced, in: &batch)
-      rules.update(FenceRules.full, from: [], to: full, in: &batch)
+      rules.update(FenceRules.fenced, from: [], to: fenced.subtracting(pinned), in: &batch)
+      rules.update(FenceRules.full, from: [], to: full.subtracting(pinned), in: &batch)
     }
     // Notifications that are queued now concern the old tables.
     monitor.update()
@@ -173,6 +195,7 @@ package final class GuardRuleset {
       if !fenced.isEmpty { throw .unsupported(operation) }
     }
     monitor.state = .untouched
+    (self.fenced, self.full, self.pinned) = (fenced, full, pinned)
     (balancers, leases) = ([:], FenceLeases(rules))
     blocksSYNs = false
     direct.recordTablesDeleted()

@@ -6,6 +6,9 @@
 package struct GuardID: Hashable, Sendable {
   private static let tablePrefix = "quoin_guard_"
 
+  /// Marks a pinned address, which outlives every guard. `random()` never returns it.
+  static let pinned = GuardID(port: 0x3fff_ffff)
+
   let port: UInt32
 
   init(port: UInt32) { self.port = port }

@@ -3,6 +3,8 @@ package import NetworkTypes
 
 /// Removes the addresses, tracked flows and tables that no running guard owns, in that order, so
 /// that nothing answers or forwards without its fence.
+///
+/// Pinned addresses stay. So do the tables with their load balancers, until a guard adopts them.
 package final class LeftoverRemover {
   private enum Owner: Hashable {
     case current(GuardID)
@@ -48,8 +50,27 @@ package final class LeftoverRemover {
       forwarded.formUnion(try members(of: FenceRules.full, owner, resources.tables))
       tables += resources.tables
     }
+    let present = tables.isEmpty ? [] : try addresses.all()
+    let pinned = present.filter(\.isPinned)
+    // A guard adds a pinned address again once it has installed its own load balancers.
+    let unadopted = Set(
+      pinned.filter { !addresses.added.contains(.init($0.address, on: $0.interface)) }
+        .map(\.address))
+    var kept: [AbandonedTable] = []
+    for table in tables where table.family == .inet && GuardID(table: table.name) != nil {
+      let abandoned = try AbandonedTable(table, by: socket.opened())
+      if !pinned.isEmpty { try abandoned.liftFences(where: Set(pinned.map(\.address)).contains) }
+      let absent = abandoned.balanced.subtracting(present.map(\.address))
+      try abandoned.fence(absent)
+      forwarded.formUnion(absent)
+      if !abandoned.balanced.isDisjoint(with: unadopted) { kept.append(abandoned) }
+    }
     for table in tables { try closeFences(in: table) }
     try deleteFlows(of: forwarded, attempts: mayBlock ? Limits.cleanAttempts : 1)
+    for abandoned in kept {
+      try abandoned.reduce(to: unadopted)
+      tables.removeAll { $0.name == abandoned.table.name && $0.family != .arp }
+    }
     // An earlier release's fence is in the netdev family, and must outlast its load balancer.
     for table in tables.filter({ $0.family != .netdev }) + tables.filter({ $0.family == .netdev }) {
       var batch = NFTablesBatch(table)
@@ -59,6 +80,19 @@ package final class LeftoverRemover {
     }
     defer { unreported = [] }
     return unreported.sorted()
+  }
+
+  /// Removes the selected pinned addresses, and then everything that `remove` does.
+  package func unpin(where isSelected: (IPAddress) -> Bool) throws(NetworkError) -> [String] {
+    let selected = try addresses.all().filter { $0.isPinned && isSelected($0.address) }
+    for entry in selected {
+      try addresses.remove(entry.address, from: entry.interface)
+      unreported.append("removed the pinned address \(entry.address)")
+    }
+    let removed = try remove(mayBlock: true)
+    // After a flush, no table names the addresses' flows.
+    try deleteFlows(of: Set(selected.map(\.address)), attempts: Limits.cleanAttempts)
+    return removed
   }
 
   /// A guard that has just died still has open fences. Its load balancers would create new flows
@@ -79,7 +113,7 @@ package final class LeftoverRemover {
   /// Lists resources before guards, so that a guard that starts in between loses nothing.
   private func abandonedResources() throws(NetworkError) -> [Owner: Resources] {
     var found: [Owner: Resources] = [:]
-    for entry in try addresses.all() where entry.isOurs {
+    for entry in try addresses.all() where entry.isOurs && !entry.isPinned {
       if addresses.added.contains(.init(entry.address, on: entry.interface)) { continue }
       let owner = entry.owner.map(Owner.current) ?? .legacy(entry.address)
       found[owner, default: .init()].addresses.append(entry)

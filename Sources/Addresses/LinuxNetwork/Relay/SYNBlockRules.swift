@@ -9,7 +9,7 @@ import NetworkTypes
 /// With br_netfilter, prerouting comes before the capture, and so must not drop. It only exempts
 /// the SYN from NAT, which makes those for load balancers reach input too.
 enum SYNBlockRules {
-  private static let set = "draining"
+  static let set = "draining"
   private static let chains:
     [(name: String, hook: NFTablesBatch.Hook, action: NFTablesExpression)] =
       [("draining_untrack", .prerouting, .untrack), ("draining", .input, .drop)]

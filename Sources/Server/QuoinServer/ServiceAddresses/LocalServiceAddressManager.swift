@@ -49,7 +49,11 @@ final class LocalServiceAddressManager: ServiceAddressDriver {
   }
 
   /// Runs the release hooks for addresses that an earlier process held when it crashed.
-  func releaseLeftovers() { runtime.update { $0.start(unreleased: tasks.unreleasedHooks, at: $1) } }
+  func releaseLeftovers() {
+    runtime.update {
+      $0.start(unreleased: tasks.unreleasedHooks, pinned: tasks.markedAsPinned, at: $1)
+    }
+  }
 
   func update(_ entries: [ServiceAddressEntry]) { runtime.update { $0.update(entries, at: $1) } }
 

@@ -1,0 +1,60 @@
+import Glibc
+import GuardProtocol
+package import NetworkTypes
+import RaftTypes
+import UnitSupervision
+
+/// `vipguard --unpin`: removes pins from a host without its cluster. It works on the units, the
+/// addresses and the records in that order, so that an interrupted run can be repeated.
+package enum PinRemover {
+  /// - Parameter selection: service addresses, or nil for all pins on this host.
+  package static func run(_ selection: [IPAddress]?, socket: String) throws {
+    guard try !SeqPacketSocket.isListening(at: socket) else {
+      throw SystemError(
+        message: "the vipguard at \(socket) would restore the pin; use kvctl address unpin, or "
+          + "first run systemctl stop quoin-kvnode quoin-vipguard")
+    }
+    let directory = PinDirectory(socket: socket)
+    defer { directory.removeIfEmpty() }
+    let addresses = try directory.addresses().filter { selection?.contains($0) ?? true }
+    // The kernel and the units' own records stand in for a record that is unreadable.
+    let records = addresses.compactMap { try? PinRecord(decoding: directory.record(of: $0)[...]) }
+    let stopped = try stopUnits(of: selection, named: records.compactMap(\.pin.unit))
+    let group = selection.map { $0 + records.flatMap { $0.hello.addresses.map(\.address) } }
+    let removed = try LinuxHostNetwork.unpin { group?.contains($0) ?? true }
+    for line in removed { logLine(line) }
+    for address in addresses { try directory.store(nil, of: address) }
+    guard selection != nil, addresses.isEmpty else { return }
+    let missing = "there is no record of such a pin for \(socket); check the address and --socket"
+    guard stopped > 0 || !removed.isEmpty else { throw SystemError(message: missing) }
+    logLine(missing)
+  }
+
+  /// Returns how many units were stopped.
+  private static func stopUnits(of selection: [IPAddress]?, named: [GuardPin.Unit]) throws -> Int {
+    // kvnode chose these names, so they count only if root has allowed the unit to run.
+    let files = try UnitFileAccess.entries(of: SystemdUnitPaths.directory)
+    let units = Set(files.compactMap(SystemdUnitPaths.runningUnit))
+    var count = 0
+    for unit in units.sorted() {
+      var seconds = named.first { $0.name == unit }?.stopSeconds
+      switch LinuxUnitHost(unit).storedPin() {
+      case .present(let record):
+        let isSelected = selection?.contains(record.address) ?? true
+        seconds = isSelected ? seconds ?? record.hello.lifetimeSeconds : nil
+      case .unreadable: if selection == nil { seconds = seconds ?? .max }
+      case .absent: break
+      }
+      guard let seconds else { continue }
+      logLine("stopping \(unit)")
+      // Without a pin, the supervisor reads only the stop timeout.
+      try SystemdUnitSupervisor(unit).stopPinnedUnit(
+        as: GuardHello(
+          cluster: ClusterID(0, epoch: 0), node: NodeID(0),
+          addresses: [.init(address: .unspecified(.v4), interface: nil)],
+          lifetimeSeconds: GuardHello.lifetime(clamping: UInt64(seconds)), port: 1))
+      count += 1
+    }
+    return count
+  }
+}

@@ -1,0 +1,53 @@
+internal import ClientProtocol
+internal import Determinism
+internal import NetworkTypes
+internal import RaftTypes
+
+/// The pinning or unpinning of one address that is under way, and what the replica has been told.
+struct PinProgress: Sendable {
+  /// A `pin` or `forcePin` action that still needs its `pinFinished`.
+  struct Request: Sendable {
+    enum Stage { case waiting, probing, probed, pinning }
+
+    let term: Term
+    let isForced: Bool
+    let deadline: Instant
+    var stage: Stage
+  }
+
+  var request: Request?
+  /// The results of requests, which are reported after the state that they led to.
+  var results: [String?] = []
+  /// The deadline of the lease that is to replace the pin.
+  var unpinUntil: Instant?
+  /// Whether the pin is from an earlier kvnode and the replica has not confirmed it. Until it does,
+  /// the address table may be an outdated one from the replay of the log.
+  var isInherited = false
+  /// Until when vipguard keeps its load balancers if their backends are still unchecked.
+  var backendsDueBy: Instant?
+  var reported = HostPin.unknown
+
+  /// Whether the node's disk says that the address may be pinned. The next kvnode then asks
+  /// vipguard before it runs a release hook, even if the address is not in its table.
+  private(set) var isMarked: Bool
+  private(set) var markTask: UInt32?
+
+  init(isMarked: Bool) { self.isMarked = isMarked }
+
+  mutating func finishRequest(failure: String?) {
+    if request.take() != nil { results.append(failure) }
+  }
+
+  mutating func mark(_ address: IPAddress, _ isWanted: Bool, _ context: inout HostingContext) {
+    guard markTask == nil, isMarked != isWanted else { return }
+    (isMarked, markTask) = (isWanted, context.start(.markPinned(address, isWanted)))
+  }
+
+  /// A failure does not prevent the pin, because a full disk may be why the quorum is gone.
+  mutating func handle(_ event: HostingEvent, _ context: inout HostingContext) {
+    guard case .finished(let id, let failure) = event, id == markTask else { return }
+    markTask = nil
+    context.forget(id)
+    if let failure { context.log(.warning, failure) }
+  }
+}

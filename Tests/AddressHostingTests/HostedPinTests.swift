@@ -1,0 +1,138 @@
+import ClientProtocol
+import Determinism
+import GuardProtocol
+import NetworkTypes
+import RaftTypes
+import Testing
+import VirtualIP
+
+@testable import AddressHosting
+
+@Suite("A pinned address in kvnode")
+struct HostedPinTests {
+  private let plain = GuardPin(Term(7))
+  private let withUnit = GuardPin(Term(7), unit: .init("db.service", stopSeconds: 3))
+
+  private func pinnedUnit() throws -> ScriptedHost {
+    let host = try ScriptedHost.withUnit()
+    host.hold()
+    host.perform(.pin(7))
+    #expect(host.requests.count { $0 == .pin(withUnit) } == 1 && host.pin == .unknown)
+    host.report(withUnit)
+    #expect(host.pin == .present(.init(number: 7, isComplete: false)) && host.events.isEmpty)
+    host.report(withUnit, from: ScriptedHost.unit)
+    #expect(host.pin == .present(.init(number: 7)) && host.events == [.pinFinished(failure: nil)])
+    return host
+  }
+
+  @Test("the unit is unpinned before its address")
+  func unpin() throws {
+    let host = try pinnedUnit()
+    let until = host.now + .seconds(2)
+    host.perform(.unpin(7, until: until))
+    for (count, endpoint) in zip(1..., [ScriptedHost.unit, .vipguard]) {
+      #expect(host.requests.count { $0 == .unpin(Term(7), until: until) } == count)
+      #expect(host.pin != .absent)
+      host.report(nil, from: endpoint)
+    }
+    #expect(host.pin == .absent && !host.isMarkedAsPinned && host.events.count == 1)
+  }
+
+  @Test("a release waits for a unit that only the guard's record names")
+  func release() throws {
+    let host = try pinnedUnit()
+    host.restart()
+    host.report(withUnit)
+    host.perform(.release(7))
+    host.conditions = [:]
+    host.wait(.seconds(20))
+    #expect(host.requests.isEmpty && host.events.isEmpty)
+    host.report(withUnit, from: ScriptedHost.unit)
+    for endpoint in [ScriptedHost.unit, .vipguard] { host.report(nil, from: endpoint) }
+    host.reply(.released(Term(7)))
+    #expect(host.pin == .unknown && host.events.isEmpty)
+    host.reply(.released(Term(7)), from: ScriptedHost.unit)
+    #expect(host.pin == .absent && host.events == [.released(7)])
+  }
+
+  @Test("the release hook runs only once the pin is known to be gone", arguments: [false, true])
+  func hooks(hasRebooted: Bool) throws {
+    let host = try ScriptedHost { $0.hook = "route" }
+    host.hold()
+    host.finishHook()
+    host.perform(.pin(7))
+    host.report(plain)
+    host.stop()
+    #expect(host.host.hasStopped && host.hooks.map(\.action) == [.claim])
+    let hook = AssignmentHook(
+      hook: "route", address: "10.0.0.80", service: "db", fencingToken: 7, timeoutMilliseconds: 9)
+    host.restart(unreleased: [hook])
+    #expect(host.hooks.isEmpty)
+    if !hasRebooted { host.report(plain) }
+    host.wait(.seconds(1))
+    #expect(host.hooks.map(\.action) == (hasRebooted ? [.release] : []))
+  }
+
+  @Test("a guard that dies during the request leaves the pin unknown", arguments: [false, true])
+  func guardDies(hasPinned: Bool) throws {
+    let host = try ScriptedHost()
+    host.hold()
+    host.perform(.pin(7))
+    host.handle(.closed(try #require(host.channels[.vipguard]), reason: "killed"))
+    host.conditions = [:]
+    host.wait(.seconds(5))
+    #expect(host.pin == .unknown && host.events.isEmpty)
+    if hasPinned { host.report(plain) }
+    host.reply(.condition(HostCondition(.addressUsable, .isTrue, at: host.now)))
+    #expect(host.events.last == (hasPinned ? .pinFinished(failure: nil) : .guardGone))
+  }
+
+  @Test("a rejected pin leaves the lease as it was")
+  func rejected() throws {
+    let host = try ScriptedHost()
+    host.hold()
+    host.perform(.pin(7))
+    host.reply(.pinned(nil, rejection: "too old"))
+    #expect(host.events == [.pinFinished(failure: "too old")] && host.pin == .absent)
+  }
+
+  @Test("a restarted kvnode changes the backends only when confirmed, and after checking them")
+  func backends() throws {
+    let host = try ScriptedHost()
+    var balancer = LoadBalancerConfig(on: host.entry.service.address, port: 80, isUDP: false)
+    (balancer.backends, balancer.check) = ([try #require(.init("10.0.0.4:80"))], "tcp")
+    host.entry.service.options.balancers = [balancer]
+    host.answers = { _, _ in false }
+    host.restart()
+    host.update()
+    host.report(plain)
+    host.perform(.pin(7))
+    host.wait(.milliseconds(200))
+    #expect(host.requests.isEmpty)
+    host.answers = { _, _ in true }
+    host.wait(.seconds(10))
+    #expect(host.rules.first?.buckets.isEmpty == false)
+  }
+
+  @Test("a forced pin probes first", arguments: [nil, HardwareAddress(bytes: [2, 0, 0, 0, 0, 9])])
+  func forced(answer: HardwareAddress?) throws {
+    let host = try ScriptedHost()
+    host.perform(.forcePin(7))
+    #expect(host.requests == [.detect, .detect])
+    host.reply(.detected(answer))
+    guard answer == nil else {
+      #expect(host.requests.count == 2 && "\(host.events)".contains("power it off"))
+      return
+    }
+    host.reply(.claimed(Term(7)))
+    host.report(GuardPin(Term(7), isForced: true))
+    #expect(host.events.last == .pinFinished(failure: nil) && host.notices == 0)
+  }
+}
+
+extension ScriptedHost {
+  fileprivate func report(_ pin: GuardPin?, from endpoint: GuardEndpoint = .vipguard) {
+    guard let hello = hellos[endpoint] else { return }
+    reply(.pinned(pin.map { PinRecord($0, of: hello) }, rejection: nil), from: endpoint)
+  }
+}
