@@ -113,7 +113,7 @@ let deterministicTargets: [Target] = [
   library("Sources/Addresses/VirtualIP", base + ["NetworkTypes", "ClientProtocol"]),
   library("Sources/Addresses/GuardProtocol", base + ["NetworkTypes"]),
   library("Sources/Addresses/GuardCore", base + ["NetworkTypes", "GuardProtocol"]),
-  library("Sources/Addresses/UnitSupervision", base + ["GuardProtocol"]),
+  library("Sources/Addresses/UnitSupervision", base + ["NetworkTypes", "GuardProtocol"]),
   library(
     "Sources/Addresses/AddressHosting",
     base + ["NetworkTypes", "ClientProtocol", "GuardProtocol", "VirtualIP"]),

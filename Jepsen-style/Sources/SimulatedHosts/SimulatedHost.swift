@@ -123,6 +123,8 @@ package final class SimulatedHost {
     return action == .release && vip?.reconciler.isReleasing == true
   }
 
+  package func complete(_ step: VIPDrainStep) { vip?.update { $0.complete(step, at: $1) } }
+
   package func perform(
     _ actions: [ServiceAddressAction], table: [ServiceAddressEntry]?, updates: [BalancerUpdate]
   ) {

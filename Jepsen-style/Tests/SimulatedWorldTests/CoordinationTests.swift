@@ -53,6 +53,7 @@ struct CoordinationTests {
       statistics += report.tally
     }
     #expect(statistics.movesInterrupted > 0)
+    #expect(statistics.plannedHandovers > 0)
     #expect(statistics.writesWithoutResponse > 0 && statistics.writesResent > 0)
     #expect(statistics.barriers > 0)
     #expect(

@@ -129,7 +129,11 @@ extension SimulatedCluster: HostScheduler, SimulatedHostDelegate {
     case .vipProblem(let problem): enqueue(.addressProblem(problem), to: node)
     case .vipUnverified(let reason): enqueue(.addressUnverified(reason), to: node)
     case .servesVIP(let serves): if !serves { resetVIPConnections(at: index) }
-    case .drainVIP, .resumeVIP: break
+    case .drainVIP(let step):
+      drain(node.process?.services.vipListener, of: node, [step]) { [unowned node] in
+        node.host?.complete(step)
+      }
+    case .resumeVIP: node.process?.services.vipListener.resume()
     case .vipDrained: enqueue(.addressDrained, to: node)
     }
   }

@@ -21,7 +21,12 @@ extension SimulatedCluster {
     case .release:
       releaseLoopbackVIP(at: node)
       resetVIPConnections(at: node.nodeIndex)
-    case .renew, .probe, .announce, .tickle, .drain, .resume: break
+    case .drain:
+      drain(node.process?.services.vipListener, of: node) { [unowned self, unowned node] in
+        enqueue(.addressDrained, to: node)
+      }
+    case .resume: node.process?.services.vipListener.resume()
+    case .renew, .probe, .announce, .tickle: break
     }
     return false
   }
@@ -50,5 +55,6 @@ extension SimulatedCluster {
     return vipHolders == [leader.nodeIndex] && fleet?.isReachable(HostFleet.vip) != false
       && nodes.allSatisfy { $0.process?.replica.addressProblem == nil }
       && leader.process?.view.holdsAddress == true
+      && leader.process?.services.vipListener.isAccepting == true
   }
 }

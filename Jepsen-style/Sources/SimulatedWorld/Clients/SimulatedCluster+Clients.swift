@@ -95,7 +95,9 @@ extension SimulatedCluster {
   }
 
   func handleRequest(_ client: Int, _ attempt: UInt64, _ node: SimulatedNode, _ call: ClientCall) {
-    guard node.isUp else {
+    let isAtVIP = clients[client].usesAddress && !clients[client].isProbe
+    let listener = (node.process?.services).map { isAtVIP ? $0.vipListener : $0.ownListener }
+    guard let listener, listener.isAccepting else {
       schedule(
         .reply(client: client, attempt: attempt, from: node.nodeIndex, nil), in: clientDelay())
       return
@@ -110,7 +112,9 @@ extension SimulatedCluster {
       let context = services.open(isWait ? connection : nil, as: call.caller, timeout: timeout)
     else { return }
     guard isWait else {
+      let answered = listener.track()
       return context.submit(call.request) { [unowned self, unowned node] reply in
+        answered()
         context.end()
         runCheck { () throws(SimulationViolation) in
           try checkResponse(reply, to: client, attempt, by: node)
@@ -166,6 +170,7 @@ extension SimulatedCluster {
 
   /// Resets client connections to the VIP when its holder releases it.
   func resetVIPConnections(at nodeIndex: Int) {
+    nodes[nodeIndex].process?.services.vipListener.reset()
     for client in clients
     where client.usesAddress && client.operation != nil && client.target == nodeIndex {
       schedule(.clientTimeout(client: client.index, attempt: client.attempt), in: clientDelay())

@@ -9,6 +9,8 @@ internal import Replica
 /// Runs the production API services for one simulated process, using its clock and replica.
 final class SimulatedAPIServiceHost: TimeAndRandomSource, AuditSink {
   let port: ReplicaPort
+  let vipListener = SimulatedListener()
+  let ownListener = SimulatedListener()
   private var lastAudited: AuditEvent?
   /// The requests that stay open until their client disconnects, keyed by connection ID.
   private var connections: [UInt64: RequestContext] = [:]

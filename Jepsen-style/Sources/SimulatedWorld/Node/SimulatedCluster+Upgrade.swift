@@ -45,8 +45,7 @@ extension SimulatedCluster {
     note("!!", "\(old.id) gets the new program")
     old.nextSupportedLevel = .newest
     guard old.isUp, old.pausedUntil == nil else { return }
-    enqueue(.stop, to: old)
-    schedule(.start(old.nodeIndex), in: settings.electionMost * 3)
+    restart(old, downtime: settings.electionMost)
   }
 
   /// Checks that a node never activates a cluster feature level that its binary does not support.

@@ -126,6 +126,7 @@ extension SimulatedCluster {
     if case .diskRolledBack(let copy)? = effects.error {
       return try resetRolledBackDisk(node, copy)
     }
+    if effects.drainsClients { drainClients(of: node) }
     process.hasStopped = effects.stopped
     if effects.stopped, isAdmitted { handleCleanStop(node) }
   }

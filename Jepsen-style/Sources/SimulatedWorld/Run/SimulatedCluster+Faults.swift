@@ -40,10 +40,7 @@ extension SimulatedCluster {
     case .pause(let id, let span): return freeze(node(id), span)
     case .restart(let id, let span):
       guard node(id).isUp else { return false }
-      enqueue(.stop, to: node(id))
-      // Delay the restart until the node has had time to transfer leadership and exit. A start
-      // event has no effect while the node is still running.
-      schedule(.start(node(id).nodeIndex), in: settings.electionMost * 3 + span)
+      restart(node(id), downtime: span)
     case .cut(let paths):
       for path in paths { network[nodeIndex(path.from), nodeIndex(path.to)].isPartitioned = true }
       return !paths.isEmpty

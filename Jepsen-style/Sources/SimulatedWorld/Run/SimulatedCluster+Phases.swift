@@ -70,7 +70,7 @@ extension SimulatedCluster {
     try checkLeasesExpire()
     try readAllKeys(probe, quorum)
     try checkHistories()
-    guard parameters.examinesHosts else { return }
+    guard parameters.examinesHosts else { return try checkMaintenance() }
     for node in nodes { node.host?.programs.isHookBroken = false }
     quorum = try restartRemainingNodes()
     try heal(quorum)
@@ -78,6 +78,15 @@ extension SimulatedCluster {
     try checkHostsAtRest()
     try checkStandbyTakesOver()
     if let span = fleet?.nemesis.injectLastingFaults() { try run(until: now + span) }
+  }
+
+  private func checkMaintenance() throws(SimulationViolation) {
+    guard !fencesStayOpen, clientRandom.chance(1, in: 3) else { return }
+    try heal(restartRemainingNodes())
+    guard try waitForConvergence() else { return }
+    // A node that has just started does not vote yet.
+    try run(until: now + settings.electionMost * 2)
+    if !isChangingMembers { try MaintenanceChecker(self).run() }
   }
 
   private func requireServiceAddressesSettled(of quorum: inout [SimulatedNode])
@@ -215,6 +224,7 @@ extension SimulatedCluster {
     }
     for index in clients.indices { clients[index].leaderHint = nil }
     try runReadyNodes()
+    try finishRestarts(of: subset)
   }
 
   private func heal(_ node: SimulatedNode) throws(SimulationViolation) {

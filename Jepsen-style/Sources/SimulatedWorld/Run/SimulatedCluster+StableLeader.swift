@@ -45,7 +45,7 @@ extension SimulatedCluster {
   /// Waits for all running nodes to converge, and returns whether they did. Throws if replication
   /// stalls while the leader stays the same. Returns false if the leader is lost; the later
   /// liveness phase checks that a new one is elected.
-  private func waitForConvergence() throws(SimulationViolation) -> Bool {
+  func waitForConvergence() throws(SimulationViolation) -> Bool {
     var progress = -1
     for _ in 0..<Self.attempts {
       let term = leader?.process?.view.term
@@ -134,7 +134,7 @@ extension SimulatedCluster {
     }
   }
 
-  private var isChangingMembers: Bool {
+  var isChangingMembers: Bool {
     membershipRequests.contains { now < $0.until } || possibleMemberships().contains { $0.isJoint }
       || possibleMemberships().count > 1
   }

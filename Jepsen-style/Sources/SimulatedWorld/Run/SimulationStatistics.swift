@@ -44,6 +44,8 @@ public struct SimulationStatistics: Hashable, Sendable, Codable {
   /// Connections that survived a change of backends and then their holder's power loss.
   package var connectionsKept = 0
   package var redefinitionsAtRest = 0
+  /// Planned moves and restarts under load that were checked to fail no request.
+  package var plannedHandovers = 0
   /// Elections that a witness won.
   public var witnessTerms = 0
   /// The number of checks that found an address on several nodes, where that is tolerated.
@@ -117,6 +119,7 @@ public struct SimulationStatistics: Hashable, Sendable, Codable {
     a.standbysTried += b.standbysTried
     a.connectionsKept += b.connectionsKept
     a.redefinitionsAtRest += b.redefinitionsAtRest
+    a.plannedHandovers += b.plannedHandovers
     a.witnessTerms += b.witnessTerms
     a.rivalHolders += b.rivalHolders
     a.reinforced += b.reinforced
