@@ -101,13 +101,16 @@ struct BinaryEncodingTests {
     entry.hold = AddressAssignment(
       number: 1, node: NodeID(1), life: 1, linger: .zero, since: .zero, reason: .lost)
     entry.hold?.downtime = .seconds(2)
+    entry.hold?.pin = AddressPin(at: LogIndex(3))
     entry.service.options.startGrace = .seconds(9)
     var report = AddressCandidateReport(life: 1, linger: .zero)
     report.appliedIndex = LogIndex(7)
+    report.pins[address] = .present(.init(number: 4, isForced: true, isComplete: false))
     report.health[address] = ServiceHealth(.unknown, "stopping")
     report.health[address]?.blocksTakeover = true
     var line = ServiceAddressOverview.AddressStatus(entry: entry, mayFail: 1)
     line.condition = ServiceAddressCondition(.down, "is down", standbys: [NodeID(2)])
+    line.pin = .unpinning
     let overview = ServiceAddressOverview(lines: [line], candidates: [])
     func check<Value: BinaryCoded & Equatable>(_ value: Value) throws {
       try expectRoundTrip(value)
@@ -122,6 +125,18 @@ struct BinaryEncodingTests {
     var samples = SampleGenerator(seed: 5)
     try check(ClientReply(stamp: samples.reply().stamp, body: .services(.overview(overview))))
     try check(VIPFailoverRecord(downtime: .seconds(1)))
+    try check(ClientCall(.services(.forcePin("web", true)), timeoutMilliseconds: 1))
+    for response in [
+      ServiceAddressResponse.forced(address), .pinsRejected([address], allowed: [1]),
+    ] {
+      try check(ClientReply(stamp: samples.reply().stamp, body: .services(response)))
+    }
+    let changes: [AddressPinChange] = [
+      .pin, .unpin, .hostIsOff(NodeID(2)), .end(assignment: 1, LogIndex(3)),
+      .adopt(
+        over: 1, .init(node: NodeID(1), life: 2, linger: .zero, reason: .asked), isForced: true),
+    ]
+    for change in changes { try check(Command(.service(.pin(address, change)))) }
   }
 
   private func expectRoundTrip<Value: BinaryCoded & Equatable>(_ value: Value) throws {

@@ -169,6 +169,15 @@ extension APIScenario {
       #expect(overview.addresses.list.map(\.name.text) == [name])
       #expect(overview.nodes.list.filter(\.drained.isTrue).map(\.node.int) == drained)
     }
+    #expect(try await rootHTTP.call("POST", "/v1/addresses/\(address)/unpin").done.isTrue)
+    // These cannot succeed here: a pin needs a holder, and a forced one a node without a quorum.
+    for action in ["pin", "force-pin", "force-unpin"] {
+      let path = "/v1/addresses/\(address)/\(action)"
+      try await expectRejection(v1: action == "pin" ? "compare_failed" : "bad_request") {
+        try await rootHTTP.call("POST", path)
+      }
+      APICoverage.record("POST", path)
+    }
     try await rootHTTP.call("DELETE", "/v1/addresses/\(address)")
     #expect(try await http.call("GET", "/v1/addresses").addresses == .array([]))
   }

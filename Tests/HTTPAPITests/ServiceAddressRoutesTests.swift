@@ -45,6 +45,20 @@ struct ServiceAddressRoutesTests {
     return .services(.overview(ServiceAddressOverview(lines: lines, candidates: [])))
   }
 
+  @Test("only an explicit node ID confirms that a pinned host is off")
+  func unpin() throws {
+    let address = try #require(IPAddress("10.0.0.1"))
+    let cases: [(String, AddressPinChange?)] = [
+      ("", .unpin), ("{}", .unpin), (#"{"host_is_off":2}"#, .hostIsOff(NodeID(2))),
+      (#"{"host_is_off":0}"#, nil), (#"{"host_is_off":true}"#, nil),
+    ]
+    for (body, change) in cases {
+      let http = try EmbeddedHTTPConnection()
+      try http.request("POST", "/v1/addresses/\(address)/unpin", body: Array(body.utf8))
+      #expect(http.node.command?.operation == change.map { .service(.pin(address, $0)) })
+    }
+  }
+
   @Test("the level selects the operation")
   func operation() throws {
     var definition = ServiceAddressDefinition("10.0.0.1")

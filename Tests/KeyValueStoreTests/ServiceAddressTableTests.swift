@@ -55,6 +55,42 @@ struct ServiceAddressTableTests {
     }
   }
 
+  @Test("a pinned address leaves its holder only after a confirmation")
+  mutating func pins() throws {
+    let original = try service(1)
+    let address = original.address
+    func apply(_ operation: ServiceAddressOperation) -> CommandResult.Outcome {
+      store.apply(.service(operation)).outcome
+    }
+    func hold() throws -> AddressAssignment { try #require(store.services.entries[address]?.hold) }
+    _ = apply(.define(original))
+    #expect(apply(.pin(address, .pin)) == .refused(.serviceUnsettled))
+    let next = ServiceAddressOperation.Assignment(
+      node: NodeID(1), life: 1, linger: .zero, reason: .free)
+    _ = apply(.pass(address, over: nil, next: next))
+    let number = try hold().number
+    let forbidden: [ServiceAddressOperation] = [
+      .recall(address, number), .pass(address, over: number, next: nil), .remove(address),
+      .removeVersion(address, original.version), .move(address, to: NodeID(2)),
+      .redefine(try service(1, group: [2]), ifVersion: nil), .define(try service(1, unit: "a")),
+      .pin(address, .hostIsOff(NodeID(2))),
+    ]
+    for change in [AddressPinChange.pin, .unpin] {
+      #expect(apply(.pin(address, change)) == .serviceChanged)
+      for operation in forbidden { #expect(apply(operation) == .refused(.servicePinned(node: 1))) }
+    }
+    // The confirmation of an earlier unpin must not end a later pin.
+    let earlier = try #require(try hold().pin).index
+    for change in [.pin, .unpin, AddressPinChange.end(assignment: number, earlier)] {
+      _ = apply(.pin(address, change))
+    }
+    #expect(try hold().pin != nil)
+    // Nor may a late adoption undo the operator's confirmation.
+    _ = apply(.pin(address, .hostIsOff(NodeID(1))))
+    _ = apply(.pin(address, .adopt(over: number, next, isForced: false)))
+    #expect(try hold().pin == nil && hold().isRecalled)
+  }
+
   @Test("a removal of an outdated version leaves the address")
   mutating func conditionalRemoval() throws {
     let (first, second) = try (service(1), service(1, group: [2]))

@@ -137,6 +137,22 @@ tests:
           - {labels: '{alertname="QuoinServiceNoStandby", address="10.0.0.2"}', value: 1}
           - {labels: '{alertname="QuoinServiceMovesOften", address="10.0.0.3"}', value: 1}
 
+  - name: a pin alerts in place of the missing standby, and a rejected pin alerts
+    interval: 15s
+    input_series:
+      - {series: 'quoin_service_address_up{job="quoin", instance="n1", address="10.0.0.1", name="db", policy="spread"}', values: 1x40}
+      - {series: 'quoin_service_address_standbys{job="quoin", instance="n1", address="10.0.0.1", name="db", policy="spread"}', values: 0x40}
+      - {series: 'quoin_service_address_pinned{job="quoin", instance="n2", address="10.0.0.1"}', values: 1x40}
+      - {series: 'quoin_service_address_pinned{job="quoin", instance="n2", address="10.0.0.2"}', values: 0x40}
+      - {series: 'quoin_service_address_pins_rejected{job="quoin", instance="n2"}', values: 0x40}
+      - {series: 'quoin_service_address_pins_rejected{job="quoin", instance="n3"}', values: 1x40}
+    promql_expr_test:
+      - expr: count by (alertname, address, instance) (ALERTS{alertstate="firing", alertname=~"QuoinService.*"})
+        eval_time: 9m
+        exp_samples:
+          - {labels: '{alertname="QuoinServicePinned", address="10.0.0.1"}', value: 1}
+          - {labels: '{alertname="QuoinServicePinRejected", instance="n3"}', value: 1}
+
   - name: a backend that is down alerts unless it is drained
     interval: 15s
     input_series:

@@ -172,11 +172,27 @@ groups:
         expr: >-
           max without (instance) (quoin_service_address_standbys{policy!="follow"}) == 0
           and max without (instance) (quoin_service_address_up) == 1
+          unless ignoring (name, policy) max without (instance) (quoin_service_address_pinned) == 1
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.name }} at {{ $labels.address }} cannot fail over."
           action: "Run kvctl address ls for each node's reason."
+
+      - alert: QuoinServicePinned
+        expr: max without (instance) (quoin_service_address_pinned) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.address }} is pinned and does not fail over."
+          action: "After the maintenance, run kvctl address unpin {{ $labels.address }}."
+
+      - alert: QuoinServicePinRejected
+        expr: quoin_service_address_pins_rejected > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} had a pin that the cluster rejected."
+          action: "Two hosts may have served the address that kvctl status names. Check the service's data."
 
       - alert: QuoinBackendDown
         # A drained backend may be down for maintenance.

@@ -16,4 +16,11 @@ enum Limits {
   /// Maximum number of addresses in a planned move at one time. A host releases and claims them one
   /// by one, so each would otherwise be down for as long as all of them take.
   static let concurrentMoves = 8
+  /// The pause before a failed or incomplete pin is requested again.
+  static let pinRetry = TimeSpan.milliseconds(200)
+  /// The least time that a newly started leader gives the members to report forced pins. It covers
+  /// a survivor's reconnection and the replay of its log.
+  static let forcedPinWait = TimeSpan.seconds(5)
+  /// How long status and metrics show a rejected pin, so that an operator notices it.
+  static let rejectedPinWarning = TimeSpan.seconds(3600)
 }

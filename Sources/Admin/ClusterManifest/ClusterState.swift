@@ -10,6 +10,8 @@ package struct ClusterState {
   /// Without the addresses that are being removed.
   var addresses: [ServiceAddressDefinition] = []
   var hasPendingRemovals = false
+  /// The pinned addresses. A pin is operational state, like a drain, so no manifest has it.
+  var pinned: [String] = []
   var roles: [RoleView] = []
   var users: [(name: String, roles: [String])] = []
   /// Nil while authentication is disabled. The server reports it, so it is also right for a token
@@ -36,6 +38,7 @@ package struct ClusterState {
             + "different versions; upgrade the older one")
       }
       state.addresses.append(definition)
+      if address.pin != nil { state.pinned.append(definition.address) }
     }
     guard state.status.level >= Command.Operation.rights([]).traits.level else { return state }
     let authentication = try await client.authenticationStatus()

@@ -59,6 +59,10 @@ package struct Limits: Hashable, Sendable {
   /// The maximum number of warnings in a node's status, and the maximum length of each.
   static let warnings = 8
   static let warningBytes = 1000
+  /// How much of the unapplied log a forced pin reads in one step, so that it delays no election.
+  static let previewBytes = 1 << 20
+  /// How often a request for a forced pin continues while no event arrives.
+  static let forcedPinStep = TimeSpan.milliseconds(10)
   /// Maximum warnings about other recovery epochs, so that they do not crowd out other warnings.
   static let epochWarnings = 3
   /// The maximum number of other recovery epochs (cluster generations created by disaster recovery)

@@ -548,7 +548,7 @@ extension Replica {
   package var ownStatus: NodeStatus {
     var status = localStatus
     if let warning = address.standbyWarning(state) { status.remarks.append(warning) }
-    status.remarks += services.warnings(state)
+    status.remarks += services.pinWarnings(state) + services.warnings(state)
     return status
   }
 
@@ -569,6 +569,9 @@ extension Replica {
   package var serviceOverview: ServiceAddressOverview? { services.overview(state) }
   /// How often this process has seen the service address go to another node.
   package func moves(of address: IPAddress) -> UInt64 { services.moves[address] }
+  /// Whether each service address is pinned, as far as this node knows.
+  package var addressPins: SortedMap<IPAddress, Bool> { services.pins(state) }
+  package var rejectedPins: [IPAddress] { services.rejectedPins(at: state.now) }
   package var heldServiceAddresses: [IPAddress] {
     services.held.flatMap { state.store.services.entries[$0]?.service.addresses ?? [] }
   }

@@ -23,7 +23,8 @@ extension EndToEnd {
         "users/{name}/revoke", "roles/{name}/forbid", "addresses/{address}/move", "cluster/join",
         "cluster/ca", "cluster/upgrade", "cluster/leader/transfer", "cluster/members/{id}/promote",
         "cluster/members/{id}/demote", "cluster/members/{id}/undrain", "auth/revoke-tokens",
-        "cluster/epochs/dismiss",
+        "cluster/epochs/dismiss", "addresses/{address}/pin", "addresses/{address}/unpin",
+        "addresses/{address}/force-pin", "addresses/{address}/force-unpin",
       ].map { "POST /v1/\($0)" }
       + [
         "{key}", "watch", "kv/range", "kv/deleterange", "kv/compaction", "lease/revoke",

@@ -7,7 +7,7 @@ enum CommandKind: CaseIterable {
   case openSession, renewSession, closeSession
   case grantLease, renewLeases, revokeLease, expireLeases
   case defineService, removeService, moveService, drainNode, revokeService, assignService
-  case redefineService, confirmService
+  case redefineService, confirmService, pinService
   case enable, disable, addUser, setPassword, removeUser, grantRole, revokeRole
   case addRole, removeRole, permit, forbid
 
@@ -36,7 +36,8 @@ enum CommandKind: CaseIterable {
     case .service(.recall): [.revokeService]
     case .service(.pass): [.assignService]
     case .service(.redefine): [.redefineService]
-    case .service(.confirm), .service(.pin): [.confirmService]
+    case .service(.pin): [.pinService]
+    case .service(.confirm): [.confirmService]
     case .rights(let changes): changes.map(kind)
     }
   }

@@ -132,6 +132,14 @@ struct MaxSizeCommandGenerator {
     case .drainNode: return [.service(.drain(node, pick([true, false])))]
     case .redefineService: return [.service(.redefine(Self.service(number), ifVersion: nil))]
     case .confirmService: return [.service(.confirm(address, store.appliedIndex))]
+    case .pinService:
+      let next = ServiceAddressOperation.Assignment(
+        node: node, life: .max, linger: .seconds(120), reason: .asked)
+      let change: AddressPinChange = pick([.pin, .unpin, .hostIsOff(node)])
+      return [
+        define, .service(.pin(address, .adopt(over: assignment, next, isForced: true))),
+        .service(.pin(address, change)),
+      ]
     case .revokeService: return [.service(.recall(address, assignment ?? 0))]
     case .assignService:
       let next = ServiceAddressOperation.Assignment(

@@ -14,6 +14,9 @@ struct ServiceAddressTestCluster {
   private struct KernelLease {
     let number: UInt64
     var until: Instant
+    var isForced = false
+
+    var isPinned: Bool { until == .distantFuture }
   }
 
   private struct PendingGuardAction {
@@ -124,8 +127,30 @@ struct ServiceAddressTestCluster {
 
   mutating func reportHealth(_ node: Int, _ addresses: [IPAddress]) {
     for address in addresses {
+      reportPin(node, address)
       replicas.step(node, .service(address, .health(health[node] ?? ServiceHealth(.healthy))))
     }
+  }
+
+  private mutating func reportPin(_ node: Int, _ address: IPAddress) {
+    var pin = HostPin.absent
+    if let lease = leases[node]?[address], lease.isPinned {
+      pin = .present(.init(number: lease.number, isForced: lease.isForced))
+    }
+    replicas.step(node, .service(address, .hostPin(pin)))
+  }
+
+  private mutating func pin(_ node: Int, _ address: IPAddress, _ number: UInt64, isForced: Bool) {
+    let isHeard = holders(address).contains {
+      !replicas.cutLinks.contains([UInt64($0), UInt64(node)])
+    }
+    let isAllowed = isForced ? !isHeard : holders(address).contains(node)
+    if isAllowed {
+      leases[node]?[address] = KernelLease(
+        number: number, until: .distantFuture, isForced: isForced)
+    }
+    reportPin(node, address)
+    replicas.step(node, .service(address, .pinFinished(failure: isAllowed ? nil : "in use")))
   }
 
   private mutating func perform(_ item: PendingGuardAction) {
@@ -140,12 +165,18 @@ struct ServiceAddressTestCluster {
       moves += 1
       recordConflicts()
       replicas.step(node, .service(address, .claimed(number)))
-    case .pin, .forcePin, .unpin: break
+    case .pin(let number): pin(node, address, number, isForced: false)
+    case .forcePin(let number): pin(node, address, number, isForced: true)
+    case .unpin(_, let until):
+      leases[node]?[address]?.until = until
+      reportPin(node, address)
     case .renew(let number, let until):
+      guard leases[node]?[address]?.isPinned == false else { return }
       guard leases[node]?[address]?.number == number, replicas.now < until else { return }
       leases[node]?[address]?.until = until
     case .release(let number):
       leases[node]?[address] = nil
+      reportPin(node, address)
       replicas.step(node, .service(address, .released(number)))
     }
   }
@@ -168,19 +199,24 @@ struct ServiceAddressTestCluster {
     runIDs[node, default: 0] += 1
     guard !withGuard else { return }
     let held = leases[node] ?? [:]
-    leases[node] = [:]
+    leases[node] = held.filter(\.value.isPinned)
     for peer in 1...3
     where peer != node && !replicas.cutLinks.contains([UInt64(node), UInt64(peer)]) {
-      for lease in held.values {
+      for lease in held.values where !lease.isPinned {
         replicas.step(peer, .frame(.assignmentReleased(lease.number), from: NodeID(UInt64(node))))
       }
     }
   }
 
+  mutating func powerOff(_ node: Int) {
+    kill(node, withGuard: true)
+    leases[node] = [:]
+  }
+
   mutating func start(_ node: Int) {
     guard !replicas[node].isUp else { return }
     // Addresses left by the previous guard are removed before any new claim.
-    leases[node] = [:]
+    leases[node] = leases[node]?.filter(\.value.isPinned)
     replicas.start(node) { $0.servesAddresses = true }
     for peer in 1...3 where peer != node {
       replicas.step(node, .peerLevel(NodeID(UInt64(peer)), .newest))

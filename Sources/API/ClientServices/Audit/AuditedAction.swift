@@ -21,6 +21,9 @@ struct AuditedAction {
     case .examine(.lease(let lease, _), _): (action, detail) = ("look", "lease \(lease.number)")
     case .examine(.leases, _): (action, detail) = ("look", "all leases")
     case .examine: action = "look"
+    case .services(.forcePin(let name, let isPinned)):
+      (action, isChange) = ("change addresses", true)
+      detail = "\(isPinned ? "pin" : "unpin") \(name) without a quorum"
     case .clusterStatus, .membership, .services: break
     case .transferLeadership(let target):
       (action, isChange) = ("move the leadership", true)
@@ -106,6 +109,10 @@ extension Command.Operation {
     case .service(.remove(let address)), .service(.removeVersion(let address, _)):
       "remove \(address)"
     case .service(.move(let address, let node)): "move \(address) to node \(node.number)"
+    case .service(.pin(let address, .pin)): "pin \(address)"
+    case .service(.pin(let address, .unpin)): "unpin \(address)"
+    case .service(.pin(let address, .hostIsOff(let node))):
+      "unpin \(address), confirming that the host of node \(node.number) is off"
     case .service(.drain(let node, let isDrained)):
       "\(isDrained ? "drain" : "undrain") node \(node.number)"
     case _: nil

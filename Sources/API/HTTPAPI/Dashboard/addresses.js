@@ -9,6 +9,8 @@ import { serviceHealth } from "./health.js";
 import { user } from "./permissions.js";
 import { isWitness } from "./state.js";
 
+const PIN_LABELS = { unconfirmed: "pin not confirmed", unpinning: "being unpinned" };
+
 export function showAddresses(state) {
   const addresses = state.services?.addresses ?? [];
   byId("services").hidden = !addresses.length;
@@ -30,6 +32,7 @@ function row(service, { status, services, servicesError, isStale }) {
     cell("Status", isOutdated ? badge(`Was ${label.toLowerCase()}`) : badge(label, level)),
     cell(
       "Holder", holder ? `node ${holder}` : "none",
+      service.pin && make("small", {}, `${PIN_LABELS[service.pin] ?? "pinned"}: no failover`),
       holder && make("small", {}, `since ${timestamp(service.since_ms)}`)),
     cell("Policy", service.policy),
     cell(
@@ -38,7 +41,7 @@ function row(service, { status, services, servicesError, isStale }) {
     make(
       "td", { "data-name": "Health check", class: "wide" },
       service.check ?? (isBalancer(service) ? "any active backend" : "none"), failures(reports)),
-    actionsCell(user.isRoot && targets.length > 0
+    actionsCell(user.isRoot && !service.pin && targets.length > 0
       && action("Move", `Move ${address}`, () => move(service, targets, services))));
 }
 

@@ -27,6 +27,7 @@ export function serviceHealth(service, services) {
     return verdict("bad", /\b0 of \d+ backends/.test(own.remark) ? "No backends" : "Failing");
   }
   if (condition.state !== "serving") return verdict("warn", "Unknown");
+  if (service.pin && !failed) return verdict("warn", "Pinned");
   if (failed) {
     const problem = `has ${failed} of ${plural(total, "backend")} down`;
     return { level: "warn", label: "Degraded", problem, reports };

@@ -31,6 +31,7 @@ struct SchemaShorthandExpander {
     ("AddressPolicy", cases(of: ServiceAddress.Policy.self)),
     ("AddressReason", cases(of: AssignmentReason.self)),
     ("AddressHealth", cases(of: ServiceHealth.State.self)),
+    ("AddressPin", cases(of: AddressPinState.self)),
     ("AddressState", cases(of: ServiceAddressCondition.State.self)),
   ]
 

@@ -7,13 +7,14 @@ enum Routes {
     + LockRoutes.all + ElectionRoutes.all + WebSessionRoutes.all + ClusterRoutes.all
     + RecoveryEpochRoutes.all
     + MemberRoutes.all + JoinRoutes.all + SnapshotRoutes.all + VIPRoutes.all
-    + ServiceAddressRoutes.all
+    + ServiceAddressRoutes.all + AddressPinRoutes.all
     + AuthRoutes.all + RevisionTimeRoutes.all + NodeRoutes.all + OpenAPIRoutes.all + EtcdRoutes.all
 
   /// Routes that always accept the root user's client certificate. Bootstrap and recovery call them
   /// on nodes that have no leader and may not have loaded any users.
   static let openToRootCertificate = [
     NodeRoutes.status, RecoveryEpochRoutes.list, RecoveryEpochRoutes.dismiss,
+    AddressPinRoutes.forcePin, AddressPinRoutes.forceUnpin,
   ]
 
   /// Routes that stay available while a restarted node replays its log. During the replay, callers

@@ -87,7 +87,7 @@ extension Request {
     return NodeID(number)
   }
 
-  fileprivate func addressOrName() throws(ClientError) -> String {
+  func addressOrName() throws(ClientError) -> String {
     let text = String(decoding: key, as: UTF8.self)
     guard IPAddress(text) != nil || ServiceAddress.isName(text) else {
       throw .badRequest("the path needs an IP address or a name, such as /v1/addresses/10.0.0.50")
@@ -151,6 +151,7 @@ extension JSONWriter {
     member("since_ms", orNull: entry.hold?.since.milliseconds)
     member("reason", orNull: entry.hold?.reason.rawValue)
     member("moving", entry.isLeaving || entry.wish != nil || entry.hold?.isRecalled == true)
+    if let pin = status.pin { member("pin", pin.rawValue) }
     member("may_fail", status.mayFail)
     if let condition = status.condition { write(condition) }
     if let downtime = entry.hold?.downtime { member("downtime_ms", downtime.milliseconds) }

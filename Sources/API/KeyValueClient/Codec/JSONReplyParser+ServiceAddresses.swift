@@ -31,6 +31,7 @@ extension JSONReplyParser {
       case "holder": entry.holder = try optionalNode(&scanner)
       case "since_ms": entry.since = try optionalNumber(&scanner).map { LogTime(milliseconds: $0) }
       case "reason": entry.reason = try optionalText(&scanner).flatMap(AssignmentReason.init)
+      case "pin": entry.pin = AddressPinState(rawValue: try scanner.readString()) ?? .unconfirmed
       case "moving": entry.isMoving = try scanner.readBool()
       case "condition": entry.condition = try addressCondition(&scanner)
       case "downtime_ms": entry.downtime = .milliseconds(try scanner.readUInt64())

@@ -133,6 +133,49 @@ extension KeyValueClient {
       ifUnknown: ifUnknown)
   }
 
+  /// Pins a service address to its holder, which then keeps it without a quorum. The address does not
+  /// fail over. The host has the pin once the address's `pin` is `pinned`. Requires feature level 5.
+  public func pinServiceAddress(_ address: String, ifUnknown: UnknownOutcomePolicy = .fail)
+    async throws(ClientError)
+  {
+    try await send(HTTPRequest(.post, Self.path(address: address) + "/pin"), ifUnknown: ifUnknown)
+  }
+
+  /// Ends a pin as soon as the holder confirms it, without interrupting the service.
+  /// - Parameter hostIsOff: the holder, to confirm in its place that its host is off. If the host is
+  ///   in fact running, two hosts may serve the address.
+  public func unpinServiceAddress(
+    _ address: String, hostIsOff: NodeID? = nil, ifUnknown: UnknownOutcomePolicy = .fail
+  ) async throws(ClientError) {
+    let request = HTTPRequest(post: Self.path(address: address) + "/unpin") {
+      if let hostIsOff { $0.member("host_is_off", hostIsOff.number) }
+    }
+    try await send(request, ifUnknown: ifUnknown)
+  }
+
+  /// Pins a service address on the node at the client's only endpoint, which has no quorum.
+  ///
+  /// The other hosts must be off, and stay off until they can reach that node. Otherwise two hosts
+  /// may serve the address. The node probes the address first, so allow a deadline of 30 seconds.
+  public func forcePinServiceAddress(_ address: String) async throws(ClientError) {
+    try await sendToOnlyNode(Self.path(address: address) + "/force-pin")
+  }
+
+  /// Makes the node at the client's only endpoint, which has no quorum, release a pinned address and
+  /// stop its unit.
+  public func forceUnpinServiceAddress(_ address: String) async throws(ClientError) {
+    try await sendToOnlyNode(Self.path(address: address) + "/force-unpin")
+  }
+
+  private func sendToOnlyNode(_ path: String) async throws(ClientError) {
+    guard configuration.endpoints.count == 1 else {
+      throw .badRequest("a forced pin concerns one host: specify only that node's endpoint")
+    }
+    var request = HTTPRequest(.post, path)
+    request.isSlow = true
+    try await send(request)
+  }
+
   /// Moves leadership and service addresses off a member, and keeps them off until `undrainMember`.
   public func drainMember(_ id: NodeID, ifUnknown: UnknownOutcomePolicy = .fail)
     async throws(ClientError)

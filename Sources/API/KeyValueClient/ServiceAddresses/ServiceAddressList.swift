@@ -29,6 +29,8 @@ public struct ServiceAddressList: Hashable, Sendable {
     public internal(set) var condition: ServiceAddressCondition?
     /// The time without service before the current assignment, if known.
     public internal(set) var downtime: Duration?
+    /// Nil unless the address is pinned to its holder.
+    public internal(set) var pin: AddressPinState?
     /// Whether a move or a removal is in progress.
     public internal(set) var isMoving = false
     /// How many more nodes can fail before none is left to hold the address.

@@ -3,6 +3,17 @@ package import RaftTypes
 
 /// What the scheduler needs to know about the cluster besides the nodes' reports.
 package struct AddressClusterView: Hashable, Sendable {
+  /// The first leader that this process knew. Before it, there may have been no quorum.
+  package struct FirstLeader: Hashable, Sendable {
+    let knownAt: Instant
+    /// The last log entry before that leader's term.
+    let precedingIndex: LogIndex
+
+    package init(knownAt: Instant, precedingIndex: LogIndex) {
+      (self.knownAt, self.precedingIndex) = (knownAt, precedingIndex)
+    }
+  }
+
   package let leader: NodeID
   package var level = FeatureLevel.newest
   package var members: [NodeID]
@@ -18,6 +29,7 @@ package struct AddressClusterView: Hashable, Sendable {
   package var previousLeader: LeaderContact?
   /// Whether the leader is about to transfer leadership, which would prolong a move.
   package var isLeaderYielding = false
+  package var firstLeader: FirstLeader?
 
   package init(leader: NodeID, members: [NodeID]) {
     self.leader = leader

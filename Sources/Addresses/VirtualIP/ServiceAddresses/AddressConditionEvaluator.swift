@@ -32,6 +32,9 @@ struct AddressConditionEvaluator {
   ) -> ServiceAddressCondition {
     let service = entry.service
     guard !entry.isLeaving else { return ServiceAddressCondition(.down) }
+    if let hold = entry.hold, let pin = hold.pin {
+      return pinnedCondition(of: service, pin, on: hold.node, hasEnded: hasEnded)
+    }
     guard let hold = entry.hold, !hold.isRecalled, !hasEnded else {
       let cause = waits.first?.reason ?? whyUnassigned(entry)
       return ServiceAddressCondition(.down, "has no holder: \(cause)")
@@ -65,6 +68,24 @@ struct AddressConditionEvaluator {
       }
     }
     return condition
+  }
+
+  private func pinnedCondition(
+    of service: ServiceAddress, _ pin: AddressPin, on node: NodeID, hasEnded: Bool
+  ) -> ServiceAddressCondition {
+    let pinned = "is pinned to node \(node.number) and does not fail over"
+    let remedy =
+      "if that host is off, run kvctl address unpin \(service.address) --host-is-off \(node.number)"
+    guard !pin.isRestored else {
+      return ServiceAddressCondition(.unknown, "\(pinned); the pin is from a backup; \(remedy)")
+    }
+    let health = candidates.first { $0.node == node }?.health[service.address] ?? .unreported
+    return switch health.state {
+    case .healthy: ServiceAddressCondition(hasEnded ? .unknown : .serving, pinned)
+    case .failing, .unable:
+      ServiceAddressCondition(.down, "\(pinned), but is down there (\(health.remark))")
+    case .unknown: ServiceAddressCondition(.unknown, "\(pinned) (\(health.remark)); \(remedy)")
+    }
   }
 
   private func whyUnassigned(_ entry: ServiceAddressEntry) -> String {

@@ -73,6 +73,7 @@ struct AddressPlacementPlanner {
   private mutating func decide(_ entry: ServiceAddressEntry) -> Decision {
     let address = entry.service.address
     guard !entry.isLeaving else { return .unassign }
+    guard entry.hold?.pin == nil else { return .stay }
     guard let holder = plannedHolders[address] else {
       let requestedNode = entry.wish.flatMap { isEligible($0, for: entry.service) ? $0 : nil }
       guard

@@ -1,3 +1,4 @@
+internal import ClientProtocol
 package import Determinism
 
 /// An operation that the host must perform on one service address (a floating IP). The `UInt64` in
@@ -25,7 +26,7 @@ package enum AddressLeaseAction: Hashable, Sendable {
 ///
 /// Invariants:
 /// - The address is held only under a lease from the leader, and only for this node's current
-///   assignment.
+///   assignment, unless the host has a pin.
 /// - After a release, the address is not acquired again until the host has confirmed the release.
 struct LocalAddressState: Hashable, Sendable {
   private enum ClaimPhase: Hashable, Sendable {
@@ -52,12 +53,19 @@ struct LocalAddressState: Hashable, Sendable {
   private var orphanEnd = Instant(nanoseconds: 0)
   /// Ended assignments not yet collected by `takeEnded`.
   private(set) var ended: [UInt64] = []
+  var pin = LocalPinState()
+  /// Whether the hold's number comes from a forced or inherited pin. It may equal the number of
+  /// another node's assignment, so it must never be reported as released.
+  private var hasForeignNumber = false
 
   var isHolding: Bool { if case .holding = phase { true } else { false } }
-  var isIdle: Bool { phase == .free && number == nil && orphan == nil && ended.isEmpty }
+  var isIdle: Bool {
+    phase == .free && number == nil && orphan == nil && ended.isEmpty && !pin.isBusy
+  }
 
   /// When `reconcile` must run even without an event.
   func nextDeadline(after now: Instant) -> Instant {
+    guard !pin.isForcing else { return .distantFuture }
     switch phase {
     case .free:
       if orphan != nil { return orphanEnd }
@@ -65,7 +73,7 @@ struct LocalAddressState: Hashable, Sendable {
       // Schedule a claim retry only if the lease will still be valid then. Otherwise the leader's
       // next lease renewal triggers the claim.
       return now < retryAt && retryAt < lease ? retryAt : .distantFuture
-    case .claiming, .holding: return lease
+    case .claiming, .holding: return pin.mayExist ? .distantFuture : lease
     case .releasing: return .distantFuture
     }
   }
@@ -96,7 +104,7 @@ struct LocalAddressState: Hashable, Sendable {
     guard phase == .claiming(assignment) || phase == .holding(assignment) else { return }
     phase = .free
     retryAt = now + Self.retryDelay
-    if assignment != number { finish(assignment) }
+    if assignment != number, !hasForeignNumber { finish(assignment) }
   }
 
   /// Handles vipguard's exit. The kernel expires the address at most `expiryMargin` after the end
@@ -104,6 +112,7 @@ struct LocalAddressState: Hashable, Sendable {
   mutating func guardGone(expiryMargin: TimeSpan) {
     switch phase {
     case .free: return
+    case _ where hasForeignNumber && number == nil: phase = .free
     case .claiming(let assignment), .holding(let assignment), .releasing(let assignment):
       (phase, orphan, isOrphaned) = (.free, number ?? assignment, true)
       orphanEnd = lastSentDeadline + expiryMargin
@@ -113,20 +122,49 @@ struct LocalAddressState: Hashable, Sendable {
   mutating func released(_ assignment: UInt64) {
     guard phase == .releasing(assignment) else { return }
     phase = .free
-    if assignment != number { finish(assignment) }
+    if assignment != number, !hasForeignNumber { finish(assignment) }
+  }
+
+  mutating func observe(_ found: HostPin) {
+    pin.observe(found)
+    guard let record = found.record else { return }
+    if case .releasing = phase { return }
+    hasForeignNumber = record.isForced || record.number != number
+    (phase, orphan, isOrphaned) = (.holding(record.number), nil, false)
+  }
+
+  mutating func pinFinished(failure: String?, at now: Instant) {
+    let wasForcing = pin.isForcing
+    pin.finishRequest(failure: failure, at: now)
+    if wasForcing, !pin.mayExist { phase = .free }
+  }
+
+  /// Nil while the host still has the address, or has not said that it has no pin.
+  mutating func forcePin(token: UInt64) -> AddressLeaseAction? {
+    guard phase == .free, pin.reported == .absent else { return nil }
+    pin.force(token)
+    return .forcePin(token)
   }
 
   /// Returns the action that the host must perform now, if any.
   mutating func reconcile(at now: Instant, leaseDuration: TimeSpan) -> AddressLeaseAction? {
+    guard !pin.isForcing else { return nil }
     switch phase {
     case .claiming(let assignment), .holding(let assignment):
-      guard assignment == number, now < lease else {
+      let isLeased = assignment == number && now < lease && !hasForeignNumber
+      guard pin.mayExist ? !pin.mustRelease : isLeased else {
         phase = .releasing(assignment)
         return .release(assignment)
       }
       // To limit kernel updates, renew only when the deadline has advanced by at least 1/16 of the
       // lease duration.
-      guard isHolding, lease >= lastSentDeadline + leaseDuration / 16 else { return nil }
+      let isDue = lease >= lastSentDeadline + leaseDuration / 16
+      guard isHolding, let number, now < lease else { return nil }
+      if let action = pin.reconcile(number, lease: lease, isRenewalDue: isDue, at: now) {
+        if case .unpin = action { lastSentDeadline = lease }
+        return action
+      }
+      guard isLeased, isDue else { return nil }
       lastSentDeadline = lease
       return .renew(assignment, until: lease)
     case .releasing: return nil
@@ -135,6 +173,7 @@ struct LocalAddressState: Hashable, Sendable {
       guard let number, !isOrphaned else { return nil }
       guard now < lease, now >= retryAt else { return nil }
       phase = .claiming(number)
+      hasForeignNumber = false
       lastSentDeadline = lease
       return .claim(number, until: lease)
     }

@@ -32,7 +32,7 @@ package enum ServiceAddressEvent: Hashable, Sendable {
 /// reports also list the addresses that the node has released.
 ///
 /// Invariant: an address is held for at most one sublease duration, measured from the send time of
-/// the last report that the leader acknowledged.
+/// the last report that the leader acknowledged, unless it is pinned.
 package struct ServiceAddressHolder: Hashable, Sendable {
   private struct KnownAddress: Hashable, Sendable {
     var hasUnit: Bool
@@ -58,6 +58,8 @@ package struct ServiceAddressHolder: Hashable, Sendable {
   /// The IDs of the address assignments that this node has given up. Each is kept until the
   /// replicated address table shows that the assignment has ended.
   private var released: [UInt64] = []
+  /// When the leader rejected a pin of this host.
+  private var pinRejectedAt = SortedMap<IPAddress, Instant>()
   /// How long this host may keep serving an address after its lease has expired, if kvnode and
   /// vipguard crash or freeze.
   package var expiryMargin = TimeSpan.zero
@@ -116,6 +118,7 @@ package struct ServiceAddressHolder: Hashable, Sendable {
         state.setAssignment(to: nil)
       }
       record.hasUnit = hasUnit
+      state.pin.committed = entry.hold?.pin
       (states[address], known[address]) = (state, record)
     }
     for address in states.keys where known[address] == nil {
@@ -147,6 +150,7 @@ package struct ServiceAddressHolder: Hashable, Sendable {
     report.servesAddresses = servesAddresses
     if level >= .addressConditions { report.appliedIndex = reportedIndex }
     reportedIndex = applied
+    if level >= .addressConditions { report.pins = SortedMap(states.map { ($0, $1.pin.reported) }) }
     if applied.number >= unappliedAssignment ?? 0 { unappliedAssignment = nil }
     let isLagging = unappliedAssignment != nil && now >= laggingSince + Limits.assignmentLag
     for (address, found) in health {
@@ -178,6 +182,9 @@ package struct ServiceAddressHolder: Hashable, Sendable {
   ) -> ServiceHealth {
     guard let state = states[address], let assignment = state.number else { return found }
     var health = found
+    if found.remark.isEmpty, state.pin.committed != nil, let failure = state.pin.failure {
+      health.remark = "cannot pin: \(failure)".clipped(to: Limits.remarkBytes)
+    }
     if found.state == .unknown, known[address]?.refused == assignment {
       // The address is known to be down here, so a healthy node is better.
       health.state = .failing
@@ -220,6 +227,38 @@ package struct ServiceAddressHolder: Hashable, Sendable {
     }
   }
 
+  // MARK: Pins
+
+  /// The addresses that this host keeps, or may keep, without a lease.
+  package var pinned: [IPAddress] { states.filter { $1.pin.mayExist }.map(\.0) }
+
+  package func pin(of address: IPAddress) -> HostPin { states[address]?.pin.reported ?? .unknown }
+
+  package func pinFailure(of address: IPAddress) -> String? { states[address]?.pin.failure }
+
+  /// - Returns: the action for the host, or nil if it is too early.
+  package mutating func forcePin(_ address: IPAddress, token: UInt64) -> ServiceAddressAction? {
+    let action = states.update(address) { $0.forcePin(token: token) } ?? nil
+    return action.map { ServiceAddressAction(address: address, action: $0) }
+  }
+
+  /// Releases a pinned address.
+  /// - Returns: false if the host has no known pin, or is already releasing it.
+  package mutating func discardPin(of address: IPAddress, at now: Instant) -> Bool {
+    reconcileAt = now
+    return states.update(address) { $0.pin.discard() } == true
+  }
+
+  package mutating func handleRejectedPins(_ addresses: [IPAddress], at now: Instant) {
+    pinRejectedAt.removeAll { now >= $1 + Limits.rejectedPinWarning }
+    for address in addresses where discardPin(of: address, at: now) { pinRejectedAt[address] = now }
+  }
+
+  /// The addresses whose pins on this host the leader has recently rejected.
+  package func rejectedPins(at now: Instant) -> [IPAddress] {
+    pinRejectedAt.filter { now < $1 + Limits.rejectedPinWarning }.map(\.0)
+  }
+
   // MARK: Host events
 
   package mutating func handle(_ event: ServiceAddressEvent, to address: IPAddress, at now: Instant)
@@ -234,7 +273,13 @@ package struct ServiceAddressHolder: Hashable, Sendable {
       known[address]?.refused = assignment
     case .released(let assignment): _ = states.update(address) { $0.released(assignment) }
     case .guardGone: _ = states.update(address) { $0.guardGone(expiryMargin: expiryMargin) }
-    case .hostPin, .pinFinished: break
+    case .hostPin(let pin):
+      if pin.record != nil, states[address] == nil { states[address] = LocalAddressState() }
+      _ = states.update(address) { $0.observe(pin) }
+      reportSoon(at: now)
+    case .pinFinished(let failure):
+      _ = states.update(address) { $0.pinFinished(failure: failure, at: now) }
+      reportSoon(at: now)
     case .health(let found): return setHealth(found, of: address, at: now)
     }
     reconcileAt = now

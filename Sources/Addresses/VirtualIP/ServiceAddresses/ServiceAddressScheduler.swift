@@ -1,6 +1,6 @@
 package import ClientProtocol
 package import Determinism
-internal import NetworkTypes
+package import NetworkTypes
 package import RaftTypes
 
 /// Runs on the leader and assigns service addresses (floating IPs) to nodes, based on the nodes'
@@ -125,6 +125,22 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     }
   }
 
+  /// The pins in a node's report that it must release. Call this after `handleReport`.
+  package func rejectedPins(
+    in report: AddressCandidateReport, from node: NodeID,
+    _ entries: SortedMap<IPAddress, ServiceAddressEntry>, at now: Instant
+  ) -> [IPAddress] {
+    report.pins.compactMap { address, pin in
+      guard let record = pin.record else { return nil }
+      return entries[address].map { pins(at: now).accepts(record, on: node, $0) } == true
+        ? nil : address
+    }
+  }
+
+  private func pins(at now: Instant) -> PinArbiter {
+    PinArbiter(reports: reports, subleases: subleases, now: now)
+  }
+
   /// Whether `decide` could return a new result.
   package func isDue(at now: Instant) -> Bool { hasChanges || now >= nextDeadline }
 
@@ -162,9 +178,55 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     for received in reports.values { scheduleWakeup(at: received.staleAt, after: now) }
     for last in proposals.values { scheduleWakeup(at: last.until, after: now) }
     return entries.compactMap { entry in
+      if let step = pins(at: now).step(for: entry) {
+        return makeOperation(step, entry, cluster, at: now)
+      }
       guard let decision = decisions[entry.service.address] else { return nil }
       return makeOperation(decision, entry, cluster, at: now) ?? confirmation(of: entry, at: now)
     }
+  }
+
+  private mutating func makeOperation(
+    _ step: PinArbiter.Step, _ entry: ServiceAddressEntry, _ cluster: AddressClusterView,
+    at now: Instant
+  ) -> ServiceAddressOperation? {
+    let address = entry.service.address
+    scheduleWakeup(at: now + times.interval, after: now)
+    guard now >= proposals[address]?.until ?? now else { return nil }
+    switch step {
+    case .wait: return nil
+    case .end(let assignment, let index):
+      return propose(.pin(address, .end(assignment: assignment, index)), entry, at: now)
+    case .adopt(let next, let isForced, let awaitsLease):
+      if awaitsLease, let hold = entry.hold {
+        guard now >= subleases.end(of: hold, stopTimeout: entry.stopTimeout) else { return nil }
+        // A holder without a pin starts the service anew, as after any other assignment.
+        guard
+          isForced
+            || !awaitsPins(entry, cluster, at: now)
+              && takeovers.waits(for: entry.service, reports, cluster, at: now).isEmpty
+        else { return nil }
+        subleases.close(hold.number)
+      }
+      return propose(
+        .pin(address, .adopt(over: entry.hold?.number, next, isForced: isForced)), entry, at: now)
+    }
+  }
+
+  /// Whether an assignment must wait for a host to release its pin, or to report a forced one.
+  private mutating func awaitsPins(
+    _ entry: ServiceAddressEntry, _ cluster: AddressClusterView, at now: Instant
+  ) -> Bool {
+    let isAfterOutage =
+      cluster.level >= .addressConditions && now < electedAt + times.forcedPinWait
+      && cluster.firstLeader.map { electedAt < $0.knownAt + times.forcedPinWait } == true
+    let pins = pins(at: now)
+    guard
+      pins.isPinnedOnAnyHost(entry.service.address)
+        || isAfterOutage && pins.mayHaveUnreportedPin(entry, cluster)
+    else { return false }
+    scheduleWakeup(at: now + times.interval, after: now)
+    return true
   }
 
   /// Frees an address's retired settings once its holder reports that it no longer uses them.
@@ -218,6 +280,7 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     {
       return nil
     }
+    guard !awaitsPins(entry, cluster, at: now) else { return nil }
     return transfer(entry, to: next, cluster, at: now)
   }
 
@@ -336,7 +399,9 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
   ) -> SortedMap<IPAddress, NodeID> {
     var holders = SortedMap<IPAddress, NodeID>()
     for entry in entries {
-      if let last = proposals[entry.service.address], let next = last.next,
+      if let assignment = entry.hold, assignment.pin != nil {
+        holders[entry.service.address] = assignment.node
+      } else if let last = proposals[entry.service.address], let next = last.next,
         last.assignment == entry.hold?.number, now < last.until
       {
         holders[entry.service.address] = next
@@ -395,6 +460,7 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
       var line = ServiceAddressOverview.AddressStatus(
         entry: entry, mayFail: min(cluster.spareVoters, UInt64(condition.standbys.count)))
       line.condition = condition
+      line.pin = pins(at: now).state(of: entry)
       return line
     }
     return ServiceAddressOverview(lines: lines, candidates: nodes)

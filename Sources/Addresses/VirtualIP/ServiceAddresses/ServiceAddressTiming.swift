@@ -24,4 +24,6 @@ package struct ServiceAddressTiming: Hashable, Sendable {
   /// How long the leader waits for the outcome of a proposed assignment change before proposing it
   /// again.
   var proposalTimeout: TimeSpan { interval * 2 }
+  /// How long a newly started leader waits for members that may have forced a pin.
+  var forcedPinWait: TimeSpan { max(sublease * 2, Limits.forcedPinWait) }
 }

@@ -31,6 +31,11 @@ struct AddressPlanner {
     for old in cluster.addresses {
       let removal = ApplyStep(.removeAddress(old.address))
       if prunes, !listed.contains(old.address) {
+        guard !cluster.pinned.contains(old.address) else {
+          throw ManifestError(
+            "--prune would remove \(old.address), which is pinned; first run kvctl address unpin "
+              + old.address)
+        }
         plan.steps.append(removal)
         continue
       }
@@ -110,6 +115,13 @@ struct AddressPlanner {
         "the unit of \(new.address), \(unit), cannot be changed or removed; first run kvctl "
           + "address rm \(new.address), which interrupts the service")
     }
+    if cluster.pinned.contains(new.address), let old = try? current[new.address]?.stored(),
+      (try? new.stored())?.keepsPin(of: old) == false
+    {
+      throw entry.node.error(
+        "\(new.address) is pinned, so its group, source, interface and unit cannot change; first "
+          + "run kvctl address unpin \(new.address)")
+    }
     do { try cluster.status.validate(new.stored()) } catch { throw entry.locate(error) }
   }
 
@@ -146,5 +158,12 @@ struct AddressPlanner {
       owners[resource] = nil
     }
     for resource in new.resources { owners[resource] = new.address }
+  }
+}
+
+extension ServiceAddress {
+  /// Whether the store accepts this definition while `old` is pinned.
+  fileprivate func keepsPin(of old: ServiceAddress) -> Bool {
+    (addresses, interface, options.unit) == (old.addresses, old.interface, old.options.unit)
   }
 }

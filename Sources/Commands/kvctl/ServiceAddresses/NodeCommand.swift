@@ -30,8 +30,15 @@ struct NodeCommand: AsyncParsableCommand {
         throw CommandFailure("node \(id) is not a member: see kvctl member ls", status: .negative)
       }
       try await client.drainMember(NodeID(id.number), ifUnknown: .sendAgain)
+      var held: [ServiceAddressList.Address] = []
       let isEmpty = try await ServiceAddressPoller(client, connection.timeout).until { list in
-        !list.addresses.contains { $0.holder?.number == id.number }
+        held = list.addresses.filter { $0.holder?.number == id.number }
+        return held.allSatisfy { $0.pin != nil }
+      }
+      if isEmpty, let pinned = held.first?.address {
+        throw CommandFailure(
+          "node \(id) is drained, but keeps \(pinned), which is pinned: run kvctl address unpin "
+            + "\(pinned) to move it")
       }
       guard isEmpty else {
         throw CommandFailure(

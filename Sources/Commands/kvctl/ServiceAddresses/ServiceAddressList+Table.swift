@@ -67,7 +67,7 @@ extension ServiceAddressList {
     let holder = address.holder.map { "\($0.number)" } ?? "nobody"
     return [
       address.address, address.name, address.policy?.rawValue ?? "unknown",
-      holder + (address.isMoving ? ", moving" : ""),
+      holder + (address.isMoving ? ", moving" : "") + (address.pin == nil ? "" : ", pinned"),
     ]
   }
 

@@ -1,5 +1,7 @@
+internal import ClientProtocol
 internal import Determinism
 internal import KeyValueStore
+internal import NetworkTypes
 internal import RaftCore
 internal import RaftTypes
 internal import VirtualIP
@@ -25,6 +27,33 @@ extension ReplicaState {
       view.previousLeader = leaderContact
     }
     return view
+  }
+
+  /// Nil until the log has an entry of a known leader's term.
+  var currentLeaderAsFirst: AddressClusterView.FirstLeader? {
+    guard core.leader != nil, core.log.last.term == core.term, core.term > .zero else { return nil }
+    let index = core.log.lastIndex(atMost: core.log.last.index, term: Term(core.term.number - 1))
+    return AddressClusterView.FirstLeader(knownAt: now, precedingIndex: index)
+  }
+
+  /// Rejects the removal of a node that has a pin, which could then no longer confirm its end. Also
+  /// rejects the reuse of its ID, because another host would confirm in its place.
+  func pinRejection(of change: MembershipChange) -> ClientError? {
+    let nodes: [NodeID] =
+      switch change {
+      case .remove(let node): [node]
+      case .add(let member), .addLearner(let member): [member.id]
+      case .replace(let node, let member): [node, member.id]
+      case .promote, .demote, .move: []
+      }
+    for (address, entry) in store.services.entries {
+      guard let hold = entry.hold, let pin = hold.pin, !pin.isRestored, nodes.contains(hold.node)
+      else { continue }
+      return .badRequest(
+        "\(address) is pinned to node \(hold.node.number); run `kvctl address unpin \(address)` "
+          + "first, with `--host-is-off \(hold.node.number)` if that node's host is off")
+    }
+    return nil
   }
 }
 

@@ -13,6 +13,8 @@ struct ServiceAddressController: Sendable {
   private(set) var moves = AddressMoveCounter()
   var balancers = BalancerRelay()
   private var scheduler: ServiceAddressScheduler
+  private var forcedPins = ForcedPinCoordinator()
+  private var firstLeader: AddressClusterView.FirstLeader?
   /// The hash of the address table when it was last processed.
   private var knownTableHash: UInt64?
   private var knownLevel = FeatureLevel.first
@@ -40,7 +42,9 @@ struct ServiceAddressController: Sendable {
   }
 
   func nextDeadline(_ node: inout ReplicaState) -> Instant {
-    let next = min(scheduler.nextDeadline, holder.nextDeadline(hasLeader: node.core.leader != nil))
+    let next = min(
+      scheduler.nextDeadline, forcedPins.nextDeadline,
+      holder.nextDeadline(hasLeader: node.core.leader != nil))
     guard let end = handover?.deadline, end > node.now else { return next }
     return min(next, end)
   }
@@ -49,7 +53,9 @@ struct ServiceAddressController: Sendable {
   mutating func reconcile(
     _ requests: inout ClientRequestCoordinator, _ peers: PeerTracker, _ node: inout ReplicaState
   ) -> Bool {
-    guard node.store.level > .first else { return false }
+    if firstLeader == nil { firstLeader = node.currentLeaderAsFirst }
+    if forcedPins.reconcile(&requests, &holder, &node) { knownTableHash = nil }
+    guard node.store.level > .first || forcedPins.hasDefinitions || isInUse else { return false }
     if node.isLeaving, handover == nil {
       handover = holder.beginHandover(at: node.now)
       updateHandover(&node)
@@ -73,18 +79,16 @@ struct ServiceAddressController: Sendable {
     commits.notifyOfAppliedEntries(&node)
     knownLevel = node.store.level
     let entries = table.entries.values
-    // A unit's first takeover waits for every member, including those that serve no addresses.
-    let reported =
-      node.settings.servesAddresses
-      ? entries
-      : entries.filter { $0.service.options.unit != nil && knownLevel >= .addressConditions }
+    let local = forcedPins.entries(of: table)
+    // The leader sometimes waits for every member, including those that serve no addresses.
+    let reported = node.settings.servesAddresses || knownLevel >= .addressConditions ? local : []
     holder.update(reported, at: node.now)
     scheduler.update(entries, index: node.store.appliedIndex, at: node.now)
     balancers.retain(table)
     moves.update(entries, isReplay: node.isReplayingLog)
     isInUse = !table.entries.isEmpty || !holder.isIdle
     if !isInUse { scheduler.stepDown() }
-    node.effects.serviceTable = table.entries.values.filter { !$0.isLeaving }
+    node.effects.serviceTable = local.filter { !$0.isLeaving }
   }
 
   var held: [IPAddress] { holder.held }
@@ -145,10 +149,39 @@ struct ServiceAddressController: Sendable {
       + AddressHandover.timeout(for: own, node.settings.addressTiming)
   }
 
+  // MARK: Pins
+
+  /// Whether each address is pinned, in the table or on this host.
+  func pins(_ node: ReplicaState) -> SortedMap<IPAddress, Bool> {
+    var pins = SortedMap(node.store.services.entries.map { ($0, $1.hold?.pin != nil) })
+    for address in holder.pinned { pins[address] = true }
+    return pins
+  }
+
+  func rejectedPins(at now: Instant) -> [IPAddress] { holder.rejectedPins(at: now) }
+
+  /// Warnings about this host's pins that no leader's status shows.
+  func pinWarnings(_ node: ReplicaState) -> [String] {
+    func names(_ addresses: [IPAddress]) -> String? {
+      addresses.first.map {
+        "\($0)" + (addresses.count > 1 ? " and \(addresses.count - 1) more" : "")
+      }
+    }
+    let kept = names(node.core.leader == nil ? holder.pinned : []).map {
+      "keeps \($0) pinned, without failover"
+    }
+    let rejected = names(rejectedPins(at: node.now)).map {
+      "had a pin of \($0) that the cluster rejected: two hosts may have served it; check its data"
+    }
+    return [kept, rejected].compactMap { $0 }
+  }
+
   // MARK: Holding service addresses on this node
 
   mutating func handle(_ event: ServiceAddressEvent, to address: IPAddress, at now: Instant) {
     holder.handle(event, to: address, at: now)
+    // The host may have a pin of an address that is not in the table.
+    if !holder.isIdle { isInUse = true }
   }
 
   mutating func setExpiryMargin(_ slack: TimeSpan) { holder.expiryMargin = slack }
@@ -183,6 +216,9 @@ struct ServiceAddressController: Sendable {
     if case .services(.allowed(let numbers)) = response {
       holder.handleResponse(numbers, at: now)
       handover?.handleResponse(numbers, at: now)
+    } else if case .services(.pinsRejected(let addresses, let numbers)) = response {
+      receive(.services(.allowed(numbers)), at: now)
+      holder.handleRejectedPins(addresses, at: now)
     } else {
       holder.handleResponse(nil, at: now)
     }
@@ -206,6 +242,7 @@ struct ServiceAddressController: Sendable {
     var cluster = node.addressClusterView
     cluster.isLeaderYielding =
       !node.core.takesProposals || node.now < yieldsUntil ?? node.now && node.core.hasFitSuccessor
+    cluster.firstLeader = firstLeader
     let operations = scheduler.decide(node.store.services.entries.values, cluster, at: node.now)
     guard !operations.isEmpty else { return }
     for operation in operations { node.propose(.service(operation)) }
@@ -231,8 +268,10 @@ struct ServiceAddressController: Sendable {
     case (.report, .local): return .services(.allowed([]))
     case (.report(let report), _):
       let sender = if case .peer(let peer, _) = origin { peer } else { node.settings.id }
+      let allowed = scheduler.handleReport(report, from: sender, table.entries.values, at: node.now)
+      let rejected = scheduler.rejectedPins(in: report, from: sender, table.entries, at: node.now)
       return .services(
-        .allowed(scheduler.handleReport(report, from: sender, table.entries.values, at: node.now)))
+        rejected.isEmpty ? .allowed(allowed) : .pinsRejected(rejected, allowed: allowed))
     }
   }
 }

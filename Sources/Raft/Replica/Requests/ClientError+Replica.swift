@@ -99,6 +99,11 @@ extension ClientError {
   ///   leader before the error reports a loss of quorum. A shorter wait may only mean that another
   ///   transfer was in progress.
   static func timeout(of call: InFlightCall, electionTimeout: TimeSpan) -> Self {
+    if case .services(.forcePin) = call.call.request {
+      return unknown(
+        .timeout,
+        "the host has not confirmed in time, but still may; check that vipguard runs, and repeat")
+    }
     switch call.stage {
     case .queued(let since):
       guard case .transferLeadership = call.call.request else { return .noQuorum }

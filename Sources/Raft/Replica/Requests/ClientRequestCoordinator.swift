@@ -36,6 +36,8 @@ struct ClientRequestCoordinator: Sendable {
   private(set) var waitingReads: [ConfirmedRead] = []
   /// Long reads in progress on another thread.
   private var scans = 0
+  /// Calls that `ForcedPinCoordinator` has yet to take over.
+  var forcedPinCalls: [RequestID] = []
   private var delegatedWork: [SubsystemRequest] = []
   /// Leadership transfer requests that are waiting for heartbeat replies to show whether the target
   /// is fit to lead.
@@ -107,6 +109,7 @@ struct ClientRequestCoordinator: Sendable {
     case .watch, .awaitChange: fail(requestID, .needsSubscription, &node)
     case .membership where node.core.isLeader || node.core.leader == nil:
       finish(requestID, node.membershipResponse, &node)
+    case .services(.forcePin): forcedPinCalls.append(requestID)
     case .services where node.core.isLeader:
       calls.move(requestID, to: .reading)
       node.queue.reads.append(requestID)
@@ -121,6 +124,7 @@ struct ClientRequestCoordinator: Sendable {
       // The Raft core rejects changes until the term's first entry is committed.
       guard node.isEstablishedLeader else { return hold(requestID, &node) }
       if let error = call.moveRejection(&node) { return fail(requestID, error, &node) }
+      if let error = node.pinRejection(of: change) { return fail(requestID, error, &node) }
       calls.move(requestID, to: .proposed)
       node.queue.inputs.append(.changeMembership(change, requestID))
     case .raiseLevel(let level) where node.core.isLeader:

@@ -17,6 +17,16 @@ extension MetricsPage {
     for (address, entry) in replica.state.store.services.entries {
       sample(moves, labels: Self.labels(entry.service), Double(replica.moves(of: address)))
     }
+    // Every node reports pins, because they matter most while there is no leader.
+    let pinned = "quoin_service_address_pinned"
+    begin(pinned, "1 while the address is pinned.", type: "gauge")
+    for (address, isPinned) in replica.addressPins {
+      sample(pinned, labels: #"address="\#(address)""#, isPinned ? 1 : 0)
+    }
+    gauge(
+      "quoin_service_address_pins_rejected",
+      "This host's pins that the leader rejected in the last hour.",
+      Double(replica.rejectedPins.count))
     guard replica.state.core.isLeader else { return }
     let lines = replica.serviceOverview?.lines.filter { !$0.entry.isLeaving } ?? []
     gauge(

@@ -1,0 +1,108 @@
+internal import ClientProtocol
+internal import Determinism
+internal import NetworkTypes
+internal import RaftTypes
+
+/// The leader's rules for pins (decision 76). It compares the pins in the address table with those
+/// that the hosts report.
+struct PinArbiter {
+  enum Step: Hashable {
+    case wait
+    /// The holder has confirmed that its host has no pin.
+    case end(assignment: UInt64, LogIndex)
+    /// The node needs a new, pinned assignment. Unless its own pin replaces the current assignment,
+    /// that assignment's lease must end first.
+    case adopt(ServiceAddressOperation.Assignment, isForced: Bool, awaitsLease: Bool)
+  }
+
+  let reports: SortedMap<NodeID, CandidateHealthRecord>
+  let subleases: AddressLeaseExpiryTracker
+  let now: Instant
+
+  /// Nil if the address is subject to ordinary placement.
+  func step(for entry: ServiceAddressEntry) -> Step? {
+    let (address, hold) = (entry.service.address, entry.hold)
+    for (node, received) in reports where hold?.pin == nil || hold?.node != node {
+      guard let record = pin(of: address, on: node).record, accepts(record, on: node, entry) else {
+        continue
+      }
+      return .adopt(
+        assignment(to: node, received.report), isForced: true, awaitsLease: hold?.node != node)
+    }
+    guard let hold, let committed = hold.pin else { return nil }
+    let found = pin(of: address, on: hold.node)
+    guard let report = reports[hold.node]?.report, found != .unknown,
+      found != .absent || !committed.isRestored
+    else { return .wait }
+    guard isRenewed(hold), !subleases.isClosed(hold.number) else {
+      return .adopt(
+        assignment(to: hold.node, report), isForced: false, awaitsLease: found == .absent)
+    }
+    // A holder that has not applied the request to unpin may be about to pin.
+    let isConfirmed = found == .absent && report.appliedIndex ?? .zero >= committed.index
+    guard isConfirmed, committed.isEnding || committed.isForced else { return .wait }
+    return .end(assignment: hold.number, committed.index)
+  }
+
+  /// Whether the node may keep its host's pin.
+  func accepts(_ record: HostPin.Record, on node: NodeID, _ entry: ServiceAddressEntry) -> Bool {
+    if entry.hold?.node == node, entry.hold?.pin != nil { return true }
+    guard record.isForced, !entry.isLeaving else { return false }
+    guard let hold = entry.hold, hold.node != node else { return true }
+    guard !isRenewed(hold) else { return false }
+    guard let committed = hold.pin else { return true }
+    switch pin(of: entry.service.address, on: hold.node) {
+    case .present: return false
+    case .absent: return true
+    // The operator confirmed that the host was off, which says nothing about a later pin.
+    case .unknown: return max(hold.number, committed.index.number) <= record.number
+    }
+  }
+
+  /// Whether some host reports a pin of the address.
+  func isPinnedOnAnyHost(_ address: IPAddress) -> Bool {
+    reports.keys.contains { pin(of: address, on: $0).record != nil }
+  }
+
+  /// Whether a member could have forced a pin that it has not reported yet.
+  func mayHaveUnreportedPin(_ entry: ServiceAddressEntry, _ cluster: AddressClusterView) -> Bool {
+    // These show that the holder's host was not off, or that the wait has already taken place.
+    if let hold = entry.hold,
+      isRenewed(hold) || subleases.isReleased(hold.number)
+        || hold.number > cluster.firstLeader?.precedingIndex.number ?? 0
+    {
+      return false
+    }
+    return cluster.members.contains { node in
+      // A failed leader had a quorum a moment ago, and waiting for it would slow a failover.
+      let hasJustLed = node == cluster.previousLeader?.node && !cluster.responsive.contains(node)
+      return entry.service.allows(node) && reports[node]?.report.servesAddresses != false
+        && !hasJustLed && reports[node]?.report.pins[entry.service.address] ?? .unknown != .absent
+    }
+  }
+
+  func state(of entry: ServiceAddressEntry) -> AddressPinState? {
+    guard let hold = entry.hold, let committed = hold.pin else { return nil }
+    guard !committed.isEnding else { return .unpinning }
+    let isConfirmed =
+      pin(of: entry.service.address, on: hold.node) == .present(.init(number: hold.number))
+      && reports[hold.node]?.report.appliedIndex ?? .zero >= committed.index
+    return isConfirmed ? .pinned : .unconfirmed
+  }
+
+  private func pin(of address: IPAddress, on node: NodeID) -> HostPin {
+    guard let received = reports[node], received.isFresh(at: now) else { return .unknown }
+    return received.report.pins[address] ?? .unknown
+  }
+
+  private func isRenewed(_ hold: AddressAssignment) -> Bool {
+    guard let received = reports[hold.node], received.isFresh(at: now) else { return false }
+    return received.report.life == hold.life && !subleases.isReleased(hold.number)
+  }
+
+  private func assignment(to node: NodeID, _ report: AddressCandidateReport)
+    -> ServiceAddressOperation.Assignment
+  {
+    .init(node: node, life: report.life, linger: report.linger, reason: .asked)
+  }
+}

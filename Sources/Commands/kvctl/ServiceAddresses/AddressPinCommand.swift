@@ -1,0 +1,78 @@
+internal import ArgumentParser
+internal import ClientProtocol
+internal import ClusterAdmin
+internal import KeyValueClient
+internal import RaftTypes
+
+struct AddressPinCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "pin", abstract: "Keep an address on its holder, even without a quorum.",
+    discussion: """
+      The address and its unit stay up even while Quoin is stopped, and do not fail over. Waits up \
+      to --timeout until the host has the pin.
+
+      With --force, all other hosts must be off, and stay off until they can reach this node. \
+      Otherwise two hosts may serve the address.
+
+      Examples:
+        kvctl address pin db
+        kvctl address pin db --force
+      """)
+
+  @Argument(help: AddressCommand.nameHelp) var address: String
+  @Flag(help: "Take the address on this node, which has no quorum.") var force = false
+  @Flag(help: "Confirm that the other hosts are off.") var yes = false
+  @OptionGroup var connection: ConnectionOptions
+
+  func run() async throws {
+    guard !force else { return try await runWithoutQuorum() }
+    let client = try connection.client(dialer: Dialer())
+    let address = try await AddressArgument.existing(address, in: client).address
+    try await client.pinServiceAddress(address, ifUnknown: .sendAgain)
+    var found: ServiceAddressList.Address?
+    let isPinned = try await ServiceAddressPoller(client, connection.timeout).until { list in
+      found = list.addresses.first { $0.address == address }
+      return found?.pin == .pinned
+    }
+    guard isPinned, let holder = found?.holder else {
+      throw CommandFailure(
+        "the holder of \(address) has not confirmed the pin, so the address may not survive a "
+          + "loss of quorum, and does not fail over either: see kvctl address ls, or run kvctl "
+          + "address unpin \(address)")
+    }
+    try Printer.print("\(address) is pinned to node \(holder.number) and does not fail over")
+  }
+
+  private func runWithoutQuorum() async throws {
+    let (client, endpoint) = try connection.clientForForcedPin()
+    let promise =
+      "all hosts except \(endpoint) must be off, and stay off until they can reach it; otherwise "
+      + "two hosts may serve \(address) and run its unit"
+    if !yes {
+      guard Terminal.isInteractive else {
+        throw CommandFailure("\(promise). Confirm this with --yes", status: .usage)
+      }
+      try Terminal.requireConfirmation("For a forced pin, \(promise).", toType: "off")
+    }
+    try await client.forcePinServiceAddress(address)
+    try Printer.print("\(address) is pinned on \(endpoint) until kvctl address unpin or a reboot")
+  }
+}
+
+extension ConnectionOptions {
+  /// A client for exactly one node, because a retry on another could pin the address twice.
+  func clientForForcedPin() throws(CommandFailure) -> (KeyValueClient, Endpoint) {
+    let dialer = Dialer()
+    let found = try resolvedWithoutVIPCheck(dialer: dialer)
+    // An installed node may listen on several of this machine's addresses.
+    let local = Self.defaultEndpoints(ListeningSocket.all())
+    let isInstalledNode = local != Endpoint.localCluster && found == dialer.secured(local)
+    guard let endpoint = found.first, found.count == 1 || isInstalledNode else {
+      throw CommandFailure(
+        "--force acts on one node: specify only its address with --endpoints", status: .usage)
+    }
+    return (
+      dialer.client(endpoint, within: max(timeout.duration, Limits.forcedPinTimeout)), endpoint
+    )
+  }
+}

@@ -1,0 +1,52 @@
+internal import ArgumentParser
+internal import ClientProtocol
+internal import ClusterAdmin
+internal import KeyValueClient
+internal import RaftTypes
+
+struct AddressUnpinCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "unpin", abstract: "Let a pinned address fail over again.",
+    discussion: """
+      Waits up to --timeout for the holder's confirmation. The service is not interrupted.
+
+      Examples:
+        kvctl address unpin db
+        kvctl address unpin db --host-is-off 2
+      """)
+
+  @Argument(help: AddressCommand.nameHelp) var address: String
+  @Option(
+    help: ArgumentHelp(
+      "Confirm that this holder's host is off. If it is not, two hosts may serve the address.",
+      valueName: "id"))
+  var hostIsOff: NodeIDArgument?
+  @Flag(help: "Release the address and stop its unit on this node, which has no quorum.")
+  var force = false
+  @OptionGroup var connection: ConnectionOptions
+
+  func validate() throws {
+    if force, hostIsOff != nil {
+      throw ValidationError("Specify --force or --host-is-off, not both.")
+    }
+  }
+
+  func run() async throws {
+    guard !force else {
+      return try await connection.clientForForcedPin().0.forceUnpinServiceAddress(address)
+    }
+    let client = try connection.client(dialer: Dialer())
+    let found = try await AddressArgument.existing(address, in: client)
+    try await client.unpinServiceAddress(
+      found.address, hostIsOff: hostIsOff.map { NodeID($0.number) }, ifUnknown: .sendAgain)
+    let hasEnded = try await ServiceAddressPoller(client, connection.timeout).until { list in
+      list.addresses.first { $0.address == found.address }?.pin == nil
+    }
+    guard hasEnded else {
+      let node = found.holder?.number ?? 0
+      throw CommandFailure(
+        "\(found.address) stays pinned until node \(node) confirms the end of the pin: start that "
+          + "node, or switch its host off and repeat with --host-is-off \(node)")
+    }
+  }
+}

@@ -1,0 +1,156 @@
+internal import AddressDefinition
+internal import ClientProtocol
+internal import Determinism
+internal import KeyValueStore
+internal import NetworkTypes
+internal import RaftCore
+internal import RaftTypes
+internal import VirtualIP
+
+/// Serves requests to pin or release an address on this node while it has no quorum.
+struct ForcedPinCoordinator: Sendable {
+  private struct Request: Sendable {
+    let id: RequestID
+    /// Nil until the request is authorized.
+    var address: IPAddress?
+    var hasStarted = false
+  }
+
+  private var pending: [Request] = []
+  private var preview: AddressTablePreview?
+  /// Definitions from the unapplied log, which the host uses until the store has caught up.
+  private var definitions = SortedMap<IPAddress, ServiceAddress>()
+  private var definitionsIndex = LogIndex.zero
+  private(set) var nextDeadline = Instant.distantFuture
+
+  var hasDefinitions: Bool { !definitions.isEmpty }
+
+  /// The table's entries with those definitions. Assignments always come from the store, because an
+  /// uncommitted one permits nothing.
+  func entries(of table: ServiceAddressTable) -> [ServiceAddressEntry] {
+    var entries = table.entries
+    for (address, service) in definitions {
+      var entry = entries[address] ?? ServiceAddressEntry(service)
+      (entry.service, entry.isLeaving) = (service, false)
+      entries[address] = entry
+    }
+    return entries.values
+  }
+
+  /// - Returns: Whether `entries` has changed.
+  mutating func reconcile(
+    _ requests: inout ClientRequestCoordinator, _ holder: inout ServiceAddressHolder,
+    _ node: inout ReplicaState
+  ) -> Bool {
+    while let id = requests.forcedPinCalls.popLast() { pending.append(Request(id: id)) }
+    guard !pending.isEmpty || hasDefinitions else { return false }
+    let before = definitions
+    if !node.isReplayingLog,
+      node.store.appliedIndex >= min(definitionsIndex, node.core.log.last.index)
+    {
+      definitions = SortedMap()
+    }
+    let isReady = pending.allSatisfy { $0.address != nil } || advancePreview(&node)
+    var remaining: [Request] = []
+    for var request in pending {
+      guard let call = requests.calls[request.id]?.call,
+        case .services(.forcePin(let name, let isPinned)) = call.request
+      else { continue }
+      do throws(ClientError) {
+        if request.address == nil, isReady, let preview {
+          request.address = try admit(call, name, isPinned: isPinned, preview, &node)
+        } else if let address = request.address,
+          try advance(&request, address, isPinned: isPinned, &holder, &node)
+        {
+          requests.finish(request.id, .services(.forced(address)), &node)
+          continue
+        }
+        remaining.append(request)
+      } catch {
+        requests.fail(request.id, error, &node)
+      }
+    }
+    pending = remaining
+    if isReady || pending.isEmpty { preview = nil }
+    nextDeadline = pending.isEmpty ? .distantFuture : node.now + Limits.forcedPinStep
+    return definitions != before
+  }
+
+  /// Reads a bounded part of the unapplied log.
+  /// - Returns: Whether the preview is complete. It ends early at a corrupt entry.
+  private mutating func advancePreview(_ node: inout ReplicaState) -> Bool {
+    var current = preview.take() ?? AddressTablePreview(node.store)
+    if current.index < node.store.appliedIndex { current = AddressTablePreview(node.store) }
+    defer { preview = current }
+    let log = node.core.log
+    guard node.core.leader == nil, log.base.index <= current.index, current.index < log.last.index
+    else { return true }
+    let entries = log.entries(
+      from: current.index.next, through: log.last.index, limit: Limits.previewBytes)
+    for entry in entries { current.apply(entry) }
+    return entries.isEmpty
+  }
+
+  private mutating func admit(
+    _ call: ClientCall, _ name: String, isPinned: Bool, _ preview: AddressTablePreview,
+    _ node: inout ReplicaState
+  ) throws(ClientError) -> IPAddress {
+    guard node.core.stateIsSound else { throw .corruptState }
+    if let rejection = preview.rejection(of: call.request, by: call.caller) {
+      throw ClientError(rejection)
+    }
+    try requireNoLeader(&node)
+    let id = node.settings.id
+    guard preview.index >= node.core.log.last.index else {
+      throw .badRequest("the log of node \(id.number) is corrupt; see `kvctl recover`")
+    }
+    let all = preview.services.entries.values.filter { !isPinned || !$0.isLeaving }.map(\.service)
+    let service = all[
+      try AddressSelector.index(of: name, in: all.map { ServiceAddressDefinition($0) })]
+    if isPinned {
+      if let error = node.supersededError { throw error }
+      guard !node.isRemoved else { throw .notMember }
+      guard preview.level >= .addressConditions else {
+        throw .badRequest("a pin needs feature level 5; restore the quorum, or see `kvctl recover`")
+      }
+      guard node.settings.servesAddresses, service.allows(id) else {
+        throw .badRequest(
+          "node \(id.number) may not hold \(service.address): it is not among the address's nodes, "
+            + "or has no addresses.networks; use another node")
+      }
+    }
+    if node.isReplayingLog || node.store.services.entries[service.address] == nil {
+      (definitions[service.address], definitionsIndex) = (service, preview.index)
+    }
+    return service.address
+  }
+
+  /// - Returns: Whether the host has done what was requested.
+  private func advance(
+    _ request: inout Request, _ address: IPAddress, isPinned: Bool,
+    _ holder: inout ServiceAddressHolder,
+    _ node: inout ReplicaState
+  ) throws(ClientError) -> Bool {
+    let found = holder.pin(of: address)
+    if isPinned ? found.record?.isComplete == true : found == .absent { return true }
+    if request.hasStarted {
+      guard isPinned, found == .absent else { return false }
+      let cause = holder.pinFailure(of: address) ?? "the pin was released; see the node's log"
+      throw .badRequest("node \(node.settings.id.number) cannot pin \(address): \(cause)")
+    }
+    try requireNoLeader(&node)
+    if !isPinned {
+      request.hasStarted = holder.discardPin(of: address, at: node.now)
+    } else if let action = holder.forcePin(address, token: node.core.log.last.index.number) {
+      node.effects.services.append(action)
+      request.hasStarted = true
+    }
+    return false
+  }
+
+  private func requireNoLeader(_ node: inout ReplicaState) throws(ClientError) {
+    guard let leader = node.core.leader else { return }
+    throw .badRequest(
+      "the cluster has a quorum, led by node \(leader.number); pin or unpin without --force")
+  }
+}

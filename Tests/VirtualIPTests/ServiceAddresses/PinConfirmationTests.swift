@@ -1,0 +1,58 @@
+import ClientProtocol
+import Determinism
+import RaftTypes
+import Testing
+
+@testable import VirtualIP
+
+@Suite("Confirming the end of a pin")
+struct PinConfirmationTests {
+  private let now = Instant(nanoseconds: 1)
+
+  @Test("only a current report of the pin's absence ends it, and none ends a restored one")
+  func leader() {
+    func step(_ found: HostPin, applied: UInt64, isRestored: Bool = false) -> PinArbiter.Step? {
+      var entry = SchedulerHarness().entries[0]
+      var pin = AddressPin(at: LogIndex(9))
+      (pin.isEnding, pin.isRestored) = (true, isRestored)
+      entry.hold = AddressAssignment(
+        number: 5, node: NodeID(1), life: 1, linger: .zero, since: .zero, reason: .free)
+      entry.hold?.pin = pin
+      var report = AddressCandidateReport(life: 1, linger: .zero)
+      (report.appliedIndex, report.pins[entry.service.address]) = (LogIndex(applied), found)
+      var record = CandidateHealthRecord(report, at: now)
+      record.staleAt = .distantFuture
+      return PinArbiter(reports: SortedMap([(NodeID(1), record)]), subleases: .init(), now: now)
+        .step(for: entry)
+    }
+    #expect(step(.absent, applied: 9) == .end(assignment: 5, LogIndex(9)))
+    #expect(step(.absent, applied: 8) == .wait)
+    #expect(step(.unknown, applied: 9) == .wait)
+    #expect(step(.absent, applied: 9, isRestored: true) == .wait)
+  }
+
+  @Test("a holder does not report absence while its request to pin is in flight")
+  func inFlight() {
+    var pin = LocalPinState()
+    pin.committed = AddressPin(at: LogIndex(9))
+    pin.observe(.absent)
+    #expect(pin.reconcile(5, lease: .distantFuture, isRenewalDue: false, at: now) == .pin(5))
+    pin.observe(.absent)
+    #expect(pin.reported == .unknown)
+    pin.finishRequest(failure: "late", at: now)
+    #expect(pin.reported == .absent && !pin.mayExist)
+  }
+
+  @Test(
+    "a forced pin's number, which may be another node's assignment, is not reported as released")
+  func foreignNumber() {
+    var state = LocalAddressState()
+    state.observe(.present(.init(number: 5, isForced: true)))
+    _ = state.pin.discard()
+    #expect(state.reconcile(at: now, leaseDuration: .seconds(1)) == .release(5))
+    state.observe(.absent)
+    state.released(5)
+    #expect(state.takeEnded().isEmpty)
+    #expect(state.isIdle)
+  }
+}
