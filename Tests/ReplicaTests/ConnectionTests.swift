@@ -9,7 +9,10 @@ import Testing
 struct ConnectionTests {
   @Test("pitfall 26: a leader that removes itself commits that, and hands over at once")
   func removedLeader() throws {
-    var (replicas, leader, _) = ReplicaTestCluster.withLeader()
+    var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
+    // With a fit successor, the leader would transfer first (see `PlannedChangeTests`).
+    for number in followers { replicas.step(number, .addressProblem("the link is down")) }
+    replicas.advance(.milliseconds(100))
     let id = NodeID(UInt64(leader))
     let term = replicas[leader].replica.core.term
     let tag = replicas.call(leader, .changeMembership(.remove(id)))
@@ -26,7 +29,7 @@ struct ConnectionTests {
     let successor = try #require(replicas.leader)
     #expect(successor != leader)
     #expect(replicas[successor].replica.core.term == term.next)
-    replicas.advance(.milliseconds(100))
+    replicas.advance(.milliseconds(1300))
     for number in 1...3 where number != leader {
       #expect(replicas[number].peers?.members.count == 2, "node \(number) keeps the removed one")
     }
