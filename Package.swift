@@ -98,7 +98,8 @@ let deterministicTargets: [Target] = [
   library(
     "Sources/Raft/Replica",
     base + [
-      "ClientProtocol", "EntryFormat", "RaftCore", "WriteAheadLog", "KeyValueStore", "PeerProtocol",
+      "AddressDefinition", "ClientProtocol", "EntryFormat", "RaftCore", "WriteAheadLog",
+      "KeyValueStore", "PeerProtocol",
       "NetworkTypes", "VirtualIP",
     ]),
   library("Sources/Storage/WriteAheadLog", base + ["EntryFormat"]),
