@@ -132,14 +132,7 @@ struct MaxSizeCommandGenerator {
     case .drainNode: return [.service(.drain(node, pick([true, false])))]
     case .redefineService: return [.service(.redefine(Self.service(number), ifVersion: nil))]
     case .confirmService: return [.service(.confirm(address, store.appliedIndex))]
-    case .pinService:
-      let next = ServiceAddressOperation.Assignment(
-        node: node, life: .max, linger: .seconds(120), reason: .asked)
-      let change: AddressPinChange = pick([.pin, .unpin, .hostIsOff(node)])
-      return [
-        define, .service(.pin(address, .adopt(over: assignment, next, isForced: true))),
-        .service(.pin(address, change)),
-      ]
+    case .pinService: return [define] + pinOperations(address, node, over: assignment)
     case .revokeService: return [.service(.recall(address, assignment ?? 0))]
     case .assignService:
       let next = ServiceAddressOperation.Assignment(
@@ -161,6 +154,18 @@ struct MaxSizeCommandGenerator {
     case .forbid:
       return addUserAndRole + [permit, .rights([.forbid(role: role, permission.range)])]
     }
+  }
+
+  private mutating func pinOperations(
+    _ address: IPAddress, _ node: NodeID, over assignment: UInt64?
+  ) -> [Command.Operation] {
+    let next = ServiceAddressOperation.Assignment(
+      node: node, life: .max, linger: .seconds(120), reason: .asked)
+    let change: AddressPinChange = pick([.pin, .unpin, .hostIsOff(node)])
+    return [
+      .service(.pin(address, .adopt(over: assignment, next, isForced: true))),
+      .service(.pin(address, change)),
+    ]
   }
 
   /// Returns the next unused idempotency key. It changes only after use, so a command may settle

@@ -36,8 +36,8 @@ extension RequestContext {
   }
 
   /// Pins or releases an address on this node, which must have no quorum.
-  /// - Parameter hasRootCertificate: The certificate was accepted without a look at the users, which
-  ///   a restarted node may not have loaded.
+  /// - Parameter hasRootCertificate: The certificate was accepted without a look at the users,
+  ///   which a restarted node may not have loaded.
   package func forcePin(
     _ name: String, isPinned: Bool, hasRootCertificate: Bool,
     _ completion: @escaping Completion<IPAddress>

@@ -133,8 +133,10 @@ extension KeyValueClient {
       ifUnknown: ifUnknown)
   }
 
-  /// Pins a service address to its holder, which then keeps it without a quorum. The address does not
-  /// fail over. The host has the pin once the address's `pin` is `pinned`. Requires feature level 5.
+  /// Pins a service address to its holder, which then keeps it without a quorum.
+  ///
+  /// The address does not fail over. The host has the pin once the address's `pin` is `pinned`.
+  /// Requires feature level 5.
   public func pinServiceAddress(_ address: String, ifUnknown: UnknownOutcomePolicy = .fail)
     async throws(ClientError)
   {
@@ -142,8 +144,8 @@ extension KeyValueClient {
   }
 
   /// Ends a pin as soon as the holder confirms it, without interrupting the service.
-  /// - Parameter hostIsOff: the holder, to confirm in its place that its host is off. If the host is
-  ///   in fact running, two hosts may serve the address.
+  /// - Parameter hostIsOff: the holder, to confirm in its place that its host is off. If the host
+  ///   is in fact running, two hosts may serve the address.
   public func unpinServiceAddress(
     _ address: String, hostIsOff: NodeID? = nil, ifUnknown: UnknownOutcomePolicy = .fail
   ) async throws(ClientError) {
@@ -161,8 +163,8 @@ extension KeyValueClient {
     try await sendToOnlyNode(Self.path(address: address) + "/force-pin")
   }
 
-  /// Makes the node at the client's only endpoint, which has no quorum, release a pinned address and
-  /// stop its unit.
+  /// Makes the node at the client's only endpoint, which has no quorum, release a pinned address
+  /// and stop its unit.
   public func forceUnpinServiceAddress(_ address: String) async throws(ClientError) {
     try await sendToOnlyNode(Self.path(address: address) + "/force-unpin")
   }
