@@ -7,7 +7,7 @@ import Testing
 extension EndToEnd {
   @Suite("Leader handover")
   struct LeaderHandoverTests {
-    @Test("SIGTERM hands over first: every write succeeds, is rejected, or is reported unknown")
+    @Test("SIGTERM hands over first: no write at another node fails")
     func terminate() async throws {
       try await Cluster.use { cluster in
         let leader = try await cluster.leader()
@@ -18,11 +18,7 @@ extension EndToEnd {
           #expect(try await cluster.stop(leader) == .exit(0))
           try await writers.waitForProgress(by: 200)
         }
-        for error in results.errors {
-          // A request that reaches the stopping node as it closes its socket gets no response.
-          let isRejected = error.outcome == .notApplied && error.retryable
-          #expect(isRejected || error.code == .connectionLost, "\(error)")
-        }
+        for error in results.errors { Issue.record("the stop failed a write: \(error)") }
         try await results.verify(on: cluster, prefix: "t")
         #expect(try await cluster.leader() != leader)
         #expect(cluster.log(of: leader).contains("handing over"))

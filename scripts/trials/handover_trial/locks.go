@@ -49,7 +49,7 @@ func etcdLock(client *clientv3.Client) lockFunction {
 	}
 }
 
-// jsonLock resumes a wait, with the same Idempotency-Key, only when a response tells it to.
+// jsonLock repeats its request only when a handover redirects it, as any HTTP library does.
 func jsonLock(c *cluster) lockFunction {
 	var requests atomic.Int64
 	return func(name string) (func() error, error) {
@@ -62,7 +62,7 @@ func jsonLock(c *cluster) lockFunction {
 			err := waiter.call("POST", "/v1/locks/"+name, request, &lock)
 			if err == nil {
 				break
-			} else if !hasStatus(err, http.StatusServiceUnavailable) {
+			} else if !hasStatus(err, http.StatusTemporaryRedirect) {
 				return nil, err
 			}
 			time.Sleep(failureBackoff)
