@@ -76,6 +76,8 @@ extension SimulatedCluster {
     try heal(quorum)
     try requireServiceAddressesSettled(of: &quorum)
     try checkHostsAtRest()
+    try checkStopHandsOver()
+    try requireServiceAddressesSettled(of: &quorum)
     try checkStandbyTakesOver()
     if let span = fleet?.nemesis.injectLastingFaults() { try run(until: now + span) }
   }
