@@ -8,8 +8,7 @@ struct ClusterCommand: AsyncParsableCommand {
     commandName: "cluster", abstract: "Run a local cluster; upgrade a cluster or enable TLS.",
     subcommands: [
       ClusterInitCommand.self, ClusterUpCommand.self, Down.self, ClusterUpgradeCommand.self,
-      ClusterSecureCommand.self,
-      Secret.self,
+      ClusterSecureCommand.self, ClusterWaitCommand.self, Secret.self,
     ])
 
   struct Secret: ParsableCommand {

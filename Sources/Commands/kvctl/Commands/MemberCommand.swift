@@ -86,8 +86,8 @@ struct MemberCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       abstract: "Remove a member from the cluster.",
       discussion: """
-        A leader transfers leadership first. Afterwards, stop the removed node and delete its data \
-        directory.
+        Leadership and service addresses move first. Afterwards, stop the removed node and delete \
+        its data directory.
 
         Examples:
           kvctl member remove 3
@@ -100,12 +100,17 @@ struct MemberCommand: AsyncParsableCommand {
 
     func run() async throws {
       var configuration = try connection.configuration(dialer: Dialer())
-      let remaining = try await KeyValueClient(configuration).removeMember(NodeID(id.number))
-        .members
+      let (client, node) = (KeyValueClient(configuration), NodeID(id.number))
+      let mustUndrain = await client.vacate(node, within: connection.timeout)
+      let response: MembershipResponse
+      do { response = try await client.removeMember(node) } catch {
+        if mustUndrain { await undrain(client) }
+        throw error
+      }
       // Put the remaining members first in the list of endpoints to poll. The removed node may be
       // the only configured endpoint, and it may never learn that its removal was committed.
       let isSecure = configuration.endpoints.contains(where: \.isSecure)
-      let others = remaining.filter { $0.id.number != id.number }.compactMap { member in
+      let others = response.members.filter { $0.id.number != id.number }.compactMap { member in
         var endpoint = Endpoint(member.clientAddress)
         endpoint?.isSecure = isSecure
         return endpoint
@@ -113,11 +118,18 @@ struct MemberCommand: AsyncParsableCommand {
       configuration.endpoints = others + configuration.endpoints
       try await waiting.waitForMember(
         NodeID(id.number), as: .stranger, KeyValueClient(configuration), output.format)
+      if mustUndrain { await undrain(KeyValueClient(configuration)) }
       Terminal.printError(
         "stop node \(id) and wipe its data directory (delete its contents). The node may not "
           + "know that it was removed. If another node were started from an old copy of its "
           + "data, the two could elect a second leader"
       )
+    }
+
+    private func undrain(_ client: KeyValueClient) async {
+      do { try await client.undrainMember(NodeID(id.number), ifUnknown: .sendAgain) } catch {
+        Terminal.printError("node \(id) may still be drained: run kvctl node undrain \(id)")
+      }
     }
   }
 }
