@@ -15,6 +15,7 @@ from cloud_drill import CloudDrill
 from fault_drill import FaultDrill
 from host_drill import HostDrill
 from interference_drill import InterferenceDrill
+from maintenance_drill import MaintenanceDrill
 from nspawn import Failed, Machine, prepare_network, wait_until
 from pair_drill import PairDrill
 from permission_drill import PermissionDrill
@@ -52,11 +53,12 @@ _SERVICE_DRILLS: dict[str, Callable[[ServiceCluster, int], None]] = {
     "cloud": lambda cluster, _: CloudDrill(cluster).run(),
     "pin": lambda cluster, _: PinDrill(cluster).run(),
     "faults": lambda cluster, seed: FaultDrill(cluster, seed).run(),
+    "maintenance": lambda cluster, _: MaintenanceDrill(cluster).run(),
     "backends": lambda cluster, _: BackendDrill(cluster).run(),
     "throughput": lambda cluster, _: ThroughputDrill(cluster).run(),
     "interference": lambda cluster, seed: InterferenceDrill(cluster, seed).run(),
 }
-_LONG_DRILLS = ("faults", "backends", "throughput", "interference")
+_LONG_DRILLS = ("faults", "maintenance", "backends", "throughput", "interference")
 
 
 class Drills:
