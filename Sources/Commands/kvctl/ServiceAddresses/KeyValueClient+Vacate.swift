@@ -13,7 +13,9 @@ extension KeyValueClient {
     let movable = list.addresses.filter {
       $0.holder == member && list.isServing($0) && !list.condition(of: $0).standbys.isEmpty
     }.map(\.address)
-    guard !movable.isEmpty else { return false }
+    // The cluster rejects the removal of a pinned holder.
+    let hasPin = list.addresses.contains { $0.holder == member && $0.pin != nil }
+    guard !movable.isEmpty, !hasPin else { return false }
     try? await drainMember(member, ifUnknown: .sendAgain)
     _ = try? await ServiceAddressPoller(self, timeout).until { list in
       !list.addresses.contains { movable.contains($0.address) && $0.holder == member }

@@ -40,6 +40,8 @@ spec:
         {{- with .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
       {{- include "quoin.pod" . | nindent 6 }}
+      # Covers preStop, the leadership transfer, the drain of connections and a final snapshot.
+      terminationGracePeriodSeconds: 45
       affinity:
         podAntiAffinity:
           {{- $replicas := dict "matchLabels" (include "quoin.selector" . | fromYaml) }}
@@ -64,6 +66,11 @@ spec:
           ports:
             - {name: client, containerPort: 7379}
             - {name: peer, containerPort: 7380}
+          {{- if semverCompare ">=1.30.0-0" .Capabilities.KubeVersion.Version }}
+          # The Service sends new connections to a deleted pod until every proxy has been updated.
+          lifecycle:
+            preStop: {sleep: {seconds: 5}}
+          {{- end }}
           # The port opens only after the log is read; allow half an hour.
           startupProbe:
             httpGet: {scheme: HTTPS, port: client, path: /livez}
