@@ -123,6 +123,8 @@ public struct SwarmConfiguration: Hashable, Sendable {
   package var hostFaultEvery: TimeSpan?
   /// Whether the run ends with the slow checks of hosts at rest and of a reported standby.
   package var examinesHosts = false
+  /// Whether the operator pins service addresses.
+  package var pinsAddresses = false
   /// Whether the cluster stays at feature level 4, as it does during an upgrade.
   package var staysAtLevel4 = false
   /// For the IPv4 and the IPv6 address that have load balancers.
@@ -189,6 +191,7 @@ public struct SwarmConfiguration: Hashable, Sendable {
     drawRoles(profile, &separateRandom)
     drawHostFaults(profile, &separateRandom)
     if !staysAtLevel4 { balancers = balancers.map { _ in BalancerVariant(&separateRandom) } }
+    pinsAddresses = services > 0 && !staysAtLevel4 && separateRandom.chance(1, in: 3)
   }
 
   private mutating func drawHostFaults(_ profile: FaultProfile, _ random: inout SeededRandom) {

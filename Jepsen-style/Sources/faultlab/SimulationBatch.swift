@@ -119,6 +119,8 @@ final class SimulationBatch: Sendable {
         \(total.movesInterrupted) moves of service addresses interrupted by a change of leader
         \(total.connectionsKept) balanced connections kept through a failover; \
         \(total.redefinitionsAtRest) groups changed at rest
+        pins: \(total.pinsRequested) requested, \(total.pinsKept) kept without Quoin, \
+        \(total.forcedPinsAdopted) forced and adopted, \(total.pinnedHostsRebooted) hosts rebooted
         faults: \(Self.list(total.faults))
         never injected: \(Self.names(total.faults.missing))
         """

@@ -27,7 +27,11 @@ extension SimulatedCluster {
       guard !isSafetyPhase else { return }
       for node in table.drained { change(.drain(node, false)) }
       excludeDeadNodesFromFirstTakeover(table)
+      endPins(table)
       return
+    }
+    if parameters.pinsAddresses, clientRandom.chance(1, in: 4) {
+      return togglePin(of: serviceAddresses.pick(&clientRandom).address)
     }
     // A wrong status shows only on an address that stays in place for several seconds.
     if parameters.examinesHosts, clientRandom.chance(2, in: 3) { return }
@@ -143,7 +147,7 @@ extension SimulatedCluster {
       guard servers > 0 else { return true }
       guard let assignment = entry.hold else { return service.policy == .pool && servers < 2 }
       let isTogether = entry.service.addresses.allSatisfy { holders(of: $0) == [assignment.node] }
-      guard entry.service.nodes.isEmpty, assignment.retired == nil,
+      guard entry.service.nodes.isEmpty, assignment.retired == nil, assignment.pin == nil,
         isHookSettled(service, assignment)
       else { return false }
       // The address is not settled while an operator has asked to move it to a node that is able to
@@ -180,7 +184,12 @@ extension SimulatedCluster {
     guard service.hook != nil, servers.contains(where: { $0.host?.programs.isHookBroken == false })
     else { return true }
     return servers.allSatisfy {
-      $0.host?.programs.hookedAssignment == ($0.id == assignment.node ? assignment.number : nil)
+      // A pinned hold gets new numbers without running its hook again.
+      if $0.id == assignment.node, parameters.pinsAddresses {
+        return $0.host?.programs.hookedAssignment != nil
+      }
+      return $0.host?.programs.hookedAssignment
+        == ($0.id == assignment.node ? assignment.number : nil)
     }
   }
 

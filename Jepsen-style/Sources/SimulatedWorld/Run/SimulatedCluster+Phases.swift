@@ -75,6 +75,10 @@ extension SimulatedCluster {
     quorum = try restartRemainingNodes()
     try heal(quorum)
     try requireServiceAddressesSettled(of: &quorum)
+    if parameters.pinsAddresses {
+      try checkPinOutlivesQuorum()
+      return try requireServiceAddressesSettled(of: &quorum)
+    }
     try checkHostsAtRest()
     try checkStopHandsOver()
     try requireServiceAddressesSettled(of: &quorum)
@@ -253,7 +257,7 @@ extension SimulatedCluster {
     if isLevelRaised, node.supportedLevel < .newest { upgrade(node) }
   }
 
-  private func restartRemainingNodes() throws(SimulationViolation) -> [SimulatedNode] {
+  func restartRemainingNodes() throws(SimulationViolation) -> [SimulatedNode] {
     note("!!", "the other nodes come back")
     for node in nodes where node.isPermanentlyDown {
       node.isPermanentlyDown = false

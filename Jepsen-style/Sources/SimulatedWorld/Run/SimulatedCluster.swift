@@ -2,6 +2,7 @@ internal import ClientProtocol
 internal import Determinism
 internal import Faults
 internal import Histories
+internal import NetworkTypes
 internal import PeerProtocol
 internal import RaftCore
 internal import RaftTypes
@@ -25,6 +26,8 @@ final class SimulatedCluster {
   var loopbackHolder: Int?
   let serviceAddresses: [ServiceAddress]
   var fencesStayOpen = false
+  /// The address whose pin a scenario examines, so that the operator does not end it.
+  var examinedPin: IPAddress?
   let nodes: [SimulatedNode]
   var clients: [SimulatedClient] = []
   var watchers: [SimulatedWatcher] = []

@@ -44,6 +44,10 @@ public struct SimulationStatistics: Hashable, Sendable, Codable {
   /// Connections that survived a change of backends and then their holder's power loss.
   package var connectionsKept = 0
   package var redefinitionsAtRest = 0
+  package var pinsRequested = 0
+  package var pinsKept = 0
+  package var forcedPinsAdopted = 0
+  package var pinnedHostsRebooted = 0
   /// Planned moves and restarts under load that were checked to fail no request.
   package var plannedHandovers = 0
   /// Elections that a witness won.
@@ -119,6 +123,10 @@ public struct SimulationStatistics: Hashable, Sendable, Codable {
     a.standbysTried += b.standbysTried
     a.connectionsKept += b.connectionsKept
     a.redefinitionsAtRest += b.redefinitionsAtRest
+    a.pinsRequested += b.pinsRequested
+    a.pinsKept += b.pinsKept
+    a.forcedPinsAdopted += b.forcedPinsAdopted
+    a.pinnedHostsRebooted += b.pinnedHostsRebooted
     a.plannedHandovers += b.plannedHandovers
     a.witnessTerms += b.witnessTerms
     a.rivalHolders += b.rivalHolders
