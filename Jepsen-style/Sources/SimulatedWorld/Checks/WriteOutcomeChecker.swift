@@ -27,6 +27,8 @@ struct WriteOutcomeChecker {
       case .call(let call, let tag):
         guard let command = Command(of: call)?.asSubmitted else { continue }
         ledger.recordSubmission(command)
+        // Operator requests share a tag, so their responses cannot be told apart.
+        guard !OperatorMembershipRequest.isOperatorTag(tag) else { continue }
         writes[tag] = Write(
           command: command, deadline: now + .milliseconds(UInt64(call.timeoutMilliseconds)),
           mustBeKnown: level >= ForwardedWriteID.level && !command.isRenewal)
