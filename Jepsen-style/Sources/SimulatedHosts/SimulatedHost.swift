@@ -62,6 +62,8 @@ package final class SimulatedHost {
   }
 
   package var unitStarts: Int { systemd?.starts ?? 0 }
+  /// Changes when a unit starts anew, but not when an active one is asked to start.
+  package var unitInvocations: [String?] { systemd?.units.map { $0.status.invocation } ?? [] }
 
   /// Starts the unit as the operator did before handing it to Quoin.
   package func startUnitBeforeTakeover() { systemd?.startBeforeTakeover() }

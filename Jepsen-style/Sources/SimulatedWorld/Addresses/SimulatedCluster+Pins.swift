@@ -96,7 +96,10 @@ extension SimulatedCluster {
       node.isPermanentlyDown = true
       crash(node, .power)
     }
-    if clientRandom.chance(1, in: 2) { crash(survivor, .power) }
+    if clientRandom.chance(1, in: 2) {
+      crash(survivor, .power)
+      try heal([survivor])
+    }
     try run(until: now + addressTiming.sublease * 2)
     try expect("\(address) cannot be forced") {
       _ = sendOperatorRequest(survivor, .services(.forcePin("\(address)", true)))
@@ -137,12 +140,13 @@ extension SimulatedCluster {
     _ failure: String, while keeper: SimulatedNode? = nil, serves address: IPAddress? = nil,
     _ condition: () -> Bool
   ) throws(SimulationViolation) {
-    let starts = keeper?.host?.unitStarts
+    let invocations = keeper?.host?.unitInvocations
     var problem: String?
     let hasEnded = try poll(until: now + timeout * 2 + .seconds(30)) {
       if condition() { return true }
       guard let keeper, let address else { return false }
-      let hasRestarted = address == managedService?.address && keeper.host?.unitStarts != starts
+      let hasRestarted =
+        address == managedService?.address && keeper.host?.unitInvocations != invocations
       problem = (hasRestarted ? "its unit has restarted" : outage(of: address, on: keeper)).map {
         "\(keeper.id) has a pin of \(address), but \($0)"
       }
