@@ -27,8 +27,8 @@ type httpClient struct {
 
 // statusError is a complete response with a status other than 2xx.
 type statusError struct {
-	status int
-	text   string
+	status         int
+	location, text string
 }
 
 func (e statusError) Error() string { return e.text }
@@ -80,7 +80,11 @@ func (h *httpClient) call(method, path string, body, result any) (err error) {
 		return fmt.Errorf("%s %s: %w", method, path, err)
 	case response.StatusCode/100 != 2:
 		text := fmt.Sprintf("%s %s: %s %s", method, path, response.Status, bytes.TrimSpace(content))
-		return statusError{response.StatusCode, text}
+		failure := statusError{status: response.StatusCode, text: text}
+		if location, err := response.Location(); err == nil {
+			failure.location = location.RequestURI()
+		}
+		return failure
 	case result != nil:
 		return json.Unmarshal(content, result)
 	}

@@ -54,18 +54,20 @@ func jsonLock(c *cluster) lockFunction {
 	var requests atomic.Int64
 	return func(name string) (func() error, error) {
 		name = url.PathEscape(name)
-		waiter := c.httpClient(c.vip).withHeader("Idempotency-Key", fmt.Sprint(name, requests.Add(1)))
+		waiter := c.httpClient(c.vip)
+		// A waiter keeps its position with an idempotency key and without one.
+		if number := requests.Add(1); number%2 == 1 {
+			waiter.withHeader("Idempotency-Key", fmt.Sprint(name, number))
+		}
 		waiter.timeout = time.Hour
 		request := object{"ttl": lockTTL.String(), "wait": "1h"}
 		var lock struct{ Token, Lease int64 }
-		for {
-			err := waiter.call("POST", "/v1/locks/"+name, request, &lock)
-			if err == nil {
-				break
-			} else if !hasStatus(err, http.StatusTemporaryRedirect) {
-				return nil, err
-			}
-			time.Sleep(failureBackoff)
+		err := waiter.call("POST", "/v1/locks/"+name, request, &lock)
+		for hasStatus(err, http.StatusTemporaryRedirect) {
+			err = waiter.call("POST", err.(statusError).location, request, &lock)
+		}
+		if err != nil {
+			return nil, err
 		}
 		stop := make(chan struct{})
 		holder := c.httpClient(c.vip).withHeader("If-Lock", fmt.Sprint(name, "@", lock.Token))
