@@ -19,6 +19,8 @@ struct PinDirectoryTests {
     #expect(try directory.addresses() == [address] && directory.record(of: address) == [1, 2])
     try directory.store(nil, of: address)
     #expect(try directory.addresses() == [])
+    let other = try #require(directory.allRecords().first)
+    #expect(try directory.record(of: other.address, in: other.scope) == [3])
     chmod(parent + "/a.pins", 0o777)
     #expect(throws: SystemError.self) { try directory.addresses() }
   }

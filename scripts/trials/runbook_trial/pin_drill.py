@@ -173,5 +173,6 @@ class PinDrill:
             raise Failed("--unpin did not remove exactly one group")
         host.must("dpkg --remove quoin")
         self._expect_nothing_on(host)
+        host.must("test ! -e /run/quoin/vipguard.sock.pins")
         if "quoin_guard" in host.network_shell("nft list tables"):
             raise Failed("the tables are left")

@@ -23,27 +23,39 @@ final class PinDirectory {
 
   func removeIfEmpty() { rmdir(path) }
 
-  func addresses() throws(SystemError) -> [IPAddress] {
+  /// The records of all boots and namespaces. The scope is the rest of the file's name.
+  func allRecords() throws(SystemError) -> [(address: IPAddress, scope: String)] {
     let names = try withDirectory { directory throws(SystemError) in
       try UnitFileAccess.entries(of: directory)
     }
-    guard let names, !names.isEmpty else { return [] }
-    let suffix = try Self.suffix()
-    return names.filter { $0.hasSuffix(suffix) }
-      .compactMap { IPAddress(String($0.dropLast(suffix.count))) }.sorted()
+    return (names ?? []).sorted().compactMap { name in
+      IPAddress(String(name.prefix { $0 != "@" })).map { ($0, String(name.drop { $0 != "@" })) }
+    }
   }
 
-  func record(of address: IPAddress) throws(SystemError) -> [UInt8] {
+  func addresses() throws(SystemError) -> [IPAddress] {
+    let records = try allRecords()
+    guard !records.isEmpty else { return [] }
+    let scope = try Self.currentScope()
+    return records.filter { $0.scope == scope }.map(\.address)
+  }
+
+  private func fileName(of address: IPAddress, in scope: String?) throws(SystemError) -> String {
+    if let scope { "\(address)\(scope)" } else { "\(address)\(try Self.currentScope())" }
+  }
+
+  func record(of address: IPAddress, in scope: String? = nil) throws(SystemError) -> [UInt8] {
     let bytes = try withDirectory { directory throws(SystemError) in
-      try UnitFileAccess.readBytes("\(directory)/\(address)\(Self.suffix())")
+      try UnitFileAccess.readBytes("\(directory)/\(fileName(of: address, in: scope))")
     }
     guard let bytes else { throw SystemError("\(path)/\(address)", code: ENOENT) }
     return bytes
   }
 
-  func store(_ bytes: [UInt8]?, of address: IPAddress) throws(SystemError) {
+  func store(_ bytes: [UInt8]?, of address: IPAddress, in scope: String? = nil) throws(SystemError)
+  {
     let result: Void? = try withDirectory { directory throws(SystemError) in
-      let file = "\(directory)/\(address)\(try Self.suffix())"
+      let file = "\(directory)/\(try fileName(of: address, in: scope))"
       guard let bytes else { return try UnitFileAccess.remove(file) }
       return try UnitFileAccess.write(bytes, to: file)
     }
@@ -71,7 +83,7 @@ final class PinDirectory {
     }
   }
 
-  private static func suffix() throws(SystemError) -> String {
+  private static func currentScope() throws(SystemError) -> String {
     let source = "/proc/sys/kernel/random/boot_id"
     guard let boot = try UnitFileAccess.read(source) else {
       throw SystemError(source, code: ENOENT)

@@ -16,15 +16,18 @@ package enum PinRemover {
     }
     let directory = PinDirectory(socket: socket)
     defer { directory.removeIfEmpty() }
-    let addresses = try directory.addresses().filter { selection?.contains($0) ?? true }
+    // In a container, a shell may see another boot ID than vipguard did in its sandbox.
+    let files = try directory.allRecords().filter { selection?.contains($0.address) ?? true }
     // The kernel and the units' own records stand in for a record that is unreadable.
-    let records = addresses.compactMap { try? PinRecord(decoding: directory.record(of: $0)[...]) }
+    let records = files.compactMap {
+      try? PinRecord(decoding: directory.record(of: $0, in: $1)[...])
+    }
     let stopped = try stopUnits(of: selection, named: records.compactMap(\.pin.unit))
     let group = selection.map { $0 + records.flatMap { $0.hello.addresses.map(\.address) } }
     let removed = try LinuxHostNetwork.unpin { group?.contains($0) ?? true }
     for line in removed { logLine(line) }
-    for address in addresses { try directory.store(nil, of: address) }
-    guard selection != nil, addresses.isEmpty else { return }
+    for (address, scope) in files { try directory.store(nil, of: address, in: scope) }
+    guard selection != nil, files.isEmpty else { return }
     let missing = "there is no record of such a pin for \(socket); check the address and --socket"
     guard stopped > 0 || !removed.isEmpty else { throw SystemError(message: missing) }
     logLine(missing)
