@@ -4,6 +4,7 @@ internal import Determinism
 internal import GuardCore
 package import GuardProtocol
 package import NetworkTypes
+internal import UnitSupervision
 package import VirtualIP
 
 /// One machine, which runs the production logic of address hosting, vipguard and unit supervision
