@@ -100,6 +100,9 @@ package struct Limits: Hashable, Sendable {
   static let drainInterval = TimeAmount.milliseconds(1)
   /// Connections that a drain visits per event-loop iteration: a few milliseconds of system calls.
   static let drainBatch = 128
+  /// Connections accepted per event-loop iteration. All clients reconnect at once in a handover,
+  /// but the TLS handshakes of one batch must not delay a heartbeat.
+  static let acceptBatch: UInt = 16
   /// A longer gap between two steps of a drain is the node's fault, and is not charged to clients.
   static let drainStall = TimeAmount.milliseconds(10)
   /// Linux's minimum TCP retransmission timeout.

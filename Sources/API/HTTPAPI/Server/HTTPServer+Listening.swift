@@ -40,6 +40,7 @@ extension HTTPServer {
     let promise = loop.makePromise(of: SocketAddress.self)
     var bootstrap = ServerBootstrap(group: loop)
       .serverChannelOption(.backlog, value: 1024)
+      .serverChannelOption(.maxMessagesPerRead, value: Limits.acceptBatch)
       .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
     if freeBind { bootstrap = bootstrap.serverChannelOption(.freeBind(address), value: 1) }
     bootstrap

@@ -78,10 +78,7 @@ extension KeyValueClient {
       let wait =
         skipsBackoff
         ? .zero : configuration.backoff.wait(before: attempts, floor: failure.retryAfter, &random)
-      // An attempt that outlasted the normal timeouts was blocked on a working node, for example
-      // waiting for a lock. Do not count that time as an outage.
-      if clock.now - startTime > configuration.deadline + Limits.watchIdleTimeout { outage.end() }
-      if failure.isHandover { outage.end() }
+      if wasWaiting(failure, for: clock.now - startTime) { outage.end() }
       // Do not retry if too little time is left for a reply. The new attempt would time out, and
       // the caller would get an unknown outcome instead of a definite rejection.
       guard clock.now + wait + Limits.minAttemptTime < deadline,
@@ -92,6 +89,14 @@ extension KeyValueClient {
         throw retryPolicy.finalError(failure, isUnknown: isUnknown)
       }
     }
+  }
+
+  /// Whether an attempt was blocked on a working node, for example waiting for a lock. That time
+  /// does not count as an outage. A node that is already stopping responds at once.
+  private func wasWaiting(_ failure: RequestAttemptError, for duration: Duration) -> Bool {
+    let wasStopped = failure.error.code == .stopping && duration > configuration.connectTimeout
+    return failure.isHandover || wasStopped
+      || duration > configuration.deadline + Limits.watchIdleTimeout
   }
 
   /// Discards a rejected token, or reloads rejected credentials.
