@@ -48,6 +48,7 @@ struct SYNRelayTests {
     #expect(syns.relayed.isEmpty && syns.blocked.isEmpty && !harness.host.listened.isEmpty)
     try announce(by: 6)
     try wait(2)
+    #expect(syns.tickledLocally == [address])
     try announce(by: 7)
     try connect(from: 3)
     try wait(200)

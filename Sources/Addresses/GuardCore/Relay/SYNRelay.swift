@@ -31,8 +31,9 @@ struct SYNRelay {
   /// What the kernel has been set to. Nil after a failure, which the next step retries.
   private var captured: [IPAddress]? = []
   private var blocked: [IPAddress]? = []
-  /// Addresses that this host's own clients may be waiting for. Relaying cannot help those clients,
-  /// because the kernel discards packets from outside that have a local source address.
+  /// Addresses that this host's own clients may be waiting for. Relaying cannot help those clients:
+  /// a new holder discards packets from outside that have a local source address, and an old holder
+  /// sends its SYNs by a neighbor entry from before its hold.
   private var newlyServed: [IPAddress] = []
   /// Addresses that need a second reset. A local client that reconnects between the first one and
   /// the address's removal gets that address as its source, and would hang.
@@ -77,7 +78,9 @@ struct SYNRelay {
     let phase = Phase.relaying(to: holder, from: kernel.now() + Limits.relayDelay)
     switch handovers[address]?.phase {
     case nil, .draining, .resumed, .relaying(to: holder, from: _): return
-    case .released: enter(phase, address, for: Limits.relayDuration)
+    case .released:
+      enter(phase, address, for: Limits.relayDuration)
+      newlyServed.append(address)
     case .relaying(_, let from): handovers[address]?.phase = .relaying(to: holder, from: from)
     }
     wake(after: Limits.relayDelay)

@@ -41,7 +41,7 @@ package enum TCPConnections {
     }
   }
 
-  /// Makes this host's sockets that are connecting to one of its own addresses repeat their SYN.
+  /// Makes this host's sockets that are connecting to one of the addresses repeat their SYN.
   package static func tickleLocalClients(of addresses: Set<IPAddress>) throws(NetworkError) {
     let socket = try NetlinkSocket(.socketDiagnostics)
     let clients = try list(for: addresses, states: SocketDiagnostics.connecting, by: socket)
