@@ -46,6 +46,8 @@ class PinDrill:
                 print("==> Unpinning returns to a lease", flush=True)
                 self._for_all("unpin")
                 time.sleep(_EXPIRY)
+            self._for_all("pin")
+            self._repair()
             self._reboot()
             self._force()
             self._remove()
@@ -109,6 +111,7 @@ class PinDrill:
             f"systemctl restart {_NODE} {_GUARD}",
             f"systemctl stop {_GUARD} {_NODE}; sleep {_EXPIRY}; systemctl start {_NODE}",
         ]
+        self._holder.must("dpkg --install quoin_*.deb")
         for verb in ("stop", "start"):
             for fault in faults:
                 print(f"    {time.strftime('%T')} {fault}", flush=True)
@@ -120,6 +123,23 @@ class PinDrill:
                 node.must(f"systemctl {verb} {_NODE}")
         self._cluster.wait_for_all_nodes()
 
+    def _repair(self) -> None:
+        print("==> A flush, a lost link and a stopped unit are repaired in place", flush=True)
+        cluster, client = self._cluster, self._cluster.client
+        self._holder.network_shell("nft flush ruleset")
+        self._holder.must("systemctl stop haproxy")
+        self._holder.must(f"ip link set eth0 down; sleep {_EXPIRY}; ip link set eth0 up")
+        wait_until("a response from HAProxy", cluster.serves_web)
+        self._expect_nothing_on(self._standby)
+        wait_until(
+            "every address to serve",
+            lambda: self._witness.run("kvctl address ls").text.count("serving;") == len(_PINNED),
+        )
+        for address in (_NAT, _DIRECT):
+            with cluster.traffic(client, "connect", address, 80, 1, client.address) as flows:
+                if not count_connections(flows):
+                    raise Failed(f"{address} does not forward")
+
     def _expect_nothing_on(self, host: Machine) -> None:
         held = [it for it in (*_PINNED, _SOURCE) if host in self._cluster.hosts_with(it)]
         if held or host.runs("haproxy"):
@@ -127,7 +147,6 @@ class PinDrill:
 
     def _reboot(self) -> None:
         print("==> After a reboot, the host needs a quorum", flush=True)
-        self._for_all("pin")
         for node in (self._standby, self._witness):
             node.must(f"systemctl stop {_NODE}")
         self._holder.shut_down()
