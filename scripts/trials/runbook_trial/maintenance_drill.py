@@ -12,9 +12,10 @@ from steady_clients import Tally
 _VIP, _BALANCER = "10.0.0.100", "10.0.0.101"
 _PLAIN = [f"10.0.0.{number}" for number in range(110, 210)]
 _CONNECTIONS = 50
+_CA = "var/lib/quoin/n1/tls/authority.pem"
 # Each client, and its longest allowed pause in seconds. HAProxy must stop and start.
 _CLIENTS = (
-    *[(f"store={_VIP}", 1.0)] * 4,
+    *[(f"store={_VIP}", 0.25)] * 4,
     (f"ping={_PLAIN[0]}", 0.25),
     (f"ping={_PLAIN[-1]}", 0.25),
     (f"echo={_BALANCER}", 0.25),
@@ -29,11 +30,10 @@ class MaintenanceDrill:
 
     def run(self) -> None:
         cluster = self._cluster
-        authority = cluster.nodes[0].root / "var/lib/quoin/n1/tls/authority.pem"
-        load = (*script("steady_clients.py"), authority, "ann:maintenance")
         flows = ("connect", _BALANCER, 80, _CONNECTIONS, cluster.client.address)
         with cluster.traffic(cluster.server, "serve", 8081):
             self._create()
+            load = (*script("steady_clients.py"), cluster.nodes[0].root / _CA, self._log_in())
             with (
                 cluster.client.in_network(*load, *(name for name, _ in _CLIENTS)) as clients,
                 cluster.traffic(cluster.client, *flows) as connections,
@@ -57,6 +57,12 @@ class MaintenanceDrill:
         run("cat >plain.yaml && kvctl apply plain.yaml", json.dumps({"addresses": plain}))
         run(f"kvctl balancer add shop {_BALANCER}:80 --backends {cluster.server.address}:8081")
         self._wait_for_standbys()
+
+    def _log_in(self) -> str:
+        """Returns a token. With HTTP Basic, each new leader would first hash the password."""
+        login = f"curl -fsS --cacert /{_CA} --json @- https://{_VIP}:7379/v1/login"
+        body = json.dumps({"user": "ann", "password": "maintenance"})
+        return str(json.loads(self._cluster.nodes[0].must(login, body))["token"])
 
     def _wait_for_standbys(self) -> None:
         for address in (WEB, _BALANCER, _PLAIN[0], _PLAIN[-1]):

@@ -1,13 +1,12 @@
 """Clients that never retry, for the maintenance drill. Runs in a machine's network namespace.
 
-usage: steady_clients.py CA_FILE USER:PASSWORD KIND=ADDRESS...
+usage: steady_clients.py CA_FILE TOKEN KIND=ADDRESS...
 
 KIND is `store` (puts over TLS), `echo` (echo_traffic.py on port 80), `http` or `ping` (the kernel's
 reset from a closed port). Only `store` reuses connections. For each line on standard input, prints
 a `Tally` per argument as JSON, and starts new ones.
 """
 
-import base64
 import contextlib
 import dataclasses
 import functools
@@ -38,8 +37,8 @@ def _expect_success(connection: http.client.HTTPConnection) -> None:
         raise http.client.HTTPException(response.status, body)
 
 
-def _put(connection: http.client.HTTPConnection, login: str) -> None:
-    headers = {"Authorization": "Basic " + base64.b64encode(login.encode()).decode()}
+def _put(connection: http.client.HTTPConnection, token: str) -> None:
+    headers = {"Authorization": f"Bearer {token}"}
     try:
         connection.request("PUT", "/v1/kv/shop/item", b"x", headers)
         _expect_success(connection)
@@ -93,14 +92,14 @@ class _Client(threading.Thread):
         return tally
 
 
-def _main(authority: str, login: str, *targets: str) -> None:
+def _main(authority: str, token: str, *targets: str) -> None:
     context = ssl.create_default_context(cafile=authority)
 
     def request(kind: str, address: str) -> Callable[[], None]:
         if kind != "store":
             return functools.partial({"echo": _echo, "http": _get, "ping": _ping}[kind], address)
         connection = http.client.HTTPSConnection(address, 7379, timeout=_TIMEOUT, context=context)
-        return functools.partial(_put, connection, login)
+        return functools.partial(_put, connection, token)
 
     clients = [_Client(request(*target.split("="))) for target in targets]
     for _ in sys.stdin:
