@@ -62,7 +62,7 @@ final class DrainTests {
   func longIdle() throws {
     #expect(try isKeptAlive(http))
     http.advance(ticks: Limits().longIdleTicks)
-    track(http.server.endKeepAlive(.virtualAddress), for: 0)
+    track(http.server.endKeepAlive(.virtualAddress))
     #expect(isComplete && !http.isOpen)
   }
 

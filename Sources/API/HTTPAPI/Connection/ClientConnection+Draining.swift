@@ -11,7 +11,9 @@ extension ClientConnection: DrainableConnection {
       if isDelivered { closeSocket() }
       return .finished
     }
-    return isLongIdle && closeIfIdle() ? .finished : .waitingForClient
+    // The next pass releases the socket, which would otherwise be done while clients are paused.
+    if isLongIdle { closeIfIdle() }
+    return .waitingForClient
   }
 
   func drain(isOverdue: Bool) -> DrainProgress {
@@ -58,14 +60,12 @@ extension ClientConnection: DrainableConnection {
     return TCPSocket(context?.channel).map { $0.isAcknowledged && !$0.hasUnreadInput } ?? true
   }
 
-  @discardableResult
-  private func closeIfIdle() -> Bool {
+  private func closeIfIdle() {
     guard case .idle = inputState, TCPSocket(context?.channel)?.hasUnreadInput != true else {
-      return false
+      return
     }
     setInputState(.ended(.afterRequest))
     closeWhenSent()
-    return true
   }
 
   private func interruptStream() {

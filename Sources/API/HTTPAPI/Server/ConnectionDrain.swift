@@ -61,6 +61,8 @@ final class ConnectionDrain {
       progress = max(progress, visit(connection))
     }
     if unvisited.isEmpty, progress == .finished || hasTimedOut { return finish() }
+    // A long pass must not use up the time that the replica allows for the second phase.
+    if phase == .endingKeepAlive, loop.now >= deadline { return finish() }
     if progress == .waitingForNode { elapsedAtLastWork = elapsed }
     // Even within a pass there is a delay, or the event loop would not poll its sockets.
     let delay = unvisited.isEmpty ? Limits.drainInterval : .microseconds(50)
