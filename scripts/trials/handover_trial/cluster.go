@@ -111,7 +111,7 @@ func (c *cluster) kvctl(endpoint, format string, arguments ...any) {
 	command := exec.Command("kvctl", append(strings.Fields(line), "--user", "root:"+password)...)
 	command.Env = append(os.Environ(), "QUOIN_ENDPOINTS="+endpoint, "QUOIN_CACERT="+c.caFile)
 	if output, err := command.CombinedOutput(); err != nil {
-		results.violation(failedRequest, 1, "kvctl %s at %s: %v: %s", line, endpoint, err, output)
+		results.violation(failedStep, 1, "kvctl %s at %s: %v: %s", line, endpoint, err, output)
 	}
 }
 
