@@ -100,6 +100,11 @@ package struct Limits: Hashable, Sendable {
   static let drainInterval = TimeAmount.milliseconds(1)
   /// Connections that a drain visits per event-loop iteration: a few milliseconds of system calls.
   static let drainBatch = 128
+  /// The delay between two batches, in which the event loop serves its sockets.
+  static let drainBatchInterval = TimeAmount.microseconds(200)
+  /// The longest chain of tasks that closing a connection starts: its flush, the removal of its
+  /// handlers, the replica's step and the flush to the peers.
+  static let drainTaskDepth = 4
   /// Connections accepted per event-loop iteration. All clients reconnect at once in a handover,
   /// but the TLS handshakes of one batch must not delay a heartbeat.
   static let acceptBatch: UInt = 16

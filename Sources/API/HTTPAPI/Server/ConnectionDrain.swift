@@ -64,8 +64,16 @@ final class ConnectionDrain {
     // A long pass must not use up the time that the replica allows for the second phase.
     if phase == .endingKeepAlive, loop.now >= deadline { return finish() }
     if progress == .waitingForNode { elapsedAtLastWork = elapsed }
-    // Even within a pass there is a delay, or the event loop would not poll its sockets.
-    let delay = unvisited.isEmpty ? Limits.drainInterval : .microseconds(50)
+    scheduleStep(afterTasks: Limits.drainTaskDepth)
+  }
+
+  /// NIO polls its sockets only when no task is due. A timer set now would expire during the work
+  /// that this step has deferred, and a long pass would cut the node off from its peers.
+  private func scheduleStep(afterTasks depth: Int) {
+    guard depth == 0 else {
+      return loop.assumeIsolated().execute { self.scheduleStep(afterTasks: depth - 1) }
+    }
+    let delay = unvisited.isEmpty ? Limits.drainInterval : Limits.drainBatchInterval
     loop.assumeIsolated().scheduleTask(in: delay) { self.step() }
   }
 
