@@ -92,6 +92,19 @@ struct ServiceHandoverTests {
     scenario.expectPromptMove()
   }
 
+  @Test("a unit does not wait for the plain addresses")
+  func unitFirst() throws {
+    let last = Cluster.address(20)
+    var scenario = try Scenario(leads: false, count: 20) {
+      if $0.address == last { $0.options.unit = ManagedSystemdUnit("db.service", stopSeconds: 2) }
+    }
+    scenario.cluster.replicas.step(scenario.holder, .stop)
+    scenario.cluster.replicas.advance(.milliseconds(20))
+    let table = scenario.cluster.replicas[scenario.holder].replica.state.store.services
+    let recalled = table.entries.filter { $1.hold?.isRecalled == true }.map(\.0)
+    #expect(recalled == (1...8).map(Cluster.address) + [last])
+  }
+
   @Test("a stop waits for a slow release")
   func slowRelease() throws {
     var scenario = try Scenario(leads: false) {

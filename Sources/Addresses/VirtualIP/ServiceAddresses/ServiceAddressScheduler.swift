@@ -165,7 +165,7 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     let moving = entries.count { entry in
       entry.service.options.unit == nil && entry.hold.map { subleases.isClosed($0.number) } == true
     }
-    moveBudget = cluster.isLeaderYielding ? 0 : Limits.concurrentMoves - moving
+    moveBudget = Limits.concurrentMoves - moving
     var candidates = candidates(cluster, at: now)
     let awaitsReports = evidence.discardOutdated(in: &candidates, entries)
     if evidence.acceptPartialService(in: &candidates, entries, at: now) || awaitsReports {
@@ -310,11 +310,13 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     if !assignment.isRecalled, !hasEnded(assignment),
       reports[assignment.node]?.state(for: address, at: now) == .healthy
     {
-      guard moveBudget > 0 || next == nil else {
+      // A unit does not queue, because in a reboot systemd has already begun to stop it.
+      let hasUnit = entry.service.options.unit != nil
+      guard next == nil || !cluster.isLeaderYielding && (hasUnit || moveBudget > 0) else {
         scheduleWakeup(at: now + times.interval, after: now)
         return nil
       }
-      moveBudget -= 1
+      if !hasUnit { moveBudget -= 1 }
       servedAt[address] = now
     }
     // Stop renewing, so that the holder loses the address even if it sees the revocation late.
