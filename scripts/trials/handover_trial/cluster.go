@@ -75,15 +75,21 @@ func (c *cluster) enableAuthentication() {
 // awaitLeader waits until every node is ready and a node other than `former` leads and holds the
 // VIP. It sends nothing to the VIP.
 func (c *cluster) awaitLeader(former *host) (leader *host) {
+	// A TLS handshake for each probe would lengthen the pause that is being measured.
+	clients := map[*host]*httpClient{}
+	for _, h := range c.hosts {
+		clients[h] = c.keepAliveClient(h.endpoint())
+		defer clients[h].close()
+	}
 	must(eventually(func() error {
 		leader = nil
 		for _, h := range c.hosts {
-			if err := c.httpClient(h.endpoint()).call("GET", "/readyz", nil, nil); err != nil {
+			if err := clients[h].call("GET", "/readyz", nil, nil); err != nil {
 				return fmt.Errorf("node %d: %w", h.id, err)
 			}
 		}
 		for _, h := range c.hosts {
-			client := c.httpClient(h.endpoint())
+			client := clients[h]
 			if h != former && client.call("GET", "/readyz/vip", nil, nil) == nil {
 				if leader = h; len(c.hosts) < 3 {
 					return nil
