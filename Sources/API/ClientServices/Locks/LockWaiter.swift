@@ -86,6 +86,11 @@ package final class LockWaiter {
     guard options.wait?.nanoseconds != 0, !isWaitOver else {
       return finish(.failure(acquisition.lockedError))
     }
+    // A resumed wait inherits a lease of unknown age, and may end before its first periodic
+    // renewal, as in a rolling restart.
+    if !hasWaited, acquisition.isReentry, let renewal = acquisition.renewal {
+      calls.submit(renewal) { _ in }
+    }
     guard request.interruption == nil else { return suspend() }
     if !hasWaited { startTimers() }
     isWaiting = true
