@@ -114,7 +114,9 @@ func (c *cluster) hostsExcept(excluded *host) (others []*host) {
 // kvctl runs a command as root.
 func (c *cluster) kvctl(endpoint, format string, arguments ...any) {
 	line := fmt.Sprintf(format, arguments...)
-	command := exec.Command("kvctl", append(strings.Fields(line), "--user", "root:"+password)...)
+	// On a busy machine, a restarted node takes seconds to verify the password.
+	options := []string{"--user", "root:" + password, "--timeout", conditionTimeout.String()}
+	command := exec.Command("kvctl", append(strings.Fields(line), options...)...)
 	command.Env = append(os.Environ(), "QUOIN_ENDPOINTS="+endpoint, "QUOIN_CACERT="+c.caFile)
 	if output, err := command.CombinedOutput(); err != nil {
 		results.violation(failedStep, 1, "kvctl %s at %s: %v: %s", line, endpoint, err, output)
