@@ -50,6 +50,19 @@ struct LockServiceTests {
     #expect((cluster.store.lease(LeaseID(2)) == nil) == ownsLease)
   }
 
+  @Test("a waiter keeps its position through handovers more frequent than its renewals")
+  func frequentHandovers() {
+    _ = acquire("a", existing(1))
+    let lease = LockAcquisition.Lease.new(LeaseID(2), timeToLive: 3_000, idempotencyKey: [1])
+    for _ in 0..<12 {
+      let context = cluster.context(at: cluster.follower)
+      let waiter = acquire("a", lease, in: context, for: .milliseconds(500))
+      #expect(waiter.result == nil && cluster.keys("a/") == ["a/1", "a/2"])
+      context.interrupt(.redirect)
+      context.end()
+    }
+  }
+
   @Test("a waiter that leaves during an outage is removed afterwards")
   func abandonedInOutage() {
     _ = acquire("a", existing(1))
