@@ -1,9 +1,11 @@
+import BinaryCodec
 import ClientProtocol
 import NIOCore
 import NIOEmbedded
 import RaftTypes
 import Testing
 
+@testable import ClientServices
 @testable import HTTPAPI
 
 @Suite("Draining the virtual IP's connections")
@@ -66,6 +68,19 @@ final class DrainTests {
     #expect(isComplete && !http.isOpen)
   }
 
+  @Test("a password is hashed before clients are paused")
+  func awaitsPasswordHash() throws {
+    var finishHash: Completion<Void>?
+    http.server.services.verify(with: NoUsers(), { finishHash = $0 }, completion: { _ in })
+    track(http.server.endKeepAlive(.virtualAddress))
+    #expect(try !isKeptAlive(http))
+    http.advance(.milliseconds(300))
+    #expect(!isComplete)
+    finishHash?(.success(()))
+    http.advance(.milliseconds(5))
+    #expect(isComplete)
+  }
+
   @Test("resuming completes the phase and restores keep-alive")
   func resumes() throws {
     drain()
@@ -79,7 +94,7 @@ final class DrainTests {
   func slowClient() throws {
     try http.send("PUT /v1/kv/a HTTP/1.1\r\nHost: q\r\nContent-Length: 99\r\n\r\n")
     drain()
-    for _ in 0..<15 {
+    for _ in 0..<10 {
       #expect(!isComplete)
       try http.send("x")
       http.advance(.milliseconds(10))
@@ -189,4 +204,15 @@ final class DrainTests {
     #expect(try http.response().status == status)
     #expect(try queue(after: seconds) == before)
   }
+}
+
+private final class NoUsers: Authenticator {
+  let generation: UInt64 = 0
+
+  func identify(_: Credential, isStillNeeded: () -> Bool, _: Completion<Caller>) {}
+  func logIn(_: String, password: Bytes, isStillNeeded: () -> Bool, _: Completion<AccessToken>) {}
+  func hash(_: Bytes, isStillNeeded: () -> Bool, _: Completion<PasswordRecord>) {}
+  func isRoot(_: Caller) -> Bool { false }
+  func hasUser(_: String) -> Bool { false }
+  func claimedUser(in: Credential) -> String? { nil }
 }

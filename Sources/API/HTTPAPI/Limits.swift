@@ -95,7 +95,7 @@ package struct Limits: Hashable, Sendable {
   package var drainTimeout = TimeAmount.seconds(1)
   /// How long a drain of the virtual IP waits for clients once the node's own work is done. It
   /// covers a few round trips and a delayed ACK, and keeps the pause for others below 250 ms.
-  package var drainClientTimeout = TimeAmount.milliseconds(150)
+  package var drainClientTimeout = TimeAmount.milliseconds(100)
   /// The delay between a drain's passes over the connections; short compared with an election.
   static let drainInterval = TimeAmount.milliseconds(1)
   /// Connections that a drain visits per event-loop iteration: a few milliseconds of system calls.

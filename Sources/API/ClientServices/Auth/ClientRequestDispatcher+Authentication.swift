@@ -99,7 +99,9 @@ extension ClientRequestDispatcher {
     completion: @escaping Completion<Value>
   ) {
     let generation = authenticator.generation
+    pendingVerifications += 1
     check { result in
+      self.pendingVerifications -= 1
       guard case .failure(let denial) = result, denial.isDenial, attempts > 1 else {
         return completion(result)
       }

@@ -19,6 +19,8 @@ package final class ClientRequestDispatcher {
   package internal(set) var openContexts = 0
   /// The number of calls from request contexts that are awaiting a reply.
   package internal(set) var pendingCalls = 0
+  /// Credential checks that wait for a password hash.
+  package internal(set) var pendingVerifications = 0
   /// Whether a credential has been ignored, because authentication seemed to be disabled.
   var hasIgnoredCredential = false
   var sessionRenewals = SessionRenewalTracker()

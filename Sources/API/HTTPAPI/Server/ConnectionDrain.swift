@@ -10,6 +10,7 @@ final class ConnectionDrain {
   private let phase: Listener.Phase
   private let isStopping: Bool
   private let loop: any EventLoop
+  private let services: ClientRequestDispatcher
   private let deadline: NIODeadline
   private let clientTimeout: TimeAmount
   private var completion: EventLoopPromise<Void>?
@@ -30,7 +31,7 @@ final class ConnectionDrain {
     within timeout: TimeAmount
   ) {
     (self.listeners, self.phase) = (listeners, phase)
-    (isStopping, loop) = (server.isStopping, server.loop)
+    (isStopping, loop, services) = (server.isStopping, server.loop, server.services)
     (lastStep, deadline) = (loop.now, loop.now + timeout)
     // Only at the virtual IP does waiting for one client pause the others.
     clientTimeout = phase == .draining && !isStopping ? server.limits.drainClientTimeout : timeout
@@ -80,7 +81,10 @@ final class ConnectionDrain {
   private func beginPass() {
     let extra = listeners.contains(where: \.awaitsRetransmission) ? Limits.retransmission : .zero
     hasTimedOut = loop.now >= deadline || elapsed - elapsedAtLastWork >= clientTimeout + extra
-    progress = .finished
+    // A password hash takes longer than a whole handover, and etcd's clients log in again after
+    // each one. Waiting for it in the first phase pauses nobody.
+    let awaitsHash = phase == .endingKeepAlive && services.pendingVerifications > 0
+    progress = awaitsHash ? .waitingForNode : .finished
     for listener in listeners {
       if phase == .draining || isStopping,
         !listener.stopAccepting(closes: isStopping || !listener.isStandby, isOverdue: isOverdue)
