@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"sync/atomic"
 	"time"
 )
 
@@ -118,6 +119,27 @@ func (h *httpClient) close() {
 	}
 }
 
+// Set once the planned handovers begin. A crash may lose SYNs.
+var forbidsLostSYNs atomic.Bool
+
+// dialTLS reports a lost SYN, also for polls and lock waits, whose pauses cannot be measured.
 func dialTLS(endpoint string, config *tls.Config) (*tls.Conn, error) {
-	return tls.DialWithDialer(&net.Dialer{Timeout: requestTimeout}, "tcp", endpoint, config)
+	const retransmissionTimeout = time.Second
+	began := time.Now()
+	socket, err := net.DialTimeout("tcp", endpoint, requestTimeout)
+	if err != nil {
+		return nil, err
+	}
+	if elapsed := time.Since(began); elapsed >= retransmissionTimeout && forbidsLostSYNs.Load() {
+		results.violation(lostSYN, 1, "%v connected after %v", socket.LocalAddr(), elapsed)
+	}
+	config = config.Clone()
+	config.ServerName = socket.RemoteAddr().(*net.TCPAddr).IP.String()
+	connection := tls.Client(socket, config)
+	connection.SetDeadline(began.Add(requestTimeout))
+	if err := connection.Handshake(); err != nil {
+		socket.Close()
+		return nil, err
+	}
+	return connection, nil
 }

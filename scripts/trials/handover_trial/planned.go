@@ -2,9 +2,6 @@ package main
 
 import (
 	"fmt"
-	"os"
-	"strconv"
-	"strings"
 	"time"
 )
 
@@ -17,7 +14,6 @@ type plannedScenario struct {
 	pollers     []*longPoller
 	queues      []*lockQueue
 	watchPauses []time.Duration
-	lostSYNs    int64
 }
 
 func runPlanned(c *cluster) {
@@ -25,6 +21,7 @@ func runPlanned(c *cluster) {
 		lostEvent, lostLock, lostPosition, lostSYN, longPause}
 	s := &plannedScenario{cluster: c, leader: c.awaitLeader(nil)}
 	s.startClients()
+	forbidsLostSYNs.Store(true)
 	s.repeat("undisturbed", 1, func(uint) { time.Sleep(time.Second) })
 	s.repeat("leader move", *moves, s.moveLeader)
 	s.repeat("rolling restart", *restarts, s.restartAll)
@@ -67,7 +64,6 @@ func (s *plannedScenario) startClients() {
 	s.writers.awaitProgress()
 	s.writers.pauses.take()
 	s.watch.pauses.take()
-	s.lostSYNs = retransmittedSYNs()
 }
 
 func hasStuckClients(round uint) bool { return round%2 == 0 }
@@ -83,10 +79,6 @@ func (s *plannedScenario) repeat(name string, rounds uint, operation func(round 
 		}
 		for _, queue := range s.queues {
 			queue.verify()
-		}
-		if lost := retransmittedSYNs() - s.lostSYNs; lost > 0 {
-			results.violation(lostSYN, lost, "%d", lost)
-			s.lostSYNs += lost
 		}
 		pause, client := s.writers.pauses.take()
 		if pause > *maxPause {
@@ -163,21 +155,4 @@ func (s *plannedScenario) preferFollower(round uint) {
 func (s *plannedScenario) removeLeader(round uint) {
 	s.hosts = s.hostsExcept(s.leader)
 	s.handOver(round, func() { s.kvctl(s.vip, "member remove %d", s.leader.id) })
-}
-
-// retransmittedSYNs reads the client host's counter. It also covers the connections whose pauses
-// are not limited, such as those of watches and lock waits.
-func retransmittedSYNs() int64 {
-	text, err := os.ReadFile("/proc/net/netstat")
-	must(err, "read the TCP counters")
-	names, values, _ := strings.Cut(string(text), "\n")
-	counter := ""
-	for index, name := range strings.Fields(names) {
-		if name == "TCPSynRetrans" {
-			counter = strings.Fields(values)[index]
-		}
-	}
-	count, err := strconv.ParseInt(counter, 10, 64)
-	must(err, "read TCPSynRetrans")
-	return count
 }

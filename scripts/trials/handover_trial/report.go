@@ -19,7 +19,7 @@ const (
 	lostEvent     violationKind = "lost or repeated events"
 	lostLock      violationKind = "lost locks or sessions"
 	lostPosition  violationKind = "lost queue positions"
-	lostSYN       violationKind = "retransmitted SYNs"
+	lostSYN       violationKind = "lost SYNs"
 	longPause     violationKind = "pauses above the limit"
 	failedStep    violationKind = "failed steps"
 
