@@ -465,7 +465,7 @@ package struct Replica: Sendable {
         requests.transferEnded(outcome, &state)
       }
     } while hasInputs
-    if !handover.isActive { state.core.permitOwnRemoval() }
+    if !handover.isActive { state.core.transferBeforeRemovalFailed() }
   }
 
   /// Whether a new leader could commit entries. False if this node's disk is stalled or full and

@@ -17,6 +17,7 @@ struct ShutdownSequence: Sendable {
   private static let transferAttempts = 2
 
   private var stage = Stage.running
+  private var leadershipDeadline = Instant.distantFuture
   private(set) var nextDeadline = Instant.distantFuture
 
   var acceptsClients: Bool {
@@ -41,7 +42,8 @@ struct ShutdownSequence: Sendable {
     _ node: inout ReplicaState
   ) {
     if case .movingServices = stage, node.now >= nextDeadline || services.hasHandedOver(node) {
-      (stage, nextDeadline) = (.movingLeadership(attempts: 0), node.now + node.settings.stopTimeout)
+      leadershipDeadline = node.now + node.settings.stopTimeout * UInt64(Self.transferAttempts)
+      (stage, nextDeadline) = (.movingLeadership(attempts: 0), leadershipDeadline)
     }
     if case .movingLeadership(let attempts) = stage, moveLeadership(attempts, &handover, &node) {
       node.effects.drainsClients = true
@@ -57,6 +59,7 @@ struct ShutdownSequence: Sendable {
   private mutating func moveLeadership(
     _ attempts: Int, _ handover: inout LeaderHandover, _ node: inout ReplicaState
   ) -> Bool {
+    if node.core.isLeader { nextDeadline = leadershipDeadline }
     guard node.now < nextDeadline else { return true }
     guard node.core.isLeader else {
       // Without a quorum, no leader will appear.

@@ -30,7 +30,11 @@ extension SimulatedCluster {
 
   func drainClients(of node: SimulatedNode) {
     drain(node.process?.services.ownListener, of: node) { [unowned self, unowned node] in
-      enqueue(.clientsDrained, to: node)
+      // A leader that found no successor still has clients at the VIP.
+      let vip = node.process?.services.vipListener
+      drain(vip, of: node, [.finishConnections]) { [unowned self, unowned node] in
+        enqueue(.clientsDrained, to: node)
+      }
     }
   }
 

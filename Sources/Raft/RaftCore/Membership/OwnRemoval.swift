@@ -11,19 +11,18 @@ enum OwnRemoval: Hashable, Sendable {
 }
 
 extension RaftNode {
-  /// While this is not nil, the caller must transfer leadership or call `permitOwnRemoval`.
+  /// While this is not nil, the caller must transfer leadership or report that it could not.
   package var successorBeforeRemoval: NodeID? {
     if case .deferred(let successor)? = role.leadership?.ownRemoval { successor } else { nil }
   }
 
-  package mutating func permitOwnRemoval() {
+  /// A requested change is rejected, for its caller to repeat until the request's deadline. An
+  /// automatic step has no deadline, so it goes ahead.
+  package mutating func transferBeforeRemovalFailed() {
     guard successorBeforeRemoval != nil else { return }
-    role.leadership?.ownRemoval = .permitted
-    guard let pending = role.leadership?.pendingChange else { return }
-    // The failed transfer suggests that the earlier probe is out of date.
-    let renewed = PendingMembershipChange(
-      next: pending.next, requestID: pending.requestID, probe: beginProbe())
-    role.leadership?.pendingChange = renewed
+    let isRequested = role.leadership?.pendingChange != nil
+    role.leadership?.ownRemoval = isRequested ? .notRequested : .permitted
+    rejectPendingChange(.notLeader)
   }
 
   /// Returns whether `next` must wait for a transfer.
