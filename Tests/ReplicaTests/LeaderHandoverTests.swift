@@ -60,6 +60,16 @@ struct LeaderHandoverTests {
     #expect(replicas.leader != nil && replicas.leader != leader)
   }
 
+  @Test("a move during another handover reaches its own target")
+  mutating func concurrentMoves() {
+    let other = follower % 3 + 1
+    let tags = [follower, other].map { replicas.call(leader, .transferLeadership(to: id($0))) }
+    replicas.completesDrains = true
+    replicas.advance(.seconds(4))
+    #expect(replicas.leader == other)
+    #expect(replicas.reply(leader, tags[1])?.body == .transferred(to: id(other)))
+  }
+
   @Test("a move to an unreachable node disturbs no client")
   mutating func unreachableTarget() {
     replicas.kill(follower)

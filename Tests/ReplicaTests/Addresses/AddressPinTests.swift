@@ -86,8 +86,11 @@ struct AddressPinTests {
     cluster.change(.drain(holderID, true))
     expectHolders([holder], for: 3)
     #expect(line?.condition?.state == .down)
-    let tag = cluster.replicas.call(others[0], .changeMembership(.remove(holderID)))
-    #expect(cluster.replicas.error(others[0], tag)?.message.contains("is pinned") == true)
+    let moved = MemberEndpoints(id: holderID, peerAddress: "new:1", clientAddress: "new:2")
+    for request in [MembershipChange.remove(holderID), .move([moved])] {
+      let tag = cluster.replicas.call(others[0], .changeMembership(request))
+      #expect(cluster.replicas.error(others[0], tag)?.message.contains("is pinned") == true)
+    }
     change(.unpin)
     #expect(holders.count == 1 && holders != [holder])
   }

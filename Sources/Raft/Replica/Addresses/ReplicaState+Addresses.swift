@@ -37,14 +37,16 @@ extension ReplicaState {
   }
 
   /// Rejects the removal of a node that has a pin, which could then no longer confirm its end. Also
-  /// rejects the reuse of its ID, because another host would confirm in its place.
-  func pinRejection(of change: MembershipChange) -> ClientError? {
+  /// rejects its move or the reuse of its ID, because another host would confirm in its place.
+  func pinRejection(of change: MembershipChange, by caller: Caller?) -> ClientError? {
     let nodes: [NodeID] =
       switch change {
       case .remove(let node): [node]
       case .add(let member), .addLearner(let member): [member.id]
       case .replace(let node, let member): [node, member.id]
-      case .promote, .demote, .move: []
+      // The cluster's own move only records one that `recover address` has already made.
+      case .move(let moves): caller == .cluster ? [] : moves.map(\.id)
+      case .promote, .demote: []
       }
     for (address, entry) in store.services.entries {
       guard let hold = entry.hold, let pin = hold.pin, !pin.isRestored, nodes.contains(hold.node)

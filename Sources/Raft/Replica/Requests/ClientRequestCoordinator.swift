@@ -124,7 +124,9 @@ struct ClientRequestCoordinator: Sendable {
       // The Raft core rejects changes until the term's first entry is committed.
       guard node.isEstablishedLeader else { return hold(requestID, &node) }
       if let error = call.moveRejection(&node) { return fail(requestID, error, &node) }
-      if let error = node.pinRejection(of: change) { return fail(requestID, error, &node) }
+      if let error = node.pinRejection(of: change, by: call.call.caller) {
+        return fail(requestID, error, &node)
+      }
       calls.move(requestID, to: .proposed)
       node.queue.inputs.append(.changeMembership(change, requestID))
     case .raiseLevel(let level) where node.core.isLeader:
@@ -454,7 +456,13 @@ struct ClientRequestCoordinator: Sendable {
   mutating func transferEnded(_ outcome: LeaderTransferOutcome, _ node: inout ReplicaState) {
     for (requestID, call) in calls.all where call.stage == .transferring {
       switch outcome {
-      case .handedOver(let target): finish(requestID, .transferred(to: target), &node)
+      case .handedOver(let target):
+        if case .transferLeadership(let wanted?) = call.call.request, wanted != target {
+          // The request joined another handover, so the next leader must carry it out.
+          enqueue(requestID, &node)
+        } else {
+          finish(requestID, .transferred(to: target), &node)
+        }
       case .unanswered(let target): fail(requestID, .transferUnconfirmed(by: target), &node)
       case .abandoned, .notLeader: fail(requestID, .transferAbandoned(node.leaderHint), &node)
       }
