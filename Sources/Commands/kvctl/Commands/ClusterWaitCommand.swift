@@ -6,7 +6,7 @@ internal import RaftTypes
 
 struct ClusterWaitCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "wait", abstract: "Wait until the next node can be restarted.",
+    commandName: "wait", abstract: "Wait until the cluster has settled after a restart.",
     discussion: """
       Waits until every voter has caught up, no address is moving, and every node has reported its \
       health for each service address. Exits with 1 after --timeout.
@@ -35,6 +35,9 @@ struct ClusterWaitCommand: AsyncParsableCommand {
         throw CommandFailure("\(obstacle): see kvctl status before you stop another node")
       }
       passes = obstacle == nil ? passes + 1 : 0
+      if passes == Self.requiredPasses, status.canLose == 0 {
+        Terminal.printError("warning: the cluster has no quorum while another voter is stopped")
+      }
       try await Task.sleep(for: .milliseconds(200))
     }
   }

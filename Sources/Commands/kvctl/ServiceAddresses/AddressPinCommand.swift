@@ -12,7 +12,8 @@ struct AddressPinCommand: AsyncParsableCommand {
       to --timeout until the host has the pin.
 
       With --force, all other hosts must be off, and stay off until they can reach this node. \
-      Otherwise two hosts may serve the address.
+      Otherwise two hosts may serve the address. Run it as root on that host, without --user, \
+      because the node may be unable to verify a password. It waits up to a minute.
 
       Examples:
         kvctl address pin db

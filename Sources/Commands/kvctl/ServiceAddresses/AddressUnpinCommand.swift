@@ -37,6 +37,16 @@ struct AddressUnpinCommand: AsyncParsableCommand {
     }
     let client = try connection.client(dialer: Dialer())
     let found = try await AddressArgument.existing(address, in: client)
+    if let hostIsOff, found.pin != nil, let holder = found.holder?.number {
+      guard holder == hostIsOff.number else {
+        throw CommandFailure("\(found.address) is pinned to node \(holder), not \(hostIsOff)")
+      }
+      guard try await !client.serviceAddresses().isServing(found) else {
+        throw CommandFailure(
+          "node \(holder) reports that it serves \(found.address), so its host is not off: "
+            + "repeat without --host-is-off")
+      }
+    }
     try await client.unpinServiceAddress(
       found.address, hostIsOff: hostIsOff.map { NodeID($0.number) }, ifUnknown: .sendAgain)
     let hasEnded = try await ServiceAddressPoller(client, connection.timeout).until { list in

@@ -16,7 +16,9 @@ extension KeyValueClient {
     // The cluster rejects the removal of a pinned holder.
     let hasPin = list.addresses.contains { $0.holder == member && $0.pin != nil }
     guard !movable.isEmpty, !hasPin else { return false }
-    try? await drainMember(member, ifUnknown: .sendAgain)
+    do { try await drainMember(member, ifUnknown: .sendAgain) } catch {
+      if error.outcome == .notApplied { return false }
+    }
     _ = try? await ServiceAddressPoller(self, timeout).until { list in
       !list.addresses.contains { movable.contains($0.address) && $0.holder == member }
     }
