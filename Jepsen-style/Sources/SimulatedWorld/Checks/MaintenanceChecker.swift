@@ -11,11 +11,14 @@ final class MaintenanceChecker {
   private enum Work: CaseIterable { case move, restartLeader, restartFollower, demoteLeader }
 
   private unowned let world: SimulatedCluster
+  private let firstTerm: Term
   private var isSending = true
   private var pending = 0
   private var failure: String?
 
-  init(_ world: SimulatedCluster) { self.world = world }
+  init(_ world: SimulatedCluster) {
+    (self.world, firstTerm) = (world, world.leader?.process?.view.term ?? .zero)
+  }
 
   /// - Precondition: all faults are healed, and all nodes have converged.
   func run() throws(SimulationViolation) {
@@ -73,16 +76,32 @@ final class MaintenanceChecker {
     let task: SimulatedClient.OperationKind =
       world.clientRandom.chance(1, in: 4) ? .read(key: 0) : .write(key: 0, value: world.newValue())
     pending += 1
-    let answered = listener.track { self.fail("a request at \(address) is reset") }
+    let answered = listener.track { [self] in
+      if !hasQuorumStalled { fail("a request at \(address) is reset") }
+    }
     context.submit(task.request(nil, timeToLive: .zero, .linearizable)) { [self] reply in
       context.end()
       answered()
       pending -= 1
-      if case .failed(let error) = reply.body {
+      if case .failed(let error) = reply.body, !isFromFailedElection(error) {
         return fail("a request at \(address) fails: \(error)")
       }
       next()
     }
+  }
+
+  /// Disks still have latency spikes. If one silences the quorum for a whole lease, the fence must
+  /// close, with or without planned work.
+  private var hasQuorumStalled: Bool {
+    guard let leader = world.leader, let renewed = leader.process?.replica.state.core.leaseFrom
+    else { return false }
+    return leader.clock.local(world.now) >= renewed + world.settings.electionLeast * 9 / 10
+  }
+
+  /// Such a spike can also make the successor's election time out, so that no node leads.
+  private func isFromFailedElection(_ error: ClientError) -> Bool {
+    error.code == .noQuorum && error.outcome == .notApplied
+      && world.nodes.contains { $0.process?.view.term ?? .zero > firstTerm.next }
   }
 
   private func fail(_ description: String) { failure = failure ?? description }
