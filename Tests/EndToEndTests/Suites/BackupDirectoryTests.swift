@@ -46,6 +46,9 @@ extension EndToEnd {
         try await wait(untilSecond: before + 1)
         try await cluster.startEmpty(2)
         try #require(try await cluster.addMember(2, "--learner").code == 0)
+        _ = try await eventually("node 2 has joined") {
+          try? await cluster.client(at: cluster.endpoint(2)).put("joined", "")
+        }
         #expect(try await cluster.stop(1) == .exit(0))
         _ = try await cluster.kvctl(["restore", backups, "--file", root + "/saved"])
         // Under systemd, setup would install a service on this machine.

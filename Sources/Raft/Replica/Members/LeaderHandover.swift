@@ -62,8 +62,7 @@ struct LeaderHandover: Sendable {
 
   private mutating func prepare(
     _ probe: LivenessProbe, _ vip: VIPController, _ node: inout ReplicaState
-  ) -> LeaderTransferOutcome?
-  {
+  ) -> LeaderTransferOutcome? {
     let isOverdue = node.now >= nextDeadline
     guard let successor = target ?? node.core.successor, node.core.hasPassed(successor, probe)
     else { return isOverdue ? end(.abandoned) : nil }
