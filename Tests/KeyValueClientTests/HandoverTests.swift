@@ -1,3 +1,4 @@
+import Glibc
 import KeyValueClient
 import TestTraits
 import Testing
@@ -7,7 +8,10 @@ struct HandoverTests {
   @Test("a redirected lock wait is repeated at the same endpoint, with its key and the time left")
   func lock() async throws {
     let vip = try await ScriptedServer.start { number, _ in
-      .error(number == 0 ? 307 : 409, number == 0 ? "stopping" : "locked", outcome: "not_applied")
+      // The time left is sent in milliseconds.
+      usleep(5000)
+      return .error(
+        number == 0 ? 307 : 409, number == 0 ? "stopping" : "locked", outcome: "not_applied")
     }
     let other = try await ScriptedServer.start { _, _ in .hang }
     let error = await #expect(throws: ClientError.self) {

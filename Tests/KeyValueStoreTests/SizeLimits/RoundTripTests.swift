@@ -59,7 +59,8 @@ struct RoundTripTests {
       ]
     }
     try pair.apply(.command(Command(.rights(administrators)).encoded()[...]))
-    let later: [CommandKind] = level < .newest ? [.redefineService, .confirmService] : []
+    let later: [CommandKind] =
+      level < .newest ? [.redefineService, .confirmService, .pinService] : []
     let available = CommandKind.allCases.filter { !later.contains($0) }
     var (kinds, tables) = (Set(available), Set(SnapshotTableTag.allCases))
     for kind in (0..<3).flatMap({ _ in random.shuffled(available) }) {
