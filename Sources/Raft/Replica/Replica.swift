@@ -93,7 +93,9 @@ package struct Replica: Sendable {
     if services.reconcile(&requests, members, &state) { while hasInputs { stepCore() } }
     address.reconcile(mayClaim: shutdown.acceptsClients, &state)
     reconcileFitness()
-    if let successor = state.core.successorBeforeRemoval { handover.begin(to: successor, &state) }
+    if case .leading? = reported, let successor = state.core.successorBeforeRemoval {
+      handover.begin(to: successor, &state)
+    }
     if handover.isActive { reconcileHandover() }
     if state.isLeaving {
       shutdown.reconcile(services, &handover, &state)
@@ -505,6 +507,12 @@ package struct Replica: Sendable {
 // Local status, available without contacting other nodes.
 extension Replica {
   package var replyHeader: ReplyHeader { state.header }
+
+  /// Mutating only because reading these values from another module copies the whole replica.
+  package mutating func publish(to port: ReplicaPort) {
+    port.update(state.header, leader: state.core.leader, isReplayingLog: state.isReplayingLog)
+  }
+
   package var storeView: StoreView { mutating get { state.store.view() } }
   /// The number of committed entries waiting to be applied.
   package var backlog: Int { mutating get { applier.count } }

@@ -105,18 +105,10 @@ where Files: Sendable {
     inputs.reserveCapacity(arrived.count)
     let startTime = BootClock.now()
     let effects = replica.step(arrived, at: startTime, wallClock: BootClock.logTime())
-    Self.publish(&replica, to: port)
+    replica.publish(to: port)
     perform(effects)
     armTimer(effects.nextDeadline)
     iterationTimes.record(BootClock.now().since(startTime))
-  }
-
-  // Publishes the replica's reply header and leader to `port`. `replica` is `inout` only to avoid
-  // copying the large struct.
-  @inline(never) private static func publish(_ replica: inout Replica, to port: ReplicaPort) {
-    port.update(
-      replica.replyHeader, leader: replica.state.core.leader, isReplayingLog: replica.isReplayingLog
-    )
   }
 
   /// An immutable view of the current store.

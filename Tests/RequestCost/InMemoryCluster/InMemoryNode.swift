@@ -78,20 +78,13 @@ final class InMemoryNode {
     for outbound in effects.frames {
       for link in links where link.peer.id == outbound.to { link.send(outbound.frame) }
     }
-    Self.publish(&replica, to: gateway.port)
+    replica.publish(to: gateway.port)
     for response in effects.responses { gateway.port.receive(response) }
     precondition(effects.error == nil && effects.snapshots.isEmpty, "InMemoryNode: \(effects)")
     // Take the deadline from the effects, like the production loop. Querying it would copy the
     // replica.
     nextDeadline = effects.nextDeadline
     return true
-  }
-
-  // `inout` only to avoid copying the replica.
-  @inline(never) private static func publish(_ replica: inout Replica, to port: ReplicaPort) {
-    port.update(
-      replica.replyHeader, leader: replica.state.core.leader, isReplayingLog: replica.isReplayingLog
-    )
   }
 
   /// Delivers all queued frames to the peers. Returns false if there were none.
