@@ -127,16 +127,20 @@ struct VIPFlowTests {
     if third != first { #expect(tickled(replicas, third).first == [flow(500)]) }
   }
 
-  @Test("a node that reclaims the VIP does not tickle its own clients")
-  func ownFlows() {
+  @Test(
+    "a node that reclaims the VIP tickles the clients that it lost", arguments: [true, false])
+  func ownFlows(closesFirst: Bool) {
     var (replicas, holder, followers) = ReplicaTestCluster.withLeader()
     replicas.step(holder, .flows(opened: flows(1..<100), closed: []))
     replicas.advance(.milliseconds(100))
     let term = replicas[holder].replica.core.term
+    let closes = ReplicaInput.flows(opened: [], closed: flows(1..<100))
+    if closesFirst { replicas.step(holder, closes) }
     replicas.step(holder, .address(.lost(term, .deleted)))
+    if !closesFirst { replicas.step(holder, closes) }
     replicas.advance(.milliseconds(500))
     #expect(replicas[holder].replica.holdsAddress)
-    #expect(tickled(replicas, holder).isEmpty)
+    #expect(tickled(replicas, holder).first == flows(1..<100))
     // The old connections ended when the VIP was lost, so they are no longer published.
     let start = replicas.sent.count
     replicas.step(holder, .flows(opened: [flow(7)], closed: []))
@@ -146,6 +150,19 @@ struct VIPFlowTests {
     let successor = replicas.elect()
     replicas.advance(.milliseconds(500))
     #expect(tickled(replicas, successor).first == [flow(7)])
+  }
+
+  @Test("a connection that precedes the claim's confirmation is published")
+  func earlyFlow() {
+    var (replicas, holder, followers) = ReplicaTestCluster.withLeader()
+    let term = replicas[holder].replica.core.term
+    replicas.grantsClaims = false
+    replicas.step(holder, .address(.lost(term, .deleted)))
+    replicas.advance(.milliseconds(50))
+    let start = replicas.sent.count
+    replicas.step(holder, .flows(opened: [flow(7)], closed: []))
+    replicas.step(holder, .address(.claimed(term)))
+    #expect(updates(replicas, since: start, to: followers[0]).map(\.opened) == [[flow(7)]])
   }
 
   @Test("late, duplicate and earlier-term updates are ignored")

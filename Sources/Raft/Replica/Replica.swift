@@ -190,7 +190,8 @@ package struct Replica: Sendable {
     case .address(let event): address.handleHostEvent(event, &fitness, &state)
     case .addressUnverified(let reason): address.unverifiedReason = reason
     case .addressProblem(let addressProblem): fitness.setAddressProblem(addressProblem)
-    case .flows(let opened, let closed): address.flowsChanged(opened: opened, closed: closed)
+    case .flows(let opened, let closed):
+      address.flowsChanged(opened: opened, closed: closed, &state)
     case .addressLeasePolicy(let terms): address.leasePolicyChanged(terms, &state)
     case .service(let address, let event): services.handle(event, to: address, at: state.now)
     case .balancer(let update): services.balancers.handle(update, from: state.settings.id, &state)

@@ -91,7 +91,11 @@ package final class HTTPServer {
     if !listener.isAdmitting {
       // This node is not serving the virtual IP, but connections can still arrive until the address
       // is removed from the interface. Reset them, so that their clients reconnect to the new
-      // holder.
+      // holder. The fence may drop the reset, so the observer must learn of them.
+      if let local = channel.localAddress, let remote = channel.remoteAddress {
+        vipConnectionObserver?.opened(local: local, remote: remote)
+        vipConnectionObserver?.closed(local: local, remote: remote)
+      }
       if let socket = channel as? any SocketOptionProvider {
         socket.setSoLinger(linger(l_onoff: 1, l_linger: 0)).whenComplete { _ in }
       }

@@ -22,8 +22,9 @@ struct VIPConnectionTable: Sendable {
   }
 
   /// Empties the table when this node acquires the virtual IP in `term`.
-  /// - Returns: The previous holder's connections, in message-sized batches.
-  mutating func inherit(in term: Term) -> [[Flow]] {
+  /// - Returns: The previous holder's connections and `own`, in message-sized batches.
+  mutating func inherit(in term: Term, adding own: [Flow]) -> [[Flow]] {
+    for flow in own.sorted() { flows.insert(flow) }
     let all = flows.all
     self = VIPConnectionTable()
     self.term = term

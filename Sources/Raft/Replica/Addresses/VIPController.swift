@@ -28,6 +28,8 @@ struct VIPController: Sendable {
   /// The client connections reported by another node that holds the virtual IP, kept for a
   /// failover.
   private var previousHolderFlows = VIPConnectionTable()
+  private var lastHeldTerm = Term.zero
+  private var closedFlows = RecentlyClosedFlows()
   private var tickles = TickleACKSchedule()
 
   init(_ settings: ReplicaSettings, at now: Instant) {
@@ -39,7 +41,8 @@ struct VIPController: Sendable {
   var isHeld: Bool { ownership.isHolding }
 
   var nextDeadline: Instant {
-    min(ownership.nextDeadline, flowPublisher.nextDeadline, tickles.nextDeadline)
+    guard isHeld else { return ownership.nextDeadline }
+    return min(ownership.nextDeadline, flowPublisher.nextDeadline, tickles.nextDeadline)
   }
 
   /// Whether the virtual IP cannot be held again before the next term.
@@ -153,7 +156,9 @@ struct VIPController: Sendable {
     node.queue.proposals.append(
       Proposal(ticket: ReplicaState.internalRequestID, payload: .address(held)))
     node.core.farewell = VIPClaimEvent.released.encoded()[...]
-    tickles = TickleACKSchedule(previousHolderFlows.inherit(in: node.core.term), at: node.now)
+    lastHeldTerm = node.core.term
+    let flows = previousHolderFlows.inherit(in: node.core.term, adding: closedFlows.take())
+    tickles = TickleACKSchedule(flows, at: node.now)
   }
 
   /// Nil unless the last leader that this node followed was also the last holder, and did not log
@@ -214,11 +219,20 @@ struct VIPController: Sendable {
 
   // MARK: Connections
 
-  mutating func flowsChanged(opened: [Flow], closed: [Flow]) {
-    if isHeld { flowPublisher.change(opened: opened, closed: closed) }
+  /// Clients can connect before the host has confirmed a claim.
+  private var isClaiming: Bool { if case .claiming = ownership.state { true } else { false } }
+
+  mutating func flowsChanged(opened: [Flow], closed: [Flow], _ node: inout ReplicaState) {
+    if isHeld || isClaiming { flowPublisher.change(opened: opened, closed: closed) }
+    closedFlows.record(
+      closed, isHeld: isHeld, retention: node.settings.consensus.heartbeat, at: node.now)
   }
 
-  mutating func receive(_ update: VIPConnectionUpdate) { previousHolderFlows.apply(update) }
+  mutating func receive(_ update: VIPConnectionUpdate) {
+    previousHolderFlows.apply(update)
+    // The sender has taken over, and has tickled this node's clients.
+    if update.term > lastHeldTerm { closedFlows = RecentlyClosedFlows() }
+  }
 
   /// Schedules sending the full connection list, because a newly connected peer may have missed
   /// earlier updates.
@@ -230,7 +244,8 @@ struct VIPController: Sendable {
   mutating func shareFlows(_ node: inout ReplicaState) {
     guard isHeld else {
       tickles = TickleACKSchedule()
-      return flowPublisher.reset()
+      if !isClaiming { flowPublisher.reset() }
+      return
     }
     for flows in tickles.takeDue(at: node.now) { node.effects.address.append(.tickle(flows)) }
     for update in flowPublisher.updates(in: node.core.term, at: node.now) {
