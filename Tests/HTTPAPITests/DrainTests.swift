@@ -113,6 +113,16 @@ final class DrainTests {
     #expect(isComplete && !http.isOpen)
   }
 
+  @Test("a request that arrives just before the clients' timeout gets its response")
+  func lastMomentRequest() throws {
+    drain(for: 99)
+    try http.request("PUT", "/v1/kv/a", body: [1])
+    http.advance(.milliseconds(20))
+    http.node.reply(.put(41))
+    http.advance(.milliseconds(5))
+    #expect(try http.responses().map(\.status) == [200] && isComplete)
+  }
+
   @Test("one event-loop iteration closes a bounded number of connections")
   func batches() throws {
     let others = try (0..<2 * Limits.drainBatch).map { _ in try connect() }

@@ -46,6 +46,14 @@ struct WatchRoutesTests {
     #expect(try text().contains("{\"revision\":9,\"progress\":true}\n"))
   }
 
+  @Test("a watch at the VIP announces that its connection closes", arguments: [true, false])
+  func persistence(isVirtual: Bool) throws {
+    http.listener.isVirtual = isVirtual
+    try http.request("GET", "/v1/watch?prefix=a")
+    emit(.watching(from: Revision(6)))
+    #expect(try text().contains("Connection: close\r\n") == isVirtual)
+  }
+
   @Test("a watch has no timeout unless the client sets one")
   func timeout() throws {
     try http.request("GET", "/v1/watch?key=a")

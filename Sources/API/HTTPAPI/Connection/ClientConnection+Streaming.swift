@@ -34,8 +34,13 @@ extension ClientConnection: ResponseChunkReceiver {
   }
 
   func receive(_ chunk: ResponseChunk) {
-    if listener.phase != .serving, exchanges.count == 1, case .begin = chunk {
-      newestExchange.delivery.persistence = .close
+    if exchanges.count == 1, case .begin(_, let length, _) = chunk {
+      // When a handover ends a watch, it is too late to announce that the connection closes.
+      let endsInHandover =
+        listener.isVirtual && length == nil && streaming?.source.endsOnHalfClose == true
+      if endsInHandover || listener.phase != .serving {
+        newestExchange.delivery.persistence = .close
+      }
     }
     guard context != nil, var streaming, streaming.isChunkRequested, let oldest = exchanges.first
     else {

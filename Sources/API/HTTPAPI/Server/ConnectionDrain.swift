@@ -19,7 +19,8 @@ final class ConnectionDrain {
   /// The connections that the current pass has yet to visit, and the result of those it has.
   private var unvisited: [ClientConnection] = []
   private var progress = DrainProgress.finished
-  private var hasTimedOut = false
+  /// The current pass abandons the connections that wait for no more than this.
+  private var timedOut = DrainProgress.finished
 
   /// The time that clients have had. It excludes stalls of the event loop.
   private var elapsed = TimeAmount.zero
@@ -50,7 +51,7 @@ final class ConnectionDrain {
     completion.take()?.succeed()
   }
 
-  private var isOverdue: Bool { hasTimedOut || elapsed >= clientTimeout }
+  private var isOverdue: Bool { timedOut > .finished || elapsed >= clientTimeout }
 
   private func step() {
     guard !isFinished else { return }
@@ -61,7 +62,7 @@ final class ConnectionDrain {
       guard let connection = unvisited.popLast() else { break }
       progress = max(progress, visit(connection))
     }
-    if unvisited.isEmpty, progress == .finished || hasTimedOut { return finish() }
+    if unvisited.isEmpty, progress <= timedOut { return finish() }
     // A long pass must not use up the time that the replica allows for the second phase.
     if phase == .endingKeepAlive, loop.now >= deadline { return finish() }
     if progress == .waitingForNode { elapsedAtLastWork = elapsed }
@@ -80,7 +81,9 @@ final class ConnectionDrain {
 
   private func beginPass() {
     let extra = listeners.contains(where: \.awaitsRetransmission) ? Limits.retransmission : .zero
-    hasTimedOut = loop.now >= deadline || elapsed - elapsedAtLastWork >= clientTimeout + extra
+    // A request may have arrived since the last pass, and the clients' timeout must not fail it.
+    timedOut = elapsed - elapsedAtLastWork >= clientTimeout + extra ? .waitingForClient : .finished
+    if loop.now >= deadline { timedOut = .waitingForNode }
     // A password hash takes longer than a whole handover, and etcd's clients log in again after
     // each one. Waiting for it in the first phase pauses nobody.
     let awaitsHash = phase == .endingKeepAlive && services.pendingVerifications > 0
@@ -100,7 +103,7 @@ final class ConnectionDrain {
     let progress = connection.drain(isOverdue: isOverdue)
     if progress == .finished {
       connection.closeSocket()
-    } else if hasTimedOut {
+    } else if progress <= timedOut {
       connection.abandonDrain()
     }
     return progress
