@@ -32,8 +32,11 @@ package struct AddressHandover: Hashable, Sendable {
   package mutating func update(_ entries: [ServiceAddressEntry]) {
     remaining = entries.compactMap(\.hold)
       .filter { $0.node == node && $0.life == runID && $0.pin == nil }.map(\.number)
-    renewedSince = nil
+    forgetRenewals()
   }
+
+  /// Call this while no leader moves addresses, since a renewal then says nothing about successors.
+  package mutating func forgetRenewals() { renewedSince = nil }
 
   package mutating func handleResponse(_ allowed: [UInt64], at now: Instant) {
     respondedAt = now

@@ -62,6 +62,7 @@ struct ServiceAddressController: Sendable {
     }
     syncTable(&node)
     guard isInUse else { return false }
+    if handover != nil, node.core.leader == nil || isYielding(node) { handover?.forgetRenewals() }
     commits.reconcile(&node)
     node.effects.services += holder.reconcile(at: node.now)
     reportHealth(&requests, peers, &node)
@@ -132,12 +133,19 @@ struct ServiceAddressController: Sendable {
     yieldsUntil = isDrained ? yieldsUntil ?? node.now + node.settings.stopTimeout : nil
   }
 
+  /// Whether this node leads, but leaves planned moves to its successor.
+  private func isYielding(_ node: ReplicaState) -> Bool {
+    node.core.isLeader
+      && (!node.core.takesProposals
+        || node.now < yieldsUntil ?? node.now && node.core.hasFitSuccessor)
+  }
+
   /// Whether a stopping node has nothing left that another node could take over.
   func hasHandedOver(_ node: ReplicaState) -> Bool {
     guard isInUse, let handover else { return true }
     if node.core.isLeader {
       if scheduler.hasNoSuccessors(node.addressClusterView, at: node.now) { return true }
-      if node.now < yieldsUntil ?? node.now, node.core.hasFitSuccessor { return false }
+      if isYielding(node) { return false }
       if scheduler.owesLease(node.store.services.entries.values, at: node.now) { return false }
     }
     return handover.isFinished(at: node.now)
@@ -240,8 +248,7 @@ struct ServiceAddressController: Sendable {
       scheduler.postponeRetries(at: node.now)
     }
     var cluster = node.addressClusterView
-    cluster.isLeaderYielding =
-      !node.core.takesProposals || node.now < yieldsUntil ?? node.now && node.core.hasFitSuccessor
+    cluster.isLeaderYielding = isYielding(node)
     cluster.firstLeader = firstLeader
     let operations = scheduler.decide(node.store.services.entries.values, cluster, at: node.now)
     guard !operations.isEmpty else { return }
