@@ -114,6 +114,42 @@ struct HostedPinTests {
     #expect(host.rules.first?.buckets.isEmpty == false)
   }
 
+  /// A host without a pin, whose node learns that the address is pinned to it.
+  private func withoutItsPin() throws -> ScriptedHost {
+    let host = try ScriptedHost()
+    host.entry.hold = AddressAssignment(
+      number: 7, node: NodeID(1), life: 1, linger: .zero, since: .zero, reason: .free)
+    host.entry.hold?.pin = AddressPin(at: LogIndex(8))
+    host.update()
+    host.perform(.claim(7, until: host.now + .seconds(2)))
+    #expect(host.pin == .unknown && host.events == [.refused(7)])
+    #expect(host.requests == [.detect, .detect])
+    return host
+  }
+
+  @Test("a rebooted host probes before it claims the address or confirms an unpin")
+  func rebooted() throws {
+    let host = try withoutItsPin()
+    host.reply(.detected(nil))
+    let until = host.now + .seconds(2)
+    host.perform(.claim(7, until: until))
+    #expect(host.pin == .absent && host.requests.last == .claim(Term(7), until: until))
+  }
+
+  @Test("a node whose previous host has answered waits for the operator, even after silence")
+  func moved() throws {
+    let host = try withoutItsPin()
+    host.reply(.detected(HardwareAddress(bytes: [2, 0, 0, 0, 0, 9])))
+    host.wait(.seconds(70))
+    host.reply(.detected(nil))
+    host.perform(.claim(7, until: host.now + .seconds(2)))
+    #expect(host.pin == .unknown && host.requests == [.detect, .detect])
+    #expect(host.health?.remark.hasSuffix("--host-is-off 1") == true)
+    host.entry.hold?.pin = nil
+    host.update()
+    #expect(host.pin == .absent && host.health?.state == .healthy)
+  }
+
   @Test("a forced pin probes first", arguments: [nil, HardwareAddress(bytes: [2, 0, 0, 0, 0, 9])])
   func forced(answer: HardwareAddress?) throws {
     let host = try ScriptedHost()

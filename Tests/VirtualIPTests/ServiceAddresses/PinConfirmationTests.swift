@@ -11,12 +11,12 @@ struct PinConfirmationTests {
 
   @Test("only a current report of the pin's absence ends it, and none ends a restored one")
   func leader() {
-    func step(_ found: HostPin, applied: UInt64, isRestored: Bool = false) -> PinArbiter.Step? {
+    func step(_ found: HostPin, applied: UInt64, isRestored: Bool = false, number: UInt64 = 5, run: UInt64 = 1) -> PinArbiter.Step? {
       var entry = SchedulerHarness().entries[0]
       var pin = AddressPin(at: LogIndex(9))
       (pin.isEnding, pin.isRestored) = (true, isRestored)
       entry.hold = AddressAssignment(
-        number: 5, node: NodeID(1), life: 1, linger: .zero, since: .zero, reason: .free)
+        number: number, node: NodeID(1), life: run, linger: .zero, since: .zero, reason: .free)
       entry.hold?.pin = pin
       var report = AddressCandidateReport(life: 1, linger: .zero)
       (report.appliedIndex, report.pins[entry.service.address]) = (LogIndex(applied), found)
@@ -27,6 +27,8 @@ struct PinConfirmationTests {
     }
     #expect(step(.absent, applied: 9) == .end(assignment: 5, LogIndex(9)))
     #expect(step(.absent, applied: 8) == .wait)
+    #expect(step(.absent, applied: 8, run: 2) == .wait)
+    #expect(step(.absent, applied: 9, number: 10) == .wait)
     #expect(step(.unknown, applied: 9) == .wait)
     #expect(step(.absent, applied: 9, isRestored: true) == .wait)
   }

@@ -42,6 +42,7 @@ extension HostedAddress {
   }
 
   mutating func finishProbe(answeredBy host: HardwareAddress?, at now: Instant) {
+    pinning.previousHost.detected(host)
     guard pinning.request?.stage == .probing else { return }
     if let host {
       return pinning.finishRequest(
@@ -110,7 +111,21 @@ extension HostedAddress {
     return balancers.rules
   }
 
+  private mutating func checkPreviousHost(_ context: inout HostingContext) {
+    // A stopping node has no entry, which must not turn into a confirmation.
+    guard let entry else { return }
+    pinning.previousHost.update(
+      isPinnedToNode: entry.hold?.pin != nil && entry.hold?.node == settings.node,
+      isHeld: hold != nil)
+    guard pinning.previousHost.isBlocking else { return }
+    let isUsable = guarded?.channel.readiness(.addressUsable, at: context.now).status == .isTrue
+    if pinning.previousHost.takeDueProbe(canProbe: isUsable) {
+      guarded?.channel.send(.detect, &context)
+    }
+  }
+
   mutating func advancePin(_ context: inout HostingContext) {
+    checkPreviousHost(&context)
     if let until = pinning.unpinUntil, let hold, hold.end == nil {
       // Without vipguard the address stays pinned, and its unit should too.
       if addressPin.isKnown || unit?.isUnpinned == true {
@@ -205,6 +220,7 @@ extension HostedAddress {
         .init(number: pin.term.number, isForced: pin.isForced, isComplete: isComplete))
     }
     if isPinned || unit?.mayBePinned == true { return .unknown }
+    if pinning.previousHost.isBlocking { return .unknown }
     if pinning.reported == .absent || hold != nil || addressPin.isForeign { return .absent }
     if guarded?.isOutsideNetworks == true { return pinning.isMarked ? .unknown : .absent }
     // An earlier kvnode may have crashed while the unit of a released pin was stopping.

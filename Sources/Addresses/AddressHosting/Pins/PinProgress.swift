@@ -26,6 +26,7 @@ struct PinProgress: Sendable {
   /// Until when vipguard keeps its load balancers if their backends are still unchecked.
   var backendsDueBy: Instant?
   var reported = HostPin.unknown
+  var previousHost = PreviousHostCheck()
 
   /// Whether the node's disk says that the address may be pinned. The next kvnode then asks
   /// vipguard before it runs a release hook, even if the address is not in its table.

@@ -146,6 +146,9 @@ struct HostedAddress: Sendable {
   }
 
   private mutating func claim(_ term: Term, until: Instant, _ context: inout HostingContext) {
+    guard !pinning.previousHost.isBlocking else {
+      return context.report(.service(address, .refused(term.number)))
+    }
     let readiness = readiness(at: context.now).health
     guard let service = entry?.service, hold == nil, readiness.state != .unable,
       guarded?.canClaim == true, unit?.canStart != false
@@ -351,6 +354,7 @@ struct HostedAddress: Sendable {
     var summary = HealthSummary()
     summary.add(guarded?.readiness(at: now), ifFalse: .unable)
     summary.add(unit?.readiness(at: now), ifFalse: .unable)
+    summary.add(pinning.previousHost.health(of: settings.node))
     if penalty?.health.state == .unable { summary.add(penalty?.health) }
     return summary
   }

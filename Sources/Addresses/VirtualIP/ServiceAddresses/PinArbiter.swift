@@ -34,13 +34,15 @@ struct PinArbiter {
     guard let report = reports[hold.node]?.report, found != .unknown,
       found != .absent || !committed.isRestored
     else { return .wait }
+    // A holder that has not applied the request to unpin may be about to pin. A restarted one
+    // probes for its previous host only once it has applied the pin and its assignment.
+    let isCurrent = report.appliedIndex ?? .zero >= max(committed.index, LogIndex(hold.number))
+    guard found != .absent || isCurrent else { return .wait }
     guard isRenewed(hold), !subleases.isClosed(hold.number) else {
       return .adopt(
         assignment(to: hold.node, report), isForced: false, awaitsLease: found == .absent)
     }
-    // A holder that has not applied the request to unpin may be about to pin.
-    let isConfirmed = found == .absent && report.appliedIndex ?? .zero >= committed.index
-    guard isConfirmed, committed.isEnding || committed.isForced else { return .wait }
+    guard found == .absent, committed.isEnding || committed.isForced else { return .wait }
     return .end(assignment: hold.number, committed.index)
   }
 
