@@ -1,7 +1,11 @@
+import BinaryCodec
+import ClientProtocol
+import Determinism
 import NetworkTypes
 import NodeConfig
 import RaftTypes
 import Testing
+import WriteAheadLog
 
 @testable import ClusterAdmin
 @testable import kvctl
@@ -9,6 +13,31 @@ import Testing
 @Suite("A plan for machines with other addresses")
 struct AddressChangeRecoveryTests {
   typealias Fixtures = RecoveryFixtures
+
+  @Test("moving a pinned holder, or an unreadable log, needs confirmation before any change")
+  func pinnedHolder() throws {
+    let cluster = try StoppedCluster(nodes: [1, 2])
+    let address = try #require(IPAddress("10.0.0.80"))
+    let operations: [ServiceAddressOperation] = [
+      .define(ServiceAddress(address, name: "db", policy: .spread)),
+      .pass(address, over: nil, next: .init(node: NodeID(1), life: 1, linger: .zero, reason: .free)),
+      .pin(address, .pin),
+    ]
+    try cluster.append(
+      [.level(.addressConditions)] + operations.map { .command(Command(.service($0)).encoded()[...]) }, to: 2)
+    func relocate(_ members: String) throws {
+      _ = try OfflineNodeOperations.relocate([cluster.directory(2)], to: MemberList(members)) {
+        throw CommandFailure($0.joined())
+      }
+    }
+    let before = try cluster.fingerprint(2)
+    let error = #expect(throws: CommandFailure.self) { try relocate("1=new:1/new:2,2=h2:1/h2:2") }
+    #expect(error?.message == "10.0.0.80 is pinned to node 1, which moves to new")
+    #expect(try cluster.fingerprint(2) == before)
+    try relocate("1=h1:3/h1:4,2=new:1/new:2")
+    try cluster.corrupt(2, 3)
+    #expect(throws: CommandFailure.self) { try relocate("1=new:1/new:2,2=h2:1/h2:2") }
+  }
 
   @Test(
     "intact disks on readdressed machines need only an address update")

@@ -60,6 +60,22 @@ final class StoppedCluster {
     }
   }
 
+  /// Appends entries of term 1, each in its own record.
+  func append(_ payloads: [Payload], to node: UInt64) throws {
+    guard
+      case .opened(let log, _) = try WriteAheadLog.open(
+        files(node), Self.options, renewal: DiskIncarnation(0xFF))
+    else { throw CommandFailure("\(node) is unformatted") }
+    for payload in payloads {
+      let index = log.last.index.number + 1
+      let position = RecoveryFixtures.position(1, index)
+      try log.append([
+        Entry(position: position, logTime: LogTime(milliseconds: index), payload: payload)
+      ])
+      try log.sync()
+    }
+  }
+
   /// Corrupts the body of the record that holds `index` in a node's first segment.
   func corrupt(_ node: UInt64, _ index: UInt64) throws {
     var recordOffset: Int?

@@ -40,9 +40,11 @@ package enum OfflineNodeOperations {
   }
 
   /// Records the members' new addresses in each directory.
+  /// - Parameter confirmPins: called before any change if a pinned holder may be changing hosts.
+  ///   Nil if the operator has already confirmed that.
   /// - Returns: the member that each directory belongs to.
   package static func relocate(
-    _ directories: [String], to list: MemberList
+    _ directories: [String], to list: MemberList, confirmPins: (([String]) throws -> Void)?
   ) throws -> [MemberList.Member] {
     let moved = MemberAddressOverrides(
       list.members.map {
@@ -54,6 +56,10 @@ package enum OfflineNodeOperations {
     let locks = try directories.map(lock)
     defer { withExtendedLifetime(locks) {} }
     let nodes = try directories.map { try Self.node(of: $0, in: list) }
+    if let confirmPins {
+      let pins = Set(directories.flatMap { pinsAtRisk(in: $0, movingTo: list) })
+      if !pins.isEmpty { try confirmPins(pins.sorted()) }
+    }
     for directory in directories {
       do throws(LogError) {
         try moved.write(PosixFileSystem(root: directory))

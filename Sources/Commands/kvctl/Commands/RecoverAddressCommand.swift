@@ -27,9 +27,12 @@ struct RecoverAddressCommand: ParsableCommand {
       "All members, as ID=PEER_ADDRESS/CLIENT_ADDRESS.",
       valueName: "id=host:port/host:port,…"))
   var members: String
+  @Flag(help: "Confirm that each holder of a pinned address keeps its host, or that host is off.")
+  var yes = false
 
   func run() throws {
-    let nodes = try OfflineNodeOperations.relocate(subject.directories, to: MemberList(members))
+    let nodes = try OfflineNodeOperations.relocate(
+      subject.directories, to: MemberList(members), confirmPins: yes ? nil : { try confirm($0) })
     var printer = Printer()
     for (directory, node) in zip(subject.directories, nodes) {
       try printer.line("\(directory): updated the member addresses of node \(node.id)")
@@ -40,5 +43,16 @@ struct RecoverAddressCommand: ParsableCommand {
         """)
     }
     try printer.flush()
+  }
+
+  private func confirm(_ pins: [String]) throws(CommandFailure) {
+    let promise =
+      pins.joined(separator: "; ") + ". A pin stays on its host, so each holder must keep its "
+      + "host, or that host must be off; otherwise two hosts may serve the address."
+    guard Terminal.isInteractive else {
+      throw CommandFailure(
+        "\(promise) Confirm this with --yes; nothing was changed", status: .usage)
+    }
+    try Terminal.requireConfirmation(promise, toType: "yes")
   }
 }
