@@ -73,6 +73,23 @@ struct PinTests {
       try harness.send(.release(Term(5))) == [.pinned(nil, rejection: nil), .released(Term(5))])
   }
 
+  @Test("probes when it is released, which makes the assigned holder announce once more")
+  func rejectedByCluster() throws {
+    let forced = try pinned()
+    let probes = forced.host.actions.count { $0 == .probed }
+    _ = try forced.send(.release(Term(5)))
+    #expect(forced.host.actions.count { $0 == .probed } == probes + 1)
+
+    let holder = try pinned()
+    _ = try holder.advance(.seconds(10))
+    let announcements = holder.host.announcements.count
+    for _ in 0..<20 { _ = try holder.handle(.probed(GuardFixtures.ip())) }
+    for seconds: UInt64 in [2, 10] {
+      _ = try holder.advance(.seconds(seconds))
+      #expect(holder.host.announcements.count == announcements + 1)
+    }
+  }
+
   @Test("is restored by the next guard if its end was not confirmed", arguments: [false, true])
   func interruptedEnd(isRelease: Bool) throws {
     let harness = try pinned()

@@ -134,7 +134,7 @@ extension KernelTests {
             try sender.announce(address, at: other.hardwareAddress, on: other.index) { isAllowed }
           }
           usleep(50_000)
-          return Set(try listener.claims().filter { $0.by == other.hardwareAddress }.map(\.address))
+          return Set(try listener.receive().claims.filter { $0.by == other.hardwareAddress }.map(\.address))
         }
         try lab.check(
           claims(watchingOn: own.index) == [all[0], all[count - 1]], "both are claimed")

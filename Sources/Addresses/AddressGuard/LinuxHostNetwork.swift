@@ -66,11 +66,14 @@ package final class LinuxHostNetwork: HostNetwork {
   }
 
   package func events() -> [HostNetworkEvent] {
-    let claims = try? segments.claims()
-    let changes = [monitor.takeChange(), ruleset?.takeChange() == true, claims == nil]
+    let frames = try? segments.receive()
+    let changes = [monitor.takeChange(), ruleset?.takeChange() == true, frames == nil]
     var events: [HostNetworkEvent] = changes.contains(true) ? [.changed] : []
-    for claim in claims ?? [] where !ownHardware.contains(claim.by) {
+    for claim in frames?.claims ?? [] where !ownHardware.contains(claim.by) {
       events.append(.claimed(claim.address, by: claim.by))
+    }
+    for probe in frames?.probes ?? [] where !ownHardware.contains(probe.by) {
+      events.append(.probed(probe.address))
     }
     return events
   }

@@ -35,7 +35,11 @@ extension GuardReconciler {
       releases.addresses += channel.addresses.filter {
         released.hasFlows($0) || released.isConfigured($0)
       }
-      if channel.isPinned { send(.pinned(nil, rejection: nil), on: channel) }
+      if channel.isPinned {
+        // If the cluster has assigned the address elsewhere, this makes its holder announce it.
+        _ = probe(channel.placements)
+        send(.pinned(nil, rejection: nil), on: channel)
+      }
       release(channel, resetting: true)
       send(.released(term), on: channel)
     case .announce(let term):

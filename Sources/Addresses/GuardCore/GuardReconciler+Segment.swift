@@ -59,6 +59,14 @@ extension GuardReconciler {
     }
   }
 
+  /// The prober may have just released a rejected pin, and its clients must find this host. The
+  /// kernel answers an ARP probe only to its sender, whereas it answers an IPv6 probe to all nodes.
+  func handleProbe(for address: IPAddress) {
+    guard let channel = channels[address], !channel.isVIP, let lease = channel.lease else { return }
+    lease.announcements.refresh(by: kernel.now() + Limits.announcementAfterProbe)
+    channelDeadline = min(channelDeadline, lease.announcements.refreshAt)
+  }
+
   func announce(_ placements: [AddressPlacement], of channel: GuardChannel) {
     guard let lease = channel.lease, !lease.awaitsForwarding else { return }
     for placement in placements {

@@ -132,6 +132,7 @@ package final class GuardReconciler<Kernel: HostNetwork> {
     case .claimed(let address, let other):
       relay.recordAnnouncement(of: address, by: other)
       handleConflict(on: address, with: other)
+    case .probed(let address): handleProbe(for: address)
     }
     flush()
   }

@@ -107,4 +107,6 @@ package enum HostNetworkEvent: Hashable, Sendable {
   case changed
   /// An ARP or neighbor discovery frame shows that another host uses the address.
   case claimed(IPAddress, by: HardwareAddress)
+  /// Another host has sent an ARP probe for the address.
+  case probed(IPAddress)
 }

@@ -19,6 +19,9 @@ enum Limits {
   /// The interval between announcements once the initial `announcements` schedule has ended. After
   /// a partition heals, neighbor caches are corrected within this time, up to 100 addresses.
   static let announcementPeriod = TimeSpan.seconds(30)
+  /// How long after another host's probe a service address is announced. By then, the prober has
+  /// removed its copy, and neighbor caches accept another change. This also limits the rate.
+  static let announcementAfterProbe = TimeSpan.milliseconds(1100)
   /// DEFEND_INTERVAL of RFC 5227: at most one defensive announcement per interval, so that two
   /// conflicting hosts do not flood the network.
   static let defendInterval = TimeSpan.seconds(10)

@@ -20,6 +20,8 @@ struct AnnouncementSchedule {
     }
   }
 
+  mutating func refresh(by deadline: Instant) { refreshAt = min(refreshAt, deadline) }
+
   /// Returns which of the `count` addresses to announce now.
   mutating func advanceRefresh(of count: Int, at now: Instant) -> Int {
     let index = nextIndex

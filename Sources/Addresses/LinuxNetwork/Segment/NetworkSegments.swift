@@ -2,6 +2,8 @@ package import NetworkTypes
 
 /// ARP and NDP for any number of addresses and interfaces, with one socket per address family.
 package final class NetworkSegments {
+  package typealias Frame = (address: IPAddress, by: HardwareAddress)
+
   private let arp: PacketSocket
   private let ndp: PacketSocket
   private let groups = SolicitedNodeGroups()
@@ -14,7 +16,7 @@ package final class NetworkSegments {
 
   package var descriptors: [Int32] { [arp.descriptor, ndp.descriptor] }
 
-  /// Sets the addresses that `claims()` reports.
+  /// Sets the addresses that `receive()` reports.
   package func listen(for entries: Set<AddressOnInterface>) throws(NetworkError) {
     guard entries != watched else { return }
     for socket in [arp, ndp] {
@@ -26,13 +28,16 @@ package final class NetworkSegments {
     watched = entries
   }
 
-  /// The received frames whose sender uses one of the addresses.
-  package func claims() throws(NetworkError) -> [(address: IPAddress, by: HardwareAddress)] {
-    var claims: [(address: IPAddress, by: HardwareAddress)] = []
+  /// The received frames whose sender uses one of the addresses, or probes for one with ARP.
+  package func receive() throws(NetworkError) -> (claims: [Frame], probes: [Frame]) {
+    var (claims, probes) = ([Frame](), [Frame]())
     for (bytes, interface) in try arp.receive() {
-      guard let frame = ARPFrame(bytes), watched.contains(.init(frame.sender, on: interface))
-      else { continue }
-      claims.append((frame.sender, frame.senderHardware))
+      guard let frame = ARPFrame(bytes) else { continue }
+      if watched.contains(.init(frame.sender, on: interface)) {
+        claims.append((frame.sender, frame.senderHardware))
+      } else if frame.sender.isUnspecified, watched.contains(.init(frame.target, on: interface)) {
+        probes.append((frame.target, frame.senderHardware))
+      }
     }
     for (bytes, interface) in try ndp.receive() {
       guard let frame = NDPFrame(bytes), frame.kind == .advertisement,
@@ -40,7 +45,7 @@ package final class NetworkSegments {
       else { continue }
       claims.append((frame.target, frame.hardware))
     }
-    return claims
+    return (claims, probes)
   }
 
   /// - Parameter isAllowed: evaluated immediately before each frame is sent.

@@ -58,8 +58,9 @@ struct PacketFilter: Equatable {
     instructions = program + [accept, Self.reject]
   }
 
-  /// Accepts ARP frames from the addresses, or neighbor advertisements for them. It compares only
-  /// their last four bytes, and merges many addresses into ranges, so other frames may pass too.
+  /// Accepts ARP frames from the addresses and all ARP probes, or neighbor advertisements for the
+  /// addresses. It compares only their last four bytes, and merges many addresses into ranges, so
+  /// other frames may pass too.
   init(claimsOf addresses: [IPAddress], family: IPAddress.Family) {
     var program: [Instruction] = []
     if family == .v6 {
@@ -68,6 +69,8 @@ struct PacketFilter: Equatable {
         .init(code: Opcode.loadByte, value: 54),
         .init(code: Opcode.jumpIfEqual, ifTrue: 1, value: 136), Self.reject,
       ]
+    } else if !addresses.isEmpty {
+      program += Self.test(Opcode.loadWord, at: 28, is: 0, elseSkip: 1) + [Self.accept]
     }
     instructions = program + Self.accept(addresses, lastWordAt: family == .v4 ? 28 : 74)
   }
