@@ -9,6 +9,15 @@ import UnitSupervision
 package enum PinRemover {
   /// - Parameter selection: service addresses, or nil for all pins on this host.
   package static func run(_ selection: [IPAddress]?, socket: String) throws {
+    try run(selection, socket: socket, stopUnits: stopUnits, unpin: LinuxHostNetwork.unpin)
+  }
+
+  /// - Parameter unpin: removes the kernel's pinned addresses that its argument selects.
+  static func run(
+    _ selection: [IPAddress]?, socket: String,
+    stopUnits: ([IPAddress]?, [GuardPin.Unit]) throws -> [IPAddress],
+    unpin: ((IPAddress) -> Bool) throws -> [String]
+  ) throws {
     guard try !SeqPacketSocket.isListening(at: socket) else {
       throw SystemError(
         message: "the vipguard at \(socket) would restore the pin; use kvctl address unpin, or "
@@ -22,29 +31,37 @@ package enum PinRemover {
     let records = files.compactMap {
       try? PinRecord(decoding: directory.record(of: $0, in: $1)[...])
     }
-    let stopped = try stopUnits(of: selection, named: records.compactMap(\.pin.unit))
+    var found = try stopUnits(selection, records.compactMap(\.pin.unit)) + files.map(\.address)
     let group = selection.map { $0 + records.flatMap { $0.hello.addresses.map(\.address) } }
-    let removed = try LinuxHostNetwork.unpin { group?.contains($0) ?? true }
+    let removed = try unpin {
+      found.append($0)
+      return group?.contains($0) ?? true
+    }
     for line in removed { logLine(line) }
     for (address, scope) in files { try directory.store(nil, of: address, in: scope) }
-    guard selection != nil, files.isEmpty else { return }
-    let missing = "there is no record of such a pin for \(socket); check the address and --socket"
-    guard stopped > 0 || !removed.isEmpty else { throw SystemError(message: missing) }
-    logLine(missing)
+    guard let selection else { return }
+    let advice = "check the address and --socket"
+    let missing = selection.filter { !found.contains($0) }.map(\.description)
+    guard missing.isEmpty else {
+      throw SystemError(
+        message: "this host has no pin of \(missing.joined(separator: ", ")); \(advice)")
+    }
+    if files.isEmpty { logLine("there is no record of such a pin for \(socket); \(advice)") }
   }
 
-  /// Returns how many units were stopped.
-  private static func stopUnits(of selection: [IPAddress]?, named: [GuardPin.Unit]) throws -> Int {
+  /// Returns the addresses in the stopped units' own records.
+  private static func stopUnits(of selection: [IPAddress]?, named: [GuardPin.Unit]) throws -> [IPAddress] {
     // kvnode chose these names, so they count only if root has allowed the unit to run.
     let files = try UnitFileAccess.entries(of: SystemdUnitPaths.directory)
     let units = Set(files.compactMap(SystemdUnitPaths.runningUnit))
-    var count = 0
+    var addresses: [IPAddress] = []
     for unit in units.sorted() {
       var seconds = named.first { $0.name == unit }?.stopSeconds
       switch LinuxUnitHost(unit).storedPin() {
       case .present(let record):
         let isSelected = selection?.contains(record.address) ?? true
         seconds = isSelected ? seconds ?? record.hello.lifetimeSeconds : nil
+        if isSelected { addresses.append(record.address) }
       case .unreadable: if selection == nil { seconds = seconds ?? .max }
       case .absent: break
       }
@@ -56,8 +73,7 @@ package enum PinRemover {
           cluster: ClusterID(0, epoch: 0), node: NodeID(0),
           addresses: [.init(address: .unspecified(.v4), interface: nil)],
           lifetimeSeconds: GuardHello.lifetime(clamping: UInt64(seconds)), port: 1))
-      count += 1
     }
-    return count
+    return addresses
   }
 }
