@@ -70,7 +70,7 @@ extension KeyValueClient {
       {
         canRetry = await supportsIdempotencyKeys(until: deadline)
       }
-      guard canRetry, !Task.isCancelled else {
+      guard canRetry, !(request.isRejectionFinal && failure.isFromServer), !Task.isCancelled else {
         throw retryPolicy.finalError(failure, isUnknown: isUnknown)
       }
       if !failure.isOverload, !failure.isHandover { advance(&rotation, after: failure.error) }

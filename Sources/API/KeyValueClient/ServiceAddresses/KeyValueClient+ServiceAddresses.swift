@@ -175,6 +175,8 @@ extension KeyValueClient {
     }
     var request = HTTPRequest(.post, path)
     request.isSlow = true
+    // A retry would wait for the quorum, for example to verify a password.
+    request.isRejectionFinal = true
     try await send(request)
   }
 

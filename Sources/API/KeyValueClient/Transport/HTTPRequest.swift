@@ -20,6 +20,8 @@ package struct HTTPRequest: Sendable {
   package var wait: Duration = .zero
   /// Whether one attempt may use the whole deadline instead of `replyTimeout`.
   var isSlow = false
+  /// Whether the server's rejection ends the operation, even if it is marked as retryable.
+  var isRejectionFinal = false
 
   package init(
     _ method: Method, _ target: String, headers: [(name: String, value: String)] = [],

@@ -26,7 +26,14 @@ struct AddressPinCommand: AsyncParsableCommand {
   @OptionGroup var connection: ConnectionOptions
 
   func run() async throws {
-    guard !force else { return try await runWithoutQuorum() }
+    do {
+      if force { try await runWithoutQuorum() } else { try await runWithQuorum() }
+    } catch let error as ClientError {
+      throw error.withPinAdvice(command: "pin", isForced: force)
+    }
+  }
+
+  private func runWithQuorum() async throws {
     let client = try connection.client(dialer: Dialer())
     let address = try await AddressArgument.existing(address, in: client).address
     try await client.pinServiceAddress(address, ifUnknown: .sendAgain)

@@ -32,21 +32,34 @@ struct AddressUnpinCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
-    guard !force else {
-      return try await connection.clientForForcedPin().0.forceUnpinServiceAddress(address)
+    do {
+      if force { try await runWithoutQuorum() } else { try await runWithQuorum() }
+    } catch let error as ClientError {
+      throw error.withPinAdvice(command: "unpin", isForced: force)
     }
+  }
+
+  /// Rejects a confirmation that the cluster's own knowledge contradicts.
+  func checkHostIsOff(for found: ServiceAddressList.Address) throws(CommandFailure) {
+    guard let hostIsOff, found.pin != nil, let holder = found.holder?.number else { return }
+    guard holder == hostIsOff.number else {
+      throw CommandFailure("\(found.address) is pinned to node \(holder), not \(hostIsOff.number)")
+    }
+    guard found.condition?.state != .serving else {
+      throw CommandFailure(
+        "node \(holder) reports that it serves \(found.address), so its host is not off: "
+          + "repeat without --host-is-off")
+    }
+  }
+
+  private func runWithoutQuorum() async throws {
+    try await connection.clientForForcedPin().0.forceUnpinServiceAddress(address)
+  }
+
+  private func runWithQuorum() async throws {
     let client = try connection.client(dialer: Dialer())
     let found = try await AddressArgument.existing(address, in: client)
-    if let hostIsOff, found.pin != nil, let holder = found.holder?.number {
-      guard holder == hostIsOff.number else {
-        throw CommandFailure("\(found.address) is pinned to node \(holder), not \(hostIsOff)")
-      }
-      guard try await !client.serviceAddresses().isServing(found) else {
-        throw CommandFailure(
-          "node \(holder) reports that it serves \(found.address), so its host is not off: "
-            + "repeat without --host-is-off")
-      }
-    }
+    try checkHostIsOff(for: found)
     try await client.unpinServiceAddress(
       found.address, hostIsOff: hostIsOff.map { NodeID($0.number) }, ifUnknown: .sendAgain)
     let hasEnded = try await ServiceAddressPoller(client, connection.timeout).until { list in
@@ -55,8 +68,9 @@ struct AddressUnpinCommand: AsyncParsableCommand {
     guard hasEnded else {
       let node = found.holder?.number ?? 0
       throw CommandFailure(
-        "\(found.address) stays pinned until node \(node) confirms the end of the pin: start that "
-          + "node, or switch its host off and repeat with --host-is-off \(node)")
+        "\(found.address) stays pinned until node \(node) confirms the end of the pin (see kvctl "
+          + "address ls): start that node, or switch off the host that has the pin and repeat with "
+          + "--host-is-off \(node)")
     }
   }
 }

@@ -65,9 +65,10 @@ extension ServiceAddressList {
 
   private static func firstCells(of address: Address) -> [String] {
     let holder = address.holder.map { "\($0.number)" } ?? "nobody"
+    let pin = address.pin.map { $0 == .unpinning ? ", unpinning" : ", pinned" } ?? ""
     return [
       address.address, address.name, address.policy?.rawValue ?? "unknown",
-      holder + (address.isMoving ? ", moving" : "") + (address.pin == nil ? "" : ", pinned"),
+      holder + (address.isMoving ? ", moving" : "") + pin,
     ]
   }
 
