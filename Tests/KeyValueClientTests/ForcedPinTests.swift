@@ -4,7 +4,8 @@ import Testing
 
 @Suite("Forcing a pin", .realTime)
 struct ForcedPinTests {
-  @Test("a node that cannot verify the user is not asked again", arguments: ["no_quorum", "starting"])
+  @Test(
+    "a node that cannot verify the user is not asked again", arguments: ["no_quorum", "starting"])
   func unverified(code: String) async throws {
     let node = try await ScriptedServer.start { _, _ in .error(503, code, outcome: "not_applied") }
     let error = await #expect(throws: ClientError.self) {

@@ -134,11 +134,19 @@ extension KernelTests {
             try sender.announce(address, at: other.hardwareAddress, on: other.index) { isAllowed }
           }
           usleep(50_000)
-          return Set(try listener.receive().claims.filter { $0.by == other.hardwareAddress }.map(\.address))
+          return Set(
+            try listener.receive().claims.filter { $0.by == other.hardwareAddress }.map(\.address))
         }
         try lab.check(
           claims(watchingOn: own.index) == [all[0], all[count - 1]], "both are claimed")
         try lab.check(claims(watchingOn: own.index, isAllowed: false) == [], "probes claim nothing")
+        for address in [all[0], all[count]] {
+          try sender.probe(address, from: other.hardwareAddress, on: other.index)
+        }
+        usleep(50_000)
+        try lab.check(
+          listener.receive().probes.map(\.address) == (vip.family == .v4 ? [all[0]] : []),
+          "ARP probes are reported")
         try lab.check(claims(watchingOn: 1) == [], "other interfaces are ignored")
       }
     }

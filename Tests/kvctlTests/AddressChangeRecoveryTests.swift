@@ -20,11 +20,13 @@ struct AddressChangeRecoveryTests {
     let address = try #require(IPAddress("10.0.0.80"))
     let operations: [ServiceAddressOperation] = [
       .define(ServiceAddress(address, name: "db", policy: .spread)),
-      .pass(address, over: nil, next: .init(node: NodeID(1), life: 1, linger: .zero, reason: .free)),
+      .pass(
+        address, over: nil, next: .init(node: NodeID(1), life: 1, linger: .zero, reason: .free)),
       .pin(address, .pin),
     ]
     try cluster.append(
-      [.level(.addressConditions)] + operations.map { .command(Command(.service($0)).encoded()[...]) }, to: 2)
+      [.level(.addressConditions)]
+        + operations.map { .command(Command(.service($0)).encoded()[...]) }, to: 2)
     func relocate(_ members: String) throws {
       _ = try OfflineNodeOperations.relocate([cluster.directory(2)], to: MemberList(members)) {
         throw CommandFailure($0.joined())

@@ -11,7 +11,10 @@ struct PinConfirmationTests {
 
   @Test("only a current report of the pin's absence ends it, and none ends a restored one")
   func leader() {
-    func step(_ found: HostPin, applied: UInt64, isRestored: Bool = false, number: UInt64 = 5, run: UInt64 = 1) -> PinArbiter.Step? {
+    func step(
+      _ found: HostPin, applied: UInt64, isRestored: Bool = false, number: UInt64 = 5,
+      run: UInt64 = 1
+    ) -> PinArbiter.Step? {
       var entry = SchedulerHarness().entries[0]
       var pin = AddressPin(at: LogIndex(9))
       (pin.isEnding, pin.isRestored) = (true, isRestored)

@@ -50,7 +50,9 @@ package enum PinRemover {
   }
 
   /// Returns the addresses in the stopped units' own records.
-  private static func stopUnits(of selection: [IPAddress]?, named: [GuardPin.Unit]) throws -> [IPAddress] {
+  private static func stopUnits(of selection: [IPAddress]?, named: [GuardPin.Unit]) throws
+    -> [IPAddress]
+  {
     // kvnode chose these names, so they count only if root has allowed the unit to run.
     let files = try UnitFileAccess.entries(of: SystemdUnitPaths.directory)
     let units = Set(files.compactMap(SystemdUnitPaths.runningUnit))
