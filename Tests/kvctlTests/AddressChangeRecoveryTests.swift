@@ -3,6 +3,7 @@ import ClientProtocol
 import Determinism
 import NetworkTypes
 import NodeConfig
+import PosixStorage
 import RaftTypes
 import Testing
 import WriteAheadLog
@@ -32,11 +33,13 @@ struct AddressChangeRecoveryTests {
         throw CommandFailure($0.joined())
       }
     }
-    let before = try cluster.fingerprint(2)
+    _ = try OfflineNodeOperations.lock(cluster.directory(2))  // Creates the lock file.
+    let before = try Set(cluster.files(2).list(""))
     let error = #expect(throws: CommandFailure.self) { try relocate("1=new:1/new:2,2=h2:1/h2:2") }
     #expect(error?.message == "10.0.0.80 is pinned to node 1, which moves to new")
-    #expect(try cluster.fingerprint(2) == before)
+    #expect(try Set(cluster.files(2).list("")) == before)
     try relocate("1=h1:3/h1:4,2=new:1/new:2")
+    #expect(try Set(cluster.files(2).list("")) != before)
     try cluster.corrupt(2, 3)
     #expect(throws: CommandFailure.self) { try relocate("1=new:1/new:2,2=h2:1/h2:2") }
   }
