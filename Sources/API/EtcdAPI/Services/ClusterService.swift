@@ -43,7 +43,7 @@ enum ClusterService {
       guard id == context.node.header.node, context.node.holdsVirtualAddress else {
         return submit()
       }
-      context.request.yieldLeadership { result in
+      context.request.yieldLeadership(before: .remove(id)) { result in
         guard case .failure(let error) = result else { return submit() }
         completion(.failure(GRPCStatus(error)))
       }

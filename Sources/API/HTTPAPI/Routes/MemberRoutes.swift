@@ -60,7 +60,7 @@ enum MemberRoutes {
           context.submit(.changeMembership(make(id))) { completion(.success($0.body)) }
         }
         guard id == context.header.node else { return submit() }
-        context.yieldLeadership { result in
+        context.yieldLeadership(before: make(id)) { result in
           if case .failure(let error) = result { completion(.failure(error)) } else { submit() }
         }
       } render: { reply, response throws(ClientError) in
