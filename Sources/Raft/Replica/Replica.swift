@@ -453,7 +453,8 @@ package struct Replica: Sendable {
       let problem =
         state.settings.isWitness
         ? "the node is a witness" : fitness.problem(at: state.now, diskIsFull: state.diskIsFull)
-      state.effects.events.append(.transfersLeadership(reason: problem))
+      let reason = problem ?? (state.isLeaving ? "the node is stopping" : "the node is drained")
+      state.effects.events.append(.transfersLeadership(reason: reason))
       // After a failure, waiting for clients would only prolong their outage.
       if isHealthy, !state.settings.isWitness { return handover.begin(to: nil, &state) }
     }

@@ -38,7 +38,7 @@ package struct ReplicaState: Sendable {
   var supersededError: ClientError?
   /// A shutdown has begun. The node still serves requests, but takes on no new role.
   var isLeaving = false
-  /// The shutdown has reached its last step, which fails the remaining requests.
+  /// The shutdown has reached its last step, which fails the remaining requests. No step follows.
   var isStopping = false
 
   var now: Instant

@@ -81,6 +81,8 @@ struct ServiceHandoverTests {
     }
     scenario.cluster.replicas.step(scenario.holder, .stop)
     scenario.expectPromptMove()
+    let events = scenario.cluster.replicas[scenario.holder].events
+    #expect(events.contains(.transfersLeadership(reason: "the node is stopping")))
   }
 
   @Test("a drain or a requested move waits for no timer", arguments: [false, true], [false, true])

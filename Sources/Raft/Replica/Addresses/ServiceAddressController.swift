@@ -241,7 +241,7 @@ struct ServiceAddressController: Sendable {
   mutating func markUnreachable(_ peer: NodeID) { scheduler.markUnreachable(peer) }
 
   private mutating func assign(_ node: inout ReplicaState) {
-    guard node.core.isLeader, !node.isStopping else { return scheduler.stepDown() }
+    guard node.core.isLeader else { return scheduler.stepDown() }
     scheduler.becomeLeader(node.core.term, at: node.now)
     guard node.isEstablishedLeader, scheduler.isDue(at: node.now) else { return }
     if node.store.appliedIndex < min(proposedThrough, node.core.log.last.index) {

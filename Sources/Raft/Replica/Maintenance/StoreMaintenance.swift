@@ -35,8 +35,7 @@ struct StoreMaintenance: Sendable {
   /// Proposes an entry that advances the lease clock and revokes expired leases. It is queued ahead
   /// of the other proposals, because a renewal's TTL starts at the latest clock value in the log.
   private mutating func expireLeases(_ node: inout ReplicaState) {
-    let isResponsible = node.isEstablishedLeader && !node.isStopping
-    let applied = isResponsible ? node.store.leaseClock : nil
+    let applied = node.isEstablishedLeader ? node.store.leaseClock : nil
     let isPaused = applied.map { blocksRenewals(leasesAt: $0, &node) } ?? false
     guard leaseClock.advance(applied, at: node.now, isPaused: isPaused) else { return }
     let clock = leaseClock.takeReading()
@@ -66,11 +65,11 @@ struct StoreMaintenance: Sendable {
   /// proposal would be queued without taking effect, so the same command would be proposed again in
   /// a busy loop.
   private func mayPropose(_ node: inout ReplicaState) -> Bool {
-    node.core.takesProposals && !node.isStopping
+    node.core.takesProposals
   }
 
   func nextDeadline(_ node: inout ReplicaState) -> Instant {
-    guard node.core.isLeader, !node.isStopping else { return .distantFuture }
+    guard node.core.isLeader else { return .distantFuture }
     guard mayPropose(&node) else { return leaseClock.nextDeadline }
     return min(
       nextExpiry(&node), leaseClock.nextDeadline,

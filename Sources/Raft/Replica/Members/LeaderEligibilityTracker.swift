@@ -102,13 +102,12 @@ struct LeaderEligibilityTracker: Sendable {
   }
 
   /// Describes why this node is unfit to lead, for the log message about the leadership transfer.
-  func problem(at now: Instant, diskIsFull: Bool) -> String {
+  func problem(at now: Instant, diskIsFull: Bool) -> String? {
     if diskIsFull { return "the disk is full" }
     if isStalled(at: now) {
       return "a disk sync has been pending for \(stallTimeout.milliseconds) ms"
     }
-    return addressProblem
-      ?? (now < unfitUntil ? "the virtual IP cannot be acquired" : "the node is drained")
+    return addressProblem ?? (now < unfitUntil ? "the virtual IP cannot be acquired" : nil)
   }
 
   /// When the pending sync will count as stalled.

@@ -86,11 +86,11 @@ extension ClientError {
 
   // MARK: Interrupted calls
 
-  static func stopping(during call: InFlightCall? = nil, leader: LeaderHint?) -> Self {
-    let isUnknown = call?.mayHaveHadEffect == true
+  static func stopping(during call: InFlightCall, leader: LeaderHint?) -> Self {
+    let isUnknown = call.mayHaveHadEffect
     return ClientError(
       .stopping, "this node is stopping; use another node",
-      outcome: isUnknown ? .unknown : .notApplied, retryable: !(isUnknown && call?.isWrite == true),
+      outcome: isUnknown ? .unknown : .notApplied, retryable: !(isUnknown && call.isWrite),
       leader: leader)
   }
 

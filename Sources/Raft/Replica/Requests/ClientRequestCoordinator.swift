@@ -71,9 +71,6 @@ struct ClientRequestCoordinator: Sendable {
     guard calls.count < node.settings.limits.calls else {
       return deliver(.failed(.tooManyRequests), to: origin, &node)
     }
-    guard !node.isStopping else {
-      return deliver(.failed(.stopping(leader: node.leaderHint)), to: origin, &node)
-    }
     let wanted = min(call.timeoutMilliseconds, node.settings.limits.timeoutMilliseconds)
     let timeout = TimeSpan.milliseconds(UInt64(max(1, wanted)))
     var call = InFlightCall(
