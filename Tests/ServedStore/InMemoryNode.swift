@@ -48,6 +48,7 @@ final class InMemoryNode: ClientCallPort, HTTPNodeDelegate {
     switch outcome(requestCount - 1) {
     case .delivered: deliver(perform(call.request))
     case .neverSent: _ = perform(call.request)
+    case .replied(let body): deliver(body)
     case .rejected(let code, let retryable):
       deliver(
         .failed(ClientError(code, "scripted", outcome: .notApplied, retryable: retryable)))

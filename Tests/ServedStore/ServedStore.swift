@@ -17,6 +17,8 @@ package final class ServedStore: Sendable {
     /// The request is rejected without being applied.
     case rejected(ClientError.Code, retryable: Bool = true)
     case neverSent
+    /// The request gets this reply without being applied.
+    case replied(ClientReply.Body)
   }
 
   package let port: UInt16

@@ -56,6 +56,17 @@ struct StatusTests {
     #expect(StatusScreen(status: status).lines[0].contains("no subnet"))
   }
 
+  @Test("cluster wait distinguishes a removed node from a cluster without a leader")
+  func removedNode() {
+    var status = response(7381, term: 3, leader: nil, [node(1, reachable: false), node(2)]).status
+    func obstacle() -> String { MaintenanceReadiness.obstacle(in: status, commit: .zero) ?? "" }
+    #expect(obstacle() == "the cluster has no leader")
+    status.nodes[1].remarks = [NodeStatus.rejectedWarning + " node 1: this node is not a member"]
+    #expect(obstacle() == "node 2 is rejected by node 1: this node is not a member")
+    status.nodes[1].standing = .stranger
+    #expect(obstacle().hasPrefix("node 2 is not a member (it was removed"))
+  }
+
   @Test("one answer is shown as the server wrote it")
   func verbatim() {
     let one = response(7381, term: 3, leader: 1, [node(1), node(2)], document: "as it came")

@@ -103,6 +103,28 @@ extension EndToEnd {
       }
     }
 
+    @Test("cluster wait warns if no voter is spare, and fails at a removed node")
+    func clusterWait() async throws {
+      try await Cluster.use { cluster in
+        let leader = try await cluster.leader()
+        let removed = leader % 3 + 1
+        func wait(at id: Int, for timeout: String = "20s") -> [String] {
+          ["cluster", "wait", "--timeout", timeout, "--endpoints", "\(cluster.endpoint(id))"]
+        }
+        _ = try await eventually("cluster wait succeeds without a warning") {
+          let run = try await cluster.kvctl(wait(at: leader))
+          return run.code == 0 && run.errors.isEmpty ? true : nil
+        }
+        try #require(try await cluster.ctl("member", "remove", "\(removed)").code == 0)
+        let run = try await cluster.kvctl(wait(at: leader))
+        #expect(run.code == 0 && run.errors.contains("no quorum while another"), "\(run.errors)")
+        _ = try await eventually("cluster wait says that the node is not a member") {
+          let run = try await cluster.kvctl(wait(at: removed, for: "1s"))
+          return run.code == 1 && run.errors.contains("is not a member") ? true : nil
+        }
+      }
+    }
+
     @Test(
       "with one of three nodes frozen, only the frozen voter can be removed, in any API")
     func keepsQuorum() async throws {
