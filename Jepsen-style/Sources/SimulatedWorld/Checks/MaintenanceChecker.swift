@@ -76,29 +76,40 @@ final class MaintenanceChecker {
     let task: SimulatedClient.OperationKind =
       world.clientRandom.chance(1, in: 4) ? .read(key: 0) : .write(key: 0, value: world.newValue())
     pending += 1
+    let start = world.now
     let answered = listener.track { [self] in
-      if !hasQuorumStalled { fail("a request at \(address) is reset") }
+      if hasHardStateStalled(since: start), hasQuorumStalled { return }
+      fail("a request at \(address) is reset")
     }
     context.submit(task.request(nil, timeToLive: .zero, .linearizable)) { [self] reply in
       context.end()
       answered()
       pending -= 1
-      if case .failed(let error) = reply.body, !isFromFailedElection(error) {
+      if case .failed(let error) = reply.body,
+        !(hasHardStateStalled(since: start) && isFromFailedElection(error))
+      {
         return fail("a request at \(address) fails: \(error)")
       }
       next()
     }
   }
 
-  /// Disks still have latency spikes. If one silences the quorum for a whole lease, the fence must
-  /// close, with or without planned work.
+  /// Disks still have latency spikes, and a voter sends nothing until its hard state is durable.
+  /// A slow log write excuses nothing, because heartbeats do not wait for it.
+  private func hasHardStateStalled(since start: Instant) -> Bool {
+    (world.membership?.voters ?? []).contains { id in
+      world.node(id).hardStateStallEnd.map { $0 >= start } ?? false
+    }
+  }
+
+  /// If such a stall silences the quorum for a whole lease, the fence must close.
   private var hasQuorumStalled: Bool {
     guard let leader = world.leader, let renewed = leader.process?.replica.state.core.leaseFrom
     else { return false }
     return leader.clock.local(world.now) >= renewed + world.settings.electionLeast * 9 / 10
   }
 
-  /// Such a spike can also make the successor's election time out, so that no node leads.
+  /// Such a stall can also make the successor's election time out, so that no node leads.
   private func isFromFailedElection(_ error: ClientError) -> Bool {
     error.code == .noQuorum && error.outcome == .notApplied
       && world.nodes.contains { $0.process?.view.term ?? .zero > firstTerm.next }

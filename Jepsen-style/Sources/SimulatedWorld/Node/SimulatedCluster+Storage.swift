@@ -8,8 +8,18 @@ internal import WriteAheadLog
 // Storage and snapshot jobs start when their worker is idle and finish after a random delay.
 extension SimulatedCluster {
   func beginStorage(_ node: SimulatedNode) {
-    guard let process = node.process, process.storage.begin() else { return }
-    eventQueue.add(.storageDone(node.nodeIndex, runID: node.runID), at: diskTime(node))
+    guard let process = node.process else { return }
+    if process.storage.begin() {
+      node.syncEnd = diskTime(node)
+      eventQueue.add(.storageDone(node.nodeIndex, runID: node.runID), at: node.syncEnd)
+    }
+    // No ordinary sync takes twice the mean.
+    let threshold = max(parameters.syncMean * 2, settings.electionLeast / 2)
+    guard node.syncEnd > now + threshold, node.syncEnd != node.hardStateStallEnd,
+      process.storage.hasPendingHardState
+    else { return }
+    node.hardStateStallEnd = node.syncEnd
+    note("\(node.id)", "hard state stalls for \(node.syncEnd.since(now).milliseconds) ms")
   }
 
   private func diskTime(_ node: SimulatedNode) -> Instant {

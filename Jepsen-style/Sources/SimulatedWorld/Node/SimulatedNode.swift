@@ -22,6 +22,9 @@ final class SimulatedNode {
   /// Events deferred while the process is suspended.
   var backlog: [SimulationEvent] = []
   var stalledUntil = Instant(nanoseconds: 0)
+  var syncEnd = Instant(nanoseconds: 0)
+  /// The end of the latest slow sync that delayed the hard state, and so every Raft message.
+  var hardStateStallEnd: Instant?
   /// The last synced log position, which must survive restarts.
   var synced = LogPosition.origin
   /// The first index that was being overwritten when the process crashed. Recovery may find either

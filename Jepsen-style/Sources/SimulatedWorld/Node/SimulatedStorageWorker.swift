@@ -42,6 +42,10 @@ final class SimulatedStorageWorker {
     return writes.prefix(startedCount).map(\.change.first).min()
   }
 
+  var hasPendingHardState: Bool {
+    (inProgress + queued).contains { if case .job(.hardState) = $0 { true } else { false } }
+  }
+
   func submit(_ task: WALTask) { queued.append(task) }
 
   /// Starts a batch of all queued tasks. Returns false if there is no work or a batch is in
