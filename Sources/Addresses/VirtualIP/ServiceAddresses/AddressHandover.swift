@@ -12,6 +12,7 @@ package struct AddressHandover: Hashable, Sendable {
   private let times: ServiceAddressTiming
   /// This node's assignments, except pinned ones.
   private var remaining: [UInt64] = []
+  private var hasUnit = false
   /// Since when the leader has renewed all of them.
   private var renewedSince: Instant?
   private var respondedAt: Instant
@@ -30,16 +31,21 @@ package struct AddressHandover: Hashable, Sendable {
 
   /// Call this when the table or the leader changes, since either can lead to further moves.
   package mutating func update(_ entries: [ServiceAddressEntry]) {
-    remaining = entries.compactMap(\.hold)
-      .filter { $0.node == node && $0.life == runID && $0.pin == nil }.map(\.number)
+    let own = entries.filter {
+      $0.hold?.node == node && $0.hold?.life == runID && $0.hold?.pin == nil
+    }
+    remaining = own.compactMap(\.hold?.number)
+    hasUnit = own.contains { $0.service.options.unit != nil }
     forgetRenewals()
   }
 
   /// Call this while no leader moves addresses, since a renewal then says nothing about successors.
   package mutating func forgetRenewals() { renewedSince = nil }
 
-  package mutating func handleResponse(_ allowed: [UInt64], at now: Instant) {
+  package mutating func handleResponse(_ allowed: [UInt64], leaderSince: Instant, at now: Instant) {
     respondedAt = now
+    // A new leader moves no unit until all members have reported, or a sublease has passed.
+    guard !hasUnit || now >= leaderSince + times.sublease else { return forgetRenewals() }
     renewedSince = remaining.allSatisfy(allowed.contains) ? renewedSince ?? now : nil
   }
 

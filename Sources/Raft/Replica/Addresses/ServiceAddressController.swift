@@ -19,6 +19,7 @@ struct ServiceAddressController: Sendable {
   private var knownTableHash: UInt64?
   private var knownLevel = FeatureLevel.first
   private var knownLeader: NodeID?
+  private var knownLeaderSince = Instant(nanoseconds: 0)
   /// An upper bound on the log indexes of the address assignments that this node has proposed so
   /// far. Rejected proposals never reach the log.
   private var proposedThrough = LogIndex.zero
@@ -204,7 +205,7 @@ struct ServiceAddressController: Sendable {
       // The leader changed, so cancel any health report sent to the old leader and report to the
       // new one right away. This node could not renew its address leases during the election, so
       // they could expire before the old report times out.
-      knownLeader = leader
+      (knownLeader, knownLeaderSince) = (leader, node.now)
       updateHandover(&node)
       if requests.cancelOwnCalls(newLeader: leader) { holder.handleResponse(nil, at: node.now) }
       holder.reportSoon(at: node.now)
@@ -223,7 +224,7 @@ struct ServiceAddressController: Sendable {
   mutating func receive(_ response: ClientReply.Body, at now: Instant) {
     if case .services(.allowed(let numbers)) = response {
       holder.handleResponse(numbers, at: now)
-      handover?.handleResponse(numbers, at: now)
+      handover?.handleResponse(numbers, leaderSince: knownLeaderSince, at: now)
     } else if case .services(.pinsRejected(let addresses, let numbers)) = response {
       receive(.services(.allowed(numbers)), at: now)
       holder.handleRejectedPins(addresses, at: now)
