@@ -162,7 +162,8 @@ struct ListeningTests {
       #expect(client.receive() == .reset)
     }
     try await server.drain()
-    #expect(watcher.opened.count == 2 && watcher.closed == watcher.opened)
+    // The early clients count too: the fence may drop their resets, so they must be tickled.
+    #expect(watcher.opened.count == 4 && watcher.closed == watcher.opened)
   }
 
   @Test("an address that this host does not have can be listened on in advance")
