@@ -52,6 +52,10 @@ final class Cluster: Sendable {
         try await cluster.create()
         for id in cluster.ids { try cluster.start(id) }
         try await cluster.waitUntilServing()
+        // A majority can serve before the last node listens.
+        for id in cluster.ids {
+          _ = try await eventually("node \(id) responds") { await cluster.status(id) }
+        }
       }
       try await body(cluster)
     } catch {
