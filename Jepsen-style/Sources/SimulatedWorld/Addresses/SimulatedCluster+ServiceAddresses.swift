@@ -142,8 +142,7 @@ extension SimulatedCluster {
     guard areHostsHealthy else { return false }
     return serviceAddresses.allSatisfy { service in
       guard let entry = table.entries[service.address] else { return false }
-      // If no node can hold addresses, the assignment cannot change, so treat the address as
-      // settled.
+      // If no node can hold addresses, there is nothing to wait for.
       guard servers > 0 else { return true }
       guard let assignment = entry.hold else { return service.policy == .pool && servers < 2 }
       let isTogether = entry.service.addresses.allSatisfy { holders(of: $0) == [assignment.node] }
@@ -239,7 +238,11 @@ extension SimulatedCluster {
     try flapChecks(at: leader)
     guard self.leader === leader, leader.process?.view.term == term else { return }
     let after = leader.process?.replica.state.store.services.entries.values.map(\.hold?.number)
-    guard before == after else {
+    // If only witnesses are left, the assignments of dead holders may still be expiring.
+    let haveExpired =
+      !nodes.contains { canServe($0.id) }
+      && zip(before ?? [], after ?? []).allSatisfy { $0 == $1 || $1 == nil }
+    guard before == after || haveExpired else {
       throw SimulationViolation("service addresses move although nothing happens")
     }
   }
