@@ -34,7 +34,9 @@ SEMANTIC_ERRORS = [
     r"ttl (of|must be) at least|a (time|duration) (such as|up to a day)|^a put needs a key",
     r"^address must be a unicast|^(peer|client) must be|expected a check of the node|cursor",
     r"expected IP:PORT|^(unit|backend_check|stop_timeout) must be|verify_interval must be at least",
+    r"^resume is not a lease ID",
     # The cluster's state.
+    r"^the cluster has a quorum",
     r"^a grouped address or a unit can belong|is an address of node \d",
     r"^node \d+ (is|already uses)|revision does not exist yet|support feature level",
     r"^the join token|^the update is not signed|maximum number of members|^the user root ",

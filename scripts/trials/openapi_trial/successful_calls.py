@@ -14,8 +14,9 @@ from typing import Any
 import jsonschema_rs  # type: ignore[import-not-found]
 import schemathesis  # type: ignore[import-not-found]
 
-# Only its errors are checked: a request must be signed with the CA's key.
-WITHOUT_SUCCESS = {"updateCA"}
+# Only their errors are checked. A CA update must be signed with the CA's key, and the others need a
+# host that holds addresses, which the runbook's pin drill has.
+WITHOUT_SUCCESS = {"updateCA", "pinAddress", "forcePinAddress", "forceUnpinAddress"}
 
 
 class Caller:
@@ -158,6 +159,9 @@ def addresses(call: Caller) -> None:
     address = "192.0.2.50"
     call("setAddress", body={"address": address, "check": "tcp://127.0.0.1:7381", "nodes": [1, 2]})
     call("moveAddress", address, body={"to": 2})
+    call("unpinAddress", address)
+    call("forcePinAddress", address, status=400)
+    call("forceUnpinAddress", address, status=400)
     call("drainMember", 3)
     call("listAddresses")
     call("undrainMember", 3)
