@@ -4,7 +4,6 @@ package import ClientServices
 internal import Determinism
 internal import JSONText
 package import NIOCore
-internal import NIOHTTP2
 internal import RaftTypes
 
 /// Serves a node's etcd API on one event loop: gRPC on all HTTP/2 connections, and the JSON gateway
@@ -75,45 +74,12 @@ package final class EtcdServer {
     timer = nil
   }
 
-  private func startTimer() {
+  func startTimer() {
     guard timer == nil else { return }
     let loopBound = NIOLoopBound(self, eventLoop: loop)
     timer = loop.scheduleRepeatedTask(initialDelay: .seconds(1), delay: .seconds(1)) { _ in
       loopBound.value.tick()
     }
-  }
-
-  /// Installs the gRPC handlers on a connection whose next bytes are the HTTP/2 preface.
-  /// - Parameter credential: The name in the client's certificate, if any.
-  @discardableResult
-  package func serve(_ channel: any Channel, _ credential: Credential? = nil) throws
-    -> any DrainableConnection
-  {
-    startTimer()
-    var connection = NIOHTTP2Handler.ConnectionConfiguration()
-    connection.initialSettings = [
-      HTTP2Setting(parameter: .maxConcurrentStreams, value: Limits.streams),
-      HTTP2Setting(parameter: .initialWindowSize, value: Limits.streamWindow),
-    ]
-    // Relax NIO's control-frame rate limit, which would mistake a busy client's pings for a flood.
-    // `GRPCConnection` enforces its own ping budget instead.
-    connection.controlFrameRateLimit.maximumCount = Limits.streams
-    connection.controlFrameRateLimit.windowLength = .microseconds(100)
-    connection.maximumBufferedControlFrames = Limits.controlFrames
-    // Disable NIO's header and content-length validation. Those checks exist to protect proxies
-    // that translate to HTTP/1.1. They are unnecessary here, because this server only compares a
-    // few headers, and gRPC messages carry their own lengths.
-    connection.headerBlockValidation = .disabled
-    connection.contentLengthValidation = .disabled
-    var stream = NIOHTTP2Handler.StreamConfiguration()
-    stream.streamResetFrameRateLimit.maximumCount = Limits.resets
-    let calls = GRPCConnection(self, credential)
-    try channel.pipeline.syncOperations.addHandlers([
-      NIOHTTP2Handler(
-        mode: .server, connectionConfiguration: connection, streamConfiguration: stream),
-      calls,
-    ])
-    return calls
   }
 
   /// Begins a call.
@@ -127,6 +93,13 @@ package final class EtcdServer {
     guard let index = RPCMethods.indexByPath[path] else {
       throw GRPCStatus(.unimplemented, "unknown service or method \(path)")
     }
+    return open(methodAt: index, timeout: timeout, credential, to: output)
+  }
+
+  /// Begins a call of `RPCMethods.all[index]`.
+  func open(
+    methodAt index: Int, timeout: UInt32?, _ credential: Credential?, to output: any RPCResponseSink
+  ) -> ActiveRPC {
     let timeout = timeout.map { TimeSpan.milliseconds(UInt64($0)) }
     return ActiveRPC(
       RPCMethods.all[index], statistics[index], on: self, timeout: timeout, credential, to: output)

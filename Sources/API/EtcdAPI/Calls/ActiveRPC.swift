@@ -120,6 +120,10 @@ final class ActiveRPC: RPCResponseSink {
 
   func reserve(_ bytes: Int, _ body: @escaping () -> Void) { output?.reserve(bytes, body) }
 
+  func pauseInput() { output?.pauseInput() }
+
+  func resumeInput() { output?.resumeInput() }
+
   func end(_ status: GRPCStatus) {
     let output = output
     close(status.code)
@@ -156,9 +160,18 @@ protocol RPCResponseSink: AnyObject {
   func end(_ status: GRPCStatus)
   /// Ends the call and discards its unsent responses.
   func abort()
+  /// Withholds further messages, and the end of the input, until `resumeInput`. Flow control then
+  /// slows the client down. Messages that arrived during authentication are still delivered.
+  func pauseInput()
+  /// Continues delivery later, never from within this call.
+  func resumeInput()
 }
 
 extension RPCResponseSink {
+  // A transport that receives the whole request before the call begins has nothing to withhold.
+  func pauseInput() {}
+  func resumeInput() {}
+
   func send(_ message: [UInt8]) { send(message, onSent: nil) }
 
   /// Ends a unary call with its response or an error.
