@@ -5,6 +5,7 @@ internal import Determinism
 internal import JSONText
 package import NIOCore
 internal import RaftTypes
+internal import Synchronization
 
 /// Serves a node's etcd API on one event loop: gRPC on all HTTP/2 connections, and the JSON gateway
 /// under `/v3`.
@@ -17,34 +18,45 @@ package final class EtcdServer {
   /// it.
   var transactionResponseBytes = Limits.transactionResponseBytes
   var connections: [ObjectIdentifier: GRPCConnection] = [:]
-  /// The buffered bytes of incomplete requests, bounded by `Limits.partialRequestBytes`.
-  var partialRequestBytes = 0
-  /// The unsent response bytes of all connections, compared against `Limits.nodeUnsentBytes`.
-  var unsentBytes = 0
-  let callBudget = WeightedSemaphore(capacity: Limits.runningBytes)
-  let responseBudget = WeightedSemaphore(capacity: Limits.nodeResponseBytes)
-  let jsonBudget = WeightedSemaphore(capacity: Limits.nodeDocumentBytes)
+  let group: EtcdServerGroup
+  let callBudget: WeightedSemaphore
+  let responseBudget: WeightedSemaphore
+  let jsonBudget: WeightedSemaphore
   /// Bounds the memory of unsent watch events. Tests substitute a smaller capacity.
-  var eventBudget = WeightedSemaphore(capacity: Limits.nodeEventBytes)
+  var eventBudget: WeightedSemaphore
   let chunkScheduler: GRPCStreamScheduler
   /// Per-method statistics, in the order of `RPCMethods.all`.
-  package let statistics = RPCMethods.all.map(RPCMethodStatistics.init)
+  var statistics = RPCMethods.all.map(RPCMethodStatistics.init)
   /// The total size of the gRPC messages received since startup.
-  package internal(set) var receivedBytes: UInt64 = 0
-  package internal(set) var sentBytes: UInt64 = 0
+  var receivedBytes: UInt64 = 0
+  var sentBytes: UInt64 = 0
   /// The etcd version reported to clients.
   package static let emulatedVersion = Limits.version
 
   /// - Parameter services: Must belong to the same node as `port` and run on `loop`.
   package init(
     on loop: any EventLoop, port: any EtcdNodeDelegate, services: ClientRequestDispatcher,
-    settings: EtcdSettings = EtcdSettings()
+    settings: EtcdSettings = EtcdSettings(), group: EtcdServerGroup = EtcdServerGroup()
   ) {
+    self.group = group
+    callBudget = WeightedSemaphore(sharing: group.calls, on: loop)
+    responseBudget = WeightedSemaphore(sharing: group.responses, on: loop)
+    jsonBudget = WeightedSemaphore(sharing: group.documents, on: loop)
+    eventBudget = WeightedSemaphore(sharing: group.events, on: loop)
     self.settings = settings
     chunkScheduler = GRPCStreamScheduler(loop)
     self.loop = loop
     self.services = services
     node = port
+    group.pendingCalls.add(services.pendingCalls, ordering: .relaxed)
+    services.pendingCallsObserver = { group.pendingCalls.add($0, ordering: .relaxed) }
+  }
+
+  package var metricsSnapshot: EtcdMetricsSnapshot {
+    var snapshot = EtcdMetricsSnapshot()
+    snapshot.statistics = statistics
+    (snapshot.receivedBytes, snapshot.sentBytes) = (receivedBytes, sentBytes)
+    return snapshot
   }
 
   /// The cluster ID in response headers. It includes the recovery epoch (the cluster's generation,
@@ -101,8 +113,7 @@ package final class EtcdServer {
     methodAt index: Int, timeout: UInt32?, _ credential: Credential?, to output: any RPCResponseSink
   ) -> ActiveRPC {
     let timeout = timeout.map { TimeSpan.milliseconds(UInt64($0)) }
-    return ActiveRPC(
-      RPCMethods.all[index], statistics[index], on: self, timeout: timeout, credential, to: output)
+    return ActiveRPC(methodAt: index, on: self, timeout: timeout, credential, to: output)
   }
 
   /// Starts a JSON gateway call.
@@ -113,7 +124,8 @@ package final class EtcdServer {
     guard let method = RPCMethods.byGatewayPath[path] else { return nil }
     let call = JSONGatewayCall(method, on: self)
     call.begin(body) { output throws(GRPCStatus) in
-      guard self.services.pendingCalls < Limits.inFlight else { throw .tooManyRequests }
+      let pendingCalls = self.group.pendingCalls.load(ordering: .relaxed)
+      guard pendingCalls < Limits.inFlight else { throw .tooManyRequests }
       return try self.open(method.path, timeout: nil, credential, to: output)
     }
     return call

@@ -18,7 +18,11 @@ package final class ClientRequestDispatcher {
   /// client.
   package internal(set) var openContexts = 0
   /// The number of calls from request contexts that are awaiting a reply.
-  package internal(set) var pendingCalls = 0
+  package internal(set) var pendingCalls = 0 {
+    didSet { pendingCallsObserver?(pendingCalls - oldValue) }
+  }
+  /// Receives each change of `pendingCalls`, for limits that span a node's dispatchers.
+  package var pendingCallsObserver: ((Int) -> Void)?
   /// Credential checks that wait for a password hash.
   package internal(set) var pendingVerifications = 0
   /// Whether a credential has been ignored, because authentication seemed to be disabled.

@@ -15,20 +15,20 @@ final class ActiveRPC: RPCResponseSink {
   /// Messages received while authentication is in progress.
   private var backlog: [Bytes] = []
   private var hasInputEnded = false
-  private let statistics: RPCMethodStatistics
+  private let server: EtcdServer
+  /// The method's index in `RPCMethods.all`.
+  private let methodIndex: Int
   private let startTime = NIODeadline.now()
 
   /// - Parameter timeout: the client's deadline, if it has one.
   init(
-    _ method: RPCMethod, _ statistics: RPCMethodStatistics, on server: EtcdServer,
-    timeout: TimeSpan?,
-    _ credential: Credential?,
+    methodAt index: Int, on server: EtcdServer, timeout: TimeSpan?, _ credential: Credential?,
     to output: any RPCResponseSink
   ) {
-    self.method = method
+    (method, methodIndex) = (RPCMethods.all[index], index)
     self.output = output
-    self.statistics = statistics
-    statistics.start()
+    self.server = server
+    server.statistics[index].start()
     guard method.readsStateDirectly, server.services.isReplayingLog else {
       authenticate(credential, on: server, timeout: timeout)
       return
@@ -107,7 +107,9 @@ final class ActiveRPC: RPCResponseSink {
   func stop() { close(.cancelled) }
 
   private func close(_ code: GRPCStatus.Code) {
-    if output != nil { statistics.finish(code, after: method.isUnary ? .now() - startTime : nil) }
+    if output != nil {
+      server.statistics[methodIndex].finish(code, after: method.isUnary ? .now() - startTime : nil)
+    }
     (output, handler, backlog) = (nil, nil, [])
     context.take()?.end()
   }

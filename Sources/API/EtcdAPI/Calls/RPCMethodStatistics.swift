@@ -1,7 +1,7 @@
 internal import NIOCore
 
 /// Call counts and latencies of one method, for etcd's `grpc_server_*` metrics.
-package final class RPCMethodStatistics {
+package struct RPCMethodStatistics: Sendable {
   /// Upper bounds of the latency buckets in seconds; Prometheus's default, as in etcd.
   package static let bounds = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10]
 
@@ -29,9 +29,16 @@ package final class RPCMethodStatistics {
     }
   }
 
-  func start() { started += 1 }
+  mutating func merge(_ other: RPCMethodStatistics) {
+    started += other.started
+    seconds += other.seconds
+    for index in latencies.indices { latencies[index] += other.latencies[index] }
+    for index in ended.indices { ended[index] += other.ended[index] }
+  }
 
-  func finish(_ code: GRPCStatus.Code, after time: TimeAmount?) {
+  mutating func start() { started += 1 }
+
+  mutating func finish(_ code: GRPCStatus.Code, after time: TimeAmount?) {
     ended[Int(code.rawValue)] += 1
     guard let time else { return }
     let duration = Double(time.nanoseconds) / 1e9

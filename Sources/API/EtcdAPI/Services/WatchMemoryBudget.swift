@@ -35,23 +35,23 @@ final class WatchMemoryBudget {
 
   /// Reserves `bytes` without waiting, or returns nil if the budget is exhausted.
   func tryReserve(_ bytes: Int) -> Reservation? {
-    if allowance.hasRoom(for: bytes), bytes <= Limits.streamEventAllowance {
-      let reservation = Reservation(bytes: bytes)
+    let reservation = Reservation(bytes: bytes)
+    if bytes <= Limits.streamEventAllowance, allowance.tryAcquire(reservation.stream) {
       reservation.isAllowance = true
-      allowance.acquire(reservation.stream) {}
       return reservation
     }
-    guard stream.hasRoom(for: bytes), node.hasRoom(for: bytes) else { return nil }
-    let reservation = Reservation(bytes: bytes)
-    wait(for: reservation) {}
+    guard stream.tryAcquire(reservation.stream), node.tryAcquire(reservation.node) else {
+      stream.release(reservation.stream)
+      return nil
+    }
+    track(reservation)
     return reservation
   }
 
   /// Runs `start` once enough memory is available to grant `reservation`, possibly before this
   /// method returns.
   func wait(for reservation: Reservation, _ start: @escaping () -> Void) {
-    reservations[ObjectIdentifier(reservation)] = reservation
-    if !isChecking { scheduleCheck() }
+    track(reservation)
     stream.acquire(reservation.stream) { [node, request] in
       if !request.isEnded { node.acquire(reservation.node, start) }
     }
@@ -63,6 +63,11 @@ final class WatchMemoryBudget {
     if reservation.isSent { checksWithoutProgress = 0 }
     node.release(reservation.node)
     stream.release(reservation.stream)
+  }
+
+  private func track(_ reservation: Reservation) {
+    reservations[ObjectIdentifier(reservation)] = reservation
+    if !isChecking { scheduleCheck() }
   }
 
   /// Periodically checks for a stalled client. Its stream is aborted only if other clients are
