@@ -104,6 +104,17 @@ void process_close_aside(int descriptor) {
   }
 }
 
+void process_name_thread(const char *name) { prctl(PR_SET_NAME, name); }
+
+int process_count_cores(void) {
+  cpu_set_t set;
+  if (sched_getaffinity(0, sizeof set, &set) == 0) return CPU_COUNT(&set);
+  // The host has more CPUs than a cpu_set_t holds.
+  return (int)sysconf(_SC_NPROCESSORS_ONLN);
+}
+
+int process_open_pipe(int *ends) { return pipe2(ends, O_CLOEXEC | O_NONBLOCK) == 0 ? 0 : errno; }
+
 int process_stay_on(int processor) {
   if (processor < 0 || processor >= CPU_SETSIZE) return EINVAL;
   cpu_set_t set;

@@ -56,6 +56,8 @@ package struct OutboundFrame: Hashable, Sendable {
 package struct OutboundClientReply: Hashable, Sendable {
   package let tag: UInt64
   package let reply: ClientReply
+
+  package init(tag: UInt64, reply: ClientReply) { (self.tag, self.reply) = (tag, reply) }
 }
 
 /// An event to write to the node's log for operators.

@@ -38,6 +38,8 @@ where Files: Sendable {
   /// Nil if this node does not hold service addresses.
   package weak var services: (any ServiceAddressDriver)?
   package weak var delegate: (any ReplicaLoopDelegate)?
+  /// Called after each step has updated the port's status, before its responses are delivered.
+  package var onStatusUpdate: () -> Void = {}
   /// Called when users or roles change, before the step's responses are delivered.
   package var onPermissionsChange: (AuthTable) -> Void = { _ in }
   /// Called with each step's applied entries if backups are enabled.
@@ -106,6 +108,7 @@ where Files: Sendable {
     let startTime = BootClock.now()
     let effects = replica.step(arrived, at: startTime, wallClock: BootClock.logTime())
     replica.publish(to: port)
+    onStatusUpdate()
     perform(effects)
     armTimer(effects.nextDeadline)
     iterationTimes.record(BootClock.now().since(startTime))

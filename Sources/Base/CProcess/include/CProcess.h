@@ -40,6 +40,15 @@ uint64_t process_birth_of(int descriptor);
 /// SIGTERM and SIGINT, so that they reach the thread that waits for them.
 int process_start_thread(const char *name, void *(*body)(void *), void *context);
 
+/// Sets the name that profilers and `top -H` show for this thread, cut to 15 bytes.
+void process_name_thread(const char *name);
+
+/// Returns the number of CPUs on which this thread may run (sched_getaffinity(2)).
+int process_count_cores(void);
+
+/// Creates a non-blocking, close-on-exec pipe, and stores its read and write ends.
+int process_open_pipe(int *ends);
+
 /// Pins this thread to a CPU, numbered from 0. Returns EINVAL if that CPU is unavailable.
 int process_stay_on(int processor);
 

@@ -53,4 +53,6 @@ struct Watch: Sendable {
 package struct WatchNotification: Hashable, Sendable {
   package let tag: UInt64
   package let body: WatchUpdate
+
+  package init(tag: UInt64, body: WatchUpdate) { (self.tag, self.body) = (tag, body) }
 }
