@@ -226,7 +226,7 @@ let ioTargets: [Target] = [
   executable(
     "Sources/Commands/kvnode",
     base + ["HTTPAPI", "JSONText", "LineOutput", "NodeConfig", "QuoinServer"],
-    external: nio + log + signals + ["CBuildInfo", "CProcess", "CHeap"]),
+    external: nio + concurrency + log + signals + ["CBuildInfo", "CProcess", "CHeap"]),
   executable(
     "Sources/Commands/kvctl",
     base + [

@@ -84,7 +84,7 @@ enum KVNode {
     // interrupt the shutdown.
     defer { withExtendedLifetime(signals) {} }
     let server = try await Server(configuration, logger: nil, ownsProcess: true)
-    SystemdNotifier.notifyReady(on: server.eventLoop)
+    SystemdNotifier.notifyReady(on: server.eventLoops)
     Task {
       var iterator = signals.makeAsyncIterator()
       guard await iterator.next() != nil else { return }

@@ -31,6 +31,7 @@ package enum ConfigurationKey: String, CaseIterable, Sendable {
   case readsLease = "reads.lease"
   case historyKeep = "history.keep"
   case memoryLimit = "memory.limit"
+  case ioThreads = "io.threads"
   case etcdRequest = "etcd.request"
   case etcdProgress = "etcd.progress"
   case backupTo = "backup.to"

@@ -31,6 +31,7 @@ package struct NodeConfiguration: Sendable {
   let history: HistoryRetentionLimit
   /// The configured `memory.limit`, or nil to use a default based on the host's memory.
   let memory: MemoryLimit?
+  let ioThreads: Int
   let etcd: EtcdSettings
   let backups: BackupSettings?
   let logLevel: Logger.Level
@@ -84,6 +85,7 @@ package struct NodeConfiguration: Sendable {
       }
       return limit
     }
+    ioThreads = try IOThreadCount.read(values)
     etcd = try EtcdSettings(values)
     backups = try BackupSettings.read(values)
     let level = values[.logLevel] ?? "info"

@@ -85,8 +85,8 @@ public final class Server: Sendable {
   /// Begins a clean stop, without waiting for it.
   package func requestStop() { service.requestStop() }
 
-  /// The event loop that runs consensus and all requests.
-  package var eventLoop: any EventLoop { service.loop }
+  /// The node serves clients only while all of these run.
+  package var eventLoops: [any EventLoop] { service.loops.all }
 
   var hasStopped: Bool { isFinished.withLockedValue { $0 } }
 }

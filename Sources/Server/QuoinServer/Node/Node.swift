@@ -2,7 +2,6 @@ import AddressRuntime
 import ClientProtocol
 internal import ClientServices
 import Determinism
-import EtcdAPI
 import Glibc
 import HTTPAPI
 import KeyValueStore
@@ -18,15 +17,17 @@ import RaftTypes
 import Replica
 import WriteAheadLog
 
-/// A running cluster member: the replica loop and its I/O components. Confined to its event loop.
+/// A running cluster member: the replica loop and its I/O components. Confined to the replica
+/// thread.
 final class Node: RunningNode {
   private let configuration: NodeConfiguration
   private let loop: any EventLoop
   private let log: Logger
   private let replica: ReplicaLoop<PosixFileSystem, PeerConnectionManager>
   private let hub: PeerConnectionManager
-  private let server: HTTPServer
-  private let etcd: EtcdServer
+  private let workers: IOWorkerPool
+  /// Submits the node's own requests. Those of clients come from the I/O threads.
+  private let requests: ClientRequestDispatcher
   private let gateway: ClientAPIBackend
   private let address: any VIPDriver
   private let services: LocalServiceAddressManager?
@@ -44,10 +45,11 @@ final class Node: RunningNode {
   private let audit: AuditLog?
 
   init(
-    _ configuration: NodeConfiguration, _ disk: RecoveredNodeStorage, on loop: any EventLoop,
+    _ configuration: NodeConfiguration, _ disk: RecoveredNodeStorage, on loops: NodeEventLoops,
     ended: EventLoopPromise<NodeExitReason>, security: NodeTLSManager, log: Logger
   ) throws {
     self.configuration = configuration
+    let loop = loops.replica
     (self.loop, self.log) = (loop, log)
     self.ended = ended
     self.security = security
@@ -77,20 +79,18 @@ final class Node: RunningNode {
     for member in disk.moved?.places ?? [] { hub.addressOverrides[member.id] = member.peerAddress }
     let port = ReplicaPort(node: identity.node)
     gateway = ClientAPIBackend(port)
-    let requests = ClientRequestDispatcher(
+    requests = ClientRequestDispatcher(
       port: port, environment: EventLoopTimeAndRandomSource(loop))
     audit = configuration.auditFile.map { AuditLog($0, log: log) }
+    workers = try IOWorkerPool(
+      configuration, port: port, source: gateway,
+      member: .init(cluster: identity.cluster, scans: scans, audit: audit), on: loops, log: log)
     authentication = AuthenticationState(
-      disk.store.rights, for: requests, directory: disk.files.root, on: loop, log: log)
-    server = HTTPServer(
-      on: loop, port: gateway, services: requests, limits: .ofThisProcess,
-      names: configuration.names)
-    etcd = EtcdServer(on: loop, port: gateway, services: requests, settings: configuration.etcd)
-    server.serveHTTP2 = etcd.serve
-    security.secure(hub, server)
-    server.etcdGateway = etcd
+      disk.store.rights, for: requests, workers: workers, directory: disk.files.root, on: loop,
+      log: log)
+    security.secure(hub, workers)
     address = try configuration.virtualAddress.makeDriver(
-      for: identity, times: settings.consensus, server: server, on: loop, log: log)
+      for: identity, times: settings.consensus, listeners: workers.listeners, on: loop, log: log)
     gateway.address = address
     replica = ReplicaLoop(
       eventLoop: loop,
@@ -123,8 +123,7 @@ final class Node: RunningNode {
       let own = replica?.replica.state.core.membership?.members[id]
       return own.flatMap { ListenAddress($0.clientAddress) }.map { [$0.host] } ?? []
     }
-    server.sharedSettings = configuration.sharedSettings
-    (gateway.etcd, gateway.scans, gateway.memoryLimit) = (etcd, scans, memory.effectiveLimit)
+    gateway.memoryLimit = memory.effectiveLimit
     if let settings = configuration.backups {
       let backups = NodeBackupScheduler(
         settings, disk.recovery.identity, memoryLimit: memory.effectiveLimit, on: loop, log: log)
@@ -135,9 +134,10 @@ final class Node: RunningNode {
       replica.didQuarantine = backups.invalidate
       gateway.backups = backups
     }
-    server.services.audit = audit
-    gateway.services = server.services
+    requests.audit = audit
+    gateway.services = requests
     gateway.processMetrics = configuration.processMetrics
+    replica.onStatusUpdate = workers.router.publishStatus
     replica.onPermissionsChange = authentication.update
     gateway.directory = disk.files.root
     address.submit = { [weak replica] in replica?.enqueue($0) }
@@ -146,7 +146,9 @@ final class Node: RunningNode {
   }
 
   func listen() -> EventLoopFuture<Void> {
-    NodeListeners.start(hub, server, configuration, on: loop, log: log).assumeIsolated().flatMap {
+    workers.start().assumeIsolated().flatMap { [self] in
+      NodeListeners.start(hub, workers.listeners, configuration, on: loop, log: log)
+    }.flatMap {
       self.address.start()
     }.map {
       for position in self.damaged.prefix(1) { self.replica.enqueue(.snapshotDamaged(position)) }
@@ -203,7 +205,10 @@ final class Node: RunningNode {
     let released = address.stop()
     authentication.stop()
     let idle = services?.stop() ?? loop.makeSucceededVoidFuture()
-    return server.drain(within: .seconds(1)).and(released).and(idle).assumeIsolated().flatMap { _ in
+    let drained = workers.listeners.drain(within: .seconds(1))
+    return drained.and(released).and(idle).assumeIsolated().flatMap { _ in
+      self.workers.stop()
+    }.flatMap {
       self.hub.close()
     }.flatMap {
       self.gateway.epochs?.stop() ?? self.loop.makeSucceededVoidFuture()
@@ -235,9 +240,11 @@ extension Node: ReplicaLoopDelegate {
     // Without another leader, an idle client has nowhere to go, so it is not worth waiting for.
     let core = replica.replica.state.core
     let isLast = core.isLeader || core.leader == nil
-    let notified = isLast ? loop.makeSucceededVoidFuture() : server.endKeepAlive(.all)
-    notified.assumeIsolated().flatMap { self.server.drain(.all) }.whenComplete { _ in
-      self.replica.enqueue(.clientsDrained)
+    let listeners = workers.listeners
+    let notified = isLast ? loop.makeSucceededVoidFuture() : listeners.endKeepAlive(.all)
+    notified.assumeIsolated().flatMap { listeners.drain(.all) }.whenComplete { _ in
+      // Requests that clean up after the closed connections may still be on their way here.
+      self.workers.collect({ _ in }, { _ in self.replica.enqueue(.clientsDrained) })
     }
   }
 
@@ -343,14 +350,5 @@ extension ReplicaSettings {
     makesBackups = configuration.backups != nil
     supersession = disk.epochs.supersessions.first
     servesAddresses = !configuration.services.networks.isEmpty
-  }
-}
-
-extension HTTPAPI.Limits {
-  /// The default limits, with connections capped by the file descriptor limit.
-  fileprivate static var ofThisProcess: Self {
-    var limits = Self()
-    limits.connections = min(limits.connections, FileDescriptorLimit.forClients)
-    return limits
   }
 }

@@ -1,7 +1,6 @@
 import CProcess
 import ClusterBootstrap
 import Determinism
-import Glibc
 import HTTPAPI
 import KeyValueStore
 import Logging
@@ -29,12 +28,12 @@ final class NodeRunner: Sendable {
     var identity: (disk: DiskIncarnation, cluster: ClusterID?)?
   }
 
-  let loop: any EventLoop
+  let loops: NodeEventLoops
+  private let loop: any EventLoop
   private let configuration: NodeConfiguration
   private let log: Logger
   private let files: PosixFileSystem
   private let bootstrap: NodeBootstrapper?
-  private let group: MultiThreadedEventLoopGroup
   private let workers = WorkerThreadGroup()
   /// Whether the process exits when the node stops. If so, shutdown does not wait for the worker
   /// threads, because exiting ends them sooner.
@@ -42,12 +41,12 @@ final class NodeRunner: Sendable {
   private let state = NIOLockedValueBox(State())
 
   init(_ configuration: NodeConfiguration, log: Logger, ownsProcess: Bool) {
-    let monitor = EventLoopMonitor()
-    group = MultiThreadedEventLoopGroup(numberOfThreads: 1, metricsDelegate: monitor)
+    let loops = NodeEventLoops(ioThreads: configuration.ioThreads)
+    (self.loops, loop) = (loops, loops.replica)
     var monitored = configuration
     monitored.processMetrics = { page in
       configuration.processMetrics?(&page)
-      monitor.write(to: &page)
+      loops.writeMetrics(to: &page)
     }
     self.configuration = monitored
     self.log = log
@@ -56,7 +55,6 @@ final class NodeRunner: Sendable {
     bootstrap = configuration.replicas.map { [files] in
       NodeBootstrapper($0, files, backups: configuration.backups, log: log)
     }
-    loop = group.next()
   }
 
   /// Starts the node and returns once it is listening. The returned task finishes when the node has
@@ -107,12 +105,6 @@ final class NodeRunner: Sendable {
   }
 
   private func startOnLoop() throws -> NIOLoopBound<NodeTLSManager> {
-    // Block SIGPIPE on the event-loop thread, which performs all socket writes. A peer that
-    // disconnects then cannot kill the process, regardless of the process's signal handlers.
-    var signals = sigset_t()
-    sigemptyset(&signals)
-    sigaddset(&signals, SIGPIPE)
-    pthread_sigmask(SIG_BLOCK, &signals, nil)
     let security = try StartError.withContext("TLS") {
       try NodeTLSManager(configuration.security, on: loop, log: log)
     }
@@ -162,12 +154,12 @@ final class NodeRunner: Sendable {
     try await loop.flatSubmit { node.value.close() }.get()
   }
 
-  /// Stops the worker threads, shuts down the event loop and unlocks the data directory. The
-  /// workers stop first, because they use both the loop and the directory.
+  /// Stops the worker threads, shuts down the event loops and unlocks the data directory. The
+  /// workers stop first, because they use both the loops and the directory.
   private func release() async throws {
     if !ownsProcess { await workers.stop() }
     defer { state.withLockedValue { $0.lock = nil } }
-    try await group.shutdownGracefully()
+    try await loops.shutDown()
   }
 
   /// Runs blocking disk I/O on NIO's thread pool instead of Swift concurrency's cooperative pool.
@@ -234,14 +226,15 @@ final class NodeRunner: Sendable {
     }
     let incarnation = disk?.recovery.identity.incarnation ?? founder?.state.disk ?? newIncarnation
     state.withLockedValue { $0.identity = (incarnation, disk?.recovery.identity.cluster) }
-    return try await loop.submit { [configuration, loop, log, workers, bootstrap] in
+    return try await loop.submit { [configuration, loop, loops, log, workers, bootstrap] in
       let node = try workers.collect { () -> any RunningNode in
         if let disk {
           return try Node(
-            configuration, disk, on: loop, ended: ended, security: security.value, log: log)
+            configuration, disk, on: loops, ended: ended, security: security.value, log: log)
         }
-        let waiting = UninitializedNode(
-          configuration, as: incarnation, on: loop, ended: ended, security: security.value, log: log
+        let waiting = try UninitializedNode(
+          configuration, as: incarnation, on: loops, ended: ended, security: security.value,
+          log: log
         )
         if let founder, let bootstrap { waiting.participate(as: founder, in: bootstrap) }
         return waiting

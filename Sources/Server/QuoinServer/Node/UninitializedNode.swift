@@ -18,7 +18,7 @@ final class UninitializedNode: RunningNode {
   private let ended: EventLoopPromise<NodeExitReason>
   private let log: Logger
   private let disk: DiskIncarnation
-  private let server: HTTPServer
+  private let workers: IOWorkerPool
   private let port: UninitializedNodeResponder
   private let hub: PeerConnectionManager
   private var isAdmitted = false
@@ -26,22 +26,23 @@ final class UninitializedNode: RunningNode {
   private var polling: Task<Void, Never>?
 
   init(
-    _ configuration: NodeConfiguration, as disk: DiskIncarnation, on loop: any EventLoop,
+    _ configuration: NodeConfiguration, as disk: DiskIncarnation, on loops: NodeEventLoops,
     ended: EventLoopPromise<NodeExitReason>, security: NodeTLSManager, log: Logger
-  ) {
+  ) throws {
     self.configuration = configuration
-    self.loop = loop
+    loop = loops.replica
     self.ended = ended
     self.log = log
     self.disk = disk
     port = UninitializedNodeResponder(configuration, disk)
-    server = HTTPServer(on: loop, port: port, names: configuration.names)
+    workers = try IOWorkerPool(
+      configuration, port: port, source: port, member: nil, on: loops, log: log)
     hub = PeerConnectionManager(
       on: loop,
       as: Handshake.Identity(cluster: nil, node: configuration.id, incarnation: disk),
       seed: disk.number, logger: log)
     hub.delegate = self
-    security.secure(hub, server)
+    security.secure(hub, workers)
   }
 
   /// Takes part in bootstrapping a new cluster as an initial member. The node is rebuilt after each
@@ -57,7 +58,9 @@ final class UninitializedNode: RunningNode {
   }
 
   func listen() -> EventLoopFuture<Void> {
-    NodeListeners.start(hub, server, configuration, on: loop, log: log).assumeIsolated().map {
+    workers.start().assumeIsolated().flatMap { [self] in
+      NodeListeners.start(hub, workers.listeners, configuration, on: loop, log: log)
+    }.map {
       guard self.configuration.replicas == nil else { return }
       self.log.warning("\(self.configuration.data) is empty. \(UninitializedNodeResponder.remedy)")
     }.nonisolated()
@@ -69,8 +72,8 @@ final class UninitializedNode: RunningNode {
     polling?.cancel()
     // Allow only 100 ms for client requests to finish, so that the node restarts quickly. An
     // uninitialized node has no long-running requests.
-    return server.drain(within: .milliseconds(100)).assumeIsolated().flatMap { self.hub.close() }
-      .nonisolated()
+    return workers.listeners.drain(within: .milliseconds(100)).assumeIsolated()
+      .flatMap { self.workers.stop() }.flatMap { self.hub.close() }.nonisolated()
   }
 }
 

@@ -4,6 +4,8 @@ import Glibc
 package enum FileDescriptorLimit {
   /// Descriptors reserved for the log, snapshots, peers and the runtime.
   private static let reserved = 512
+  /// Three for the event loop, and three for each direction of its link.
+  private static let perIOThread = 9
 
   /// Raises the soft limit to the hard limit. The usual 1024 exists for select(2) and is far too
   /// low for a node's connections.
@@ -15,7 +17,9 @@ package enum FileDescriptorLimit {
   }
 
   /// The number of client connections that the limit allows, at least 64.
-  static var forClients: Int { limit.map { max(64, $0 - reserved) } ?? reserved }
+  static func forClients(ioThreads: Int) -> Int {
+    limit.map { max(64, $0 - reserved - ioThreads * perIOThread) } ?? reserved
+  }
 
   static var limit: Int? {
     var limit = rlimit()

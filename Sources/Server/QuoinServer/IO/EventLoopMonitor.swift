@@ -1,5 +1,4 @@
 import Determinism
-import HTTPAPI
 import NIOPosix
 import NodeRuntime
 import Synchronization
@@ -16,9 +15,5 @@ final class EventLoopMonitor: NIOEventLoopMetricsDelegate {
     longest.max(now - previous.exchange(now, ordering: .relaxed), ordering: .relaxed)
   }
 
-  func write(to page: inout MetricsPage) {
-    page.gauge(
-      "quoin_loop_cpu_max_seconds", "CPU time of the longest event-loop iteration since the start.",
-      Double(longest.load(ordering: .relaxed)) / 1e9)
-  }
+  var longestSeconds: Double { Double(longest.load(ordering: .relaxed)) / 1e9 }
 }

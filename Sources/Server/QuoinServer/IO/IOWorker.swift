@@ -1,0 +1,70 @@
+import Certificates
+import ClientServices
+import Credentials
+import EtcdAPI
+import Foundation
+import HTTPAPI
+import LoopEnvironment
+import NIOCore
+import NodeRuntime
+import RaftTypes
+
+/// The servers of one I/O thread. Confined to that thread's event loop.
+final class IOWorker {
+  /// What all workers of a node share.
+  struct Shared: Sendable {
+    let configuration: NodeConfiguration
+    let source: NIOLoopBound<any NodeStateSource>
+    /// Nil until the node belongs to a cluster.
+    let member: MemberResources?
+    let http: HTTPServerGroup
+    let etcd = EtcdServerGroup()
+    let credentials = CredentialCache()
+  }
+
+  struct MemberResources: Sendable {
+    let cluster: ClusterID
+    let scans: KVStoreBackgroundThreads
+    let audit: AuditLog?
+  }
+
+  let loop: any EventLoop
+  let link: ReplicaLink
+  let services: ClientRequestDispatcher
+  let http: HTTPServer
+  let handshakes: HandshakeScheduler
+  /// Nil until the node belongs to a cluster, as is `authenticator`.
+  let etcd: EtcdServer?
+  let authenticator: UserAuthenticator?
+
+  init(_ shared: Shared, _ mailboxes: LinkMailboxes, on loop: any EventLoop) {
+    self.loop = loop
+    link = ReplicaLink(mailboxes, on: loop)
+    services = ClientRequestDispatcher(port: link, environment: EventLoopTimeAndRandomSource(loop))
+    handshakes = HandshakeScheduler(on: loop)
+    let node = NodeProxy(
+      link: link, source: shared.source, cluster: shared.member?.cluster,
+      scans: shared.member?.scans)
+    http = HTTPServer(
+      on: loop, port: node, services: services, group: shared.http,
+      names: shared.configuration.names)
+    guard let member = shared.member else {
+      (etcd, authenticator) = (nil, nil)
+      return
+    }
+    let etcd = EtcdServer(
+      on: loop, port: node, services: services, settings: shared.configuration.etcd,
+      group: shared.etcd)
+    self.etcd = etcd
+    authenticator = UserAuthenticator(on: loop, cache: shared.credentials) {
+      UInt64(max(0, Date().timeIntervalSince1970) * 1000)
+    }
+    services.authenticator = authenticator
+    services.audit = member.audit
+    http.serveHTTP2 = etcd.serve
+    http.etcdGateway = etcd
+    http.sharedSettings = shared.configuration.sharedSettings
+  }
+
+  func stop() { link.close() }
+}
