@@ -18,6 +18,9 @@ public struct RangeQuery: Hashable, Sendable {
   public var revision: Revision?
   public var order: Order
   public var content: Content
+  /// Whether the store declines the read if it needs a scan or exceeds `maxBytes`. The result then
+  /// has `more` set and no items. For callers that can read a view instead; not encoded.
+  package var isShortOnly = false
   /// The maximum number of items, or nil for no client-specified limit.
   public var limit: UInt32?
   /// The maximum total size of a page's keys and values, or nil for no client-specified limit. The

@@ -15,6 +15,7 @@ struct RangeResultBuilder {
   private let content: RangeQuery.Content
   private let itemLimit: Int
   private let byteLimit: Int
+  private let isShortOnly: Bool
   private var records: [VersionRecord] = []
   private var bytes = 0
   /// Whether the range has more records than fit in this page.
@@ -22,6 +23,7 @@ struct RangeResultBuilder {
 
   init(_ query: RangeQuery, _ budget: RangeResultBudget) {
     content = query.content
+    isShortOnly = query.isShortOnly
     itemLimit = min(query.limit.map { Int($0) } ?? .max, budget.items)
     byteLimit = min(query.maxBytes.map { Int($0) } ?? .max, budget.bytes)
     // Return an empty page if earlier range reads in the transaction used up the byte budget.
@@ -34,6 +36,10 @@ struct RangeResultBuilder {
   /// Adds `record`, or returns false if the page is full.
   mutating func add(_ record: VersionRecord) -> Bool {
     let size = content == .keysOnly ? Int(record.info.keyCount) : record.byteCount
+    if isShortOnly, records.count < itemLimit, bytes + size > byteLimit {
+      (records, bytes) = ([], 0)
+      return false
+    }
     guard !more, records.count < itemLimit, records.isEmpty || bytes + size <= byteLimit else {
       return false
     }

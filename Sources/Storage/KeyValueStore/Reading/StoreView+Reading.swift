@@ -13,8 +13,9 @@ extension StoreView {
     if case .single = query.range.end, query.revision == nil || query.revision == revision,
       query.content == .keysAndValues, query.limit == nil, query.after == nil
     {
-      return get(query.range.start)
+      return get(query.range.start, maxBytes: query.isShortOnly ? query.maxBytes : nil)
     }
+    if query.isShortOnly, needsScan(query) { return declinedRead }
     var budget = RangeResultBudget.page
     return page(query, newest: revision, &budget)
   }
@@ -33,7 +34,13 @@ extension StoreView {
   /// Whether the query is expensive enough to run on a background thread. This applies to a large
   /// page, a range read at an older revision, and a single-key read that must traverse many
   /// versions.
-  public func isScan(_ query: RangeQuery) -> Bool {
+  public func isScan(_ query: RangeQuery) -> Bool { !query.isShortOnly && needsScan(query) }
+
+  private var declinedRead: RangeResult {
+    RangeResult(items: [], count: 0, more: true, readRevision: revision)
+  }
+
+  private func needsScan(_ query: RangeQuery) -> Bool {
     if case .single = query.range.end { return isDeepInHistory(query) }
     if let old = query.revision, old < revision { return true }
     guard query.content != .countOnly, query.limit.map({ $0 > Limits.inlineReadItems }) ?? true
@@ -61,11 +68,12 @@ extension StoreView {
   }
 
   // Fast path: one tree descent and one copy of the value. The result reuses the query's key.
-  private func get(_ key: Bytes) -> RangeResult {
+  private func get(_ key: Bytes, maxBytes: UInt32?) -> RangeResult {
     let record = key.withUnsafeBytes { live.find(KeyPosition($0)) }
     guard let record else {
       return RangeResult(items: [], count: 0, more: false, readRevision: revision)
     }
+    if let maxBytes, record.byteCount > maxBytes { return declinedRead }
     let item = KeyValue(record, key: key, value: Array(record.value)[...])
     return RangeResult(items: [item], count: 1, more: false, readRevision: revision)
   }
