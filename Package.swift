@@ -175,11 +175,14 @@ let ioTargets: [Target] = [
     ], external: nio + concurrency + log + ["CProcess"]),
   library(
     "Sources/Server/Credentials",
-    ["BinaryCodec", "ClientProtocol", "ClientServices", "JSONText", "KeyValueStore"],
+    [
+      "BinaryCodec", "ClientProtocol", "ClientServices", "JSONText", "KeyValueStore",
+      "LoopEnvironment",
+    ],
     external: nio + crypto),
   library("Sources/Server/LoopEnvironment", ["ClientServices", "Determinism"], external: nio),
   library("Sources/Server/NodeConfig", base + ["NetworkTypes"], external: yaml),
-  library("Sources/Server/Certificates", external: certificates + tls + nio),
+  library("Sources/Server/Certificates", ["LoopEnvironment"], external: certificates + tls + nio),
   library("Sources/Server/ChildProcesses", external: ["CProcess"]),
   library("Sources/Server/LineOutput", external: ["CProcess"]),
   library(
@@ -338,7 +341,7 @@ let testTargets: [Target] = [
   tests(
     "Tests/PeerSocketsTests", base + ["PeerProtocol", "PeerSockets", "Certificates"],
     external: nio + log),
-  tests("Tests/CertificatesTests", ["Certificates"], external: certificates),
+  tests("Tests/CertificatesTests", ["Certificates"], external: certificates + nio + tls + embedded),
   tests(
     "Tests/HTTPAPITests",
     base + ["ClientProtocol", "ClientServices", "JSONText", "KeyValueStore", "HTTPAPI"],

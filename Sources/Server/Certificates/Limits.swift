@@ -1,6 +1,7 @@
 package import FoundationEssentials
+internal import NIOCore
 
-/// Certificate validity periods and size limits.
+/// Certificate validity periods, size limits and handshake budgets.
 package enum Limits {
   static let day: TimeInterval = 86_400
 
@@ -30,4 +31,26 @@ package enum Limits {
 
   /// How long a join token is valid.
   package static let tokenValidity: TimeInterval = 3600
+
+  /// The CPU time for handshakes between two polls of a loop's sockets: about two handshakes.
+  static let handshakeBudget = TimeAmount.milliseconds(2)
+
+  /// The most that a busy I/O thread raises that budget to. A request spans a few iterations, so
+  /// handshakes delay it by a small multiple of this.
+  static let maxHandshakeBudget = TimeAmount.milliseconds(10)
+
+  /// On the replica thread, used budget returns after this multiple of it, which limits handshakes
+  /// to a fifth of the time.
+  static let handshakePauseFactor = 5
+
+  /// The longest such pause, so that one slow step cannot make members' handshakes time out.
+  static let maxHandshakePause = TimeAmount.milliseconds(250)
+
+  /// The queued input above which a connection is no longer read, or is closed if all of it precedes
+  /// the server's first response. It fits a full TLS record; a ClientHello has up to about 2 KiB.
+  static let queuedHandshakeBytes = 17 << 10
+
+  /// Closed connections are removed from the handshake queues once these have doubled and grown by
+  /// this many entries, which keeps the cost per connection constant.
+  static let handshakeQueueSlack = 1024
 }

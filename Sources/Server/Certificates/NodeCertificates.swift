@@ -150,22 +150,37 @@ package final class NodeCertificates: Sendable {
 
   // MARK: Connections
 
-  /// The TLS handler for an accepted client connection.
-  package func makeClientPortHandler(on channel: any Channel) -> any ChannelHandler {
-    let contexts = state.withLock(\.contexts)
-    guard let administrators = contexts.administrators else {
-      return NIOSSLServerHandler(context: contexts.clients)
+  /// The handler that starts TLS on an accepted client connection.
+  /// - Parameter name: the name that the TLS handler gets in the pipeline.
+  package func makeClientPortHandler(
+    named name: String, scheduler: HandshakeScheduler
+  ) -> ScheduledHandshakeHandler {
+    ScheduledHandshakeHandler(scheduler, tlsName: name) { [self] hello, context in
+      let contexts = state.withLock(\.contexts)
+      guard let administrators = contexts.administrators else {
+        return NIOSSLServerHandler(context: contexts.clients)
+      }
+      guard let server = Self.serverName(in: hello, context) else { return nil }
+      let isAdministrator = server == .hostname(CertificateAuthority.clusterName)
+      return NIOSSLServerHandler(context: isAdministrator ? administrators : contexts.clients)
     }
-    return ByteToMessageHandler(
-      SNIHandler { name in
-        channel.eventLoop.makeCompletedFuture {
-          let pipeline = channel.pipeline.syncOperations
-          let context =
-            name == .hostname(CertificateAuthority.clusterName) ? administrators : contexts.clients
-          let selector = try pipeline.handler(type: ByteToMessageHandler<SNIHandler>.self)
-          try pipeline.addHandler(NIOSSLServerHandler(context: context), position: .after(selector))
-        }
-      })
+  }
+
+  /// The server name in a ClientHello, or nil if its first record is incomplete.
+  ///
+  /// `SNIHandler` serves only as a parser. In the pipeline it would pass the ClientHello on in a
+  /// later task, outside the scheduler's budget.
+  private static func serverName(
+    in hello: ByteBuffer, _ context: ChannelHandlerContext
+  ) -> SNIResult? {
+    var (hello, result) = (hello, SNIResult?.none)
+    let parser = SNIHandler {
+      result = $0
+      // Success would make the parser remove `context` from the pipeline.
+      return context.eventLoop.makeFailedFuture(ChannelError.operationUnsupported)
+    }
+    _ = parser.decode(context: context, buffer: &hello)
+    return result
   }
 
   /// Whether the cluster has a CA, which peer TLS requires.
@@ -178,9 +193,14 @@ package final class NodeCertificates: Sendable {
     return members
   }
 
-  /// The TLS handler for an accepted peer connection.
-  package func makePeerServerHandler() throws -> any ChannelHandler {
-    NIOSSLServerHandler(context: try members().server)
+  /// The handler that starts TLS on an accepted peer connection.
+  package func makePeerServerHandler(
+    scheduler: HandshakeScheduler, isPreferred: Bool
+  ) throws -> any ChannelHandler {
+    let server = try members().server
+    return ScheduledHandshakeHandler(scheduler, isPreferred: isPreferred) { _, _ in
+      NIOSSLServerHandler(context: server)
+    }
   }
 
   /// The TLS handler for an outgoing peer connection.
@@ -194,8 +214,7 @@ package final class NodeCertificates: Sendable {
       let bytes = try? channel.pipeline.syncOperations.nioSSL_peerCertificate()?.toDERBytes(),
       let identity = CertificateIdentity(der: bytes)
     else { return nil }
-    let key = (try? Certificate(derEncoded: bytes)).flatMap { P256.Signing.PublicKey($0.publicKey) }
-    return VerifiedIdentity(identity: identity, key: key)
+    return VerifiedIdentity(identity: identity, certificate: bytes)
   }
 
   /// This node's 64-byte signature of `bytes`.
@@ -208,11 +227,14 @@ package final class NodeCertificates: Sendable {
 /// The identity and public key from a verified TLS peer certificate.
 package struct VerifiedIdentity: Sendable {
   package let identity: CertificateIdentity
-  let key: P256.Signing.PublicKey?
+  /// In DER. It is parsed on demand, because few connections ever need the key.
+  let certificate: [UInt8]
 
   /// Whether `signature` is this peer's signature of `bytes`.
   package func verify(_ bytes: [UInt8], with signature: [UInt8]) -> Bool {
-    guard let key, let signature = try? P256.Signing.ECDSASignature(rawRepresentation: signature)
+    guard let parsed = try? Certificate(derEncoded: certificate),
+      let key = P256.Signing.PublicKey(parsed.publicKey),
+      let signature = try? P256.Signing.ECDSASignature(rawRepresentation: signature)
     else { return false }
     return key.isValidSignature(signature, for: bytes)
   }

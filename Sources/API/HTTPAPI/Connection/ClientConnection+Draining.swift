@@ -20,6 +20,13 @@ extension ClientConnection: DrainableConnection {
     guard context != nil else { return .finished }
     if let http2 { return http2.drain(isOverdue: isOverdue) }
     if isClosing { return isDelivered ? .finished : .waitingForClient }
+    if wireProtocol == .unknown, let channel = context?.channel,
+      let queued = server.security?.queuedInput(on: channel)
+    {
+      guard queued == .clientHello else { return .waitingForNode }
+      // A backlog of handshakes must not prolong the drain, and closing one loses no request.
+      return isOverdue ? .finished : .waitingForClient
+    }
     interruptStream()
     switch exchanges.first?.state {
     case nil:

@@ -26,8 +26,7 @@ final class TLSDetector: ChannelInboundHandler, RemovableChannelHandler {
       do {
         connection.isEncrypted = true
         try pipeline.addHandler(
-          security.makeTLSHandler(for: context.channel), name: Self.handlerName,
-          position: .after(self))
+          security.makeTLSHandler(named: Self.handlerName), position: .after(self))
       } catch {
         return context.close(promise: nil)
       }

@@ -8,7 +8,10 @@ package protocol ClientTLSProvider: AnyObject {
   var allowsPlaintext: Bool { get }
   /// Whether clients must present a certificate that was issued to a user.
   var requiresClientCertificate: Bool { get }
-  func makeTLSHandler(for channel: any Channel) -> any ChannelHandler
+  /// Returns a handler that adds a TLS handler called `name` once the loop has time for a handshake.
+  func makeTLSHandler(named name: String) -> any ChannelHandler
+  /// Returns the input that has left the socket but has not reached TLS yet, if there is any.
+  func queuedInput(on channel: any Channel) -> QueuedTLSInput?
   /// Returns the user name in the client's certificate, or nil if it presented none.
   func callerName(on channel: any Channel) -> String?
   /// Consumes a single-use join token. `completion` is called once, asynchronously, on the event
@@ -17,6 +20,13 @@ package protocol ClientTLSProvider: AnyObject {
     _ secret: String, _ completion: @escaping (Result<NodeEnrollment, ClientError>) -> Void)
   /// Carries out one step of a CA rotation. `completion` is called once, on the event loop.
   func updateCA(_ text: String, signature: String, _ completion: @escaping (ClientError?) -> Void)
+}
+
+/// The input of a new connection that waits behind other handshakes.
+package enum QueuedTLSInput: Sendable {
+  /// The server has not responded yet, so the client cannot have sent a request.
+  case clientHello
+  case possibleRequest
 }
 
 /// The node ID and CA that a joining node receives for its join token.
