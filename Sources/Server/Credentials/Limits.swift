@@ -14,7 +14,7 @@ enum Limits {
   static let maxQueuedHashes = 256
   /// The maximum number of password hashing threads. Each uses 16 MiB.
   static let hashThreads = 4
-  /// The maximum number of verified credentials per cache, at about 200 bytes each. A password
+  /// The maximum number of verified credentials per cache, at about 300 bytes each. A password
   /// change invalidates that user's entries.
   static let cacheCapacity = 10_000
   static let cacheLifetime = TimeAmount.minutes(5)
@@ -23,4 +23,6 @@ enum Limits {
   /// The maximum lengths of a password and of a login token, in bytes.
   static let password = 1024
   static let token = 1024
+  /// Logins that one hash completes per event-loop iteration: about 2 ms of responses.
+  static let loginBatch = 64
 }

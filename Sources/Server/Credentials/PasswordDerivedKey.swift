@@ -34,16 +34,13 @@ struct PasswordDerivedKey: Sendable {
 extension PasswordRecord {
   /// Hashes a new password with the default parameters. Takes about 0.2 s.
   package static func make(_ password: Bytes) -> PasswordRecord? {
-    make(password, cost: Limits.cost, passes: Limits.passes)
-  }
-
-  static func make(_ password: Bytes, cost: UInt8, passes: UInt8) -> PasswordRecord? {
-    var random = SystemRandomNumberGenerator()
-    let salt = (0..<16).map { _ in UInt8.random(in: 0...255, using: &random) }[...]
+    let (salt, cost, passes) = (randomSalt(), Limits.cost, Limits.passes)
     return PasswordDerivedKey(password, salt: salt, cost: cost, passes: passes).map {
       PasswordRecord(salt: salt, cost: cost, passes: passes, publicKey: $0.publicKey)
     }
   }
+
+  static func randomSalt() -> Bytes { (0..<16).map { _ in UInt8.random(in: 0...255) }[...] }
 
   /// The derived key, or nil if the password is wrong.
   func key(of password: Bytes) -> PasswordDerivedKey? {

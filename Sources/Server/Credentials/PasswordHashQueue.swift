@@ -1,61 +1,120 @@
 internal import ClientProtocol
-internal import ClientServices
+internal import FoundationEssentials
 internal import NIOCore
 internal import NIOPosix
+internal import Synchronization
 
-/// Hashes passwords off the event loop, in order, skipping canceled requests.
-final class PasswordHashQueue {
-  private struct Job {
+/// Hashes passwords for all event loops, in order, skipping canceled requests. Concurrent requests
+/// with the same digest share one hash.
+///
+/// Event loops are only given tasks under the lock, so that none gets one after `stop`.
+final class PasswordHashQueue: Sendable {
+  typealias Outcome = Result<PasswordDerivedKey?, ClientError>
+
+  private struct Callbacks {
     let isWanted: () -> Bool
-    let run: () -> Void
-    let drop: () -> Void
+    let completion: (Outcome) -> Void
   }
 
-  private let loop: any EventLoop
-  /// The number of hashing threads, chosen to leave one CPU core free for Raft.
-  private let threads = max(1, min(Limits.hashThreads, System.coreCount - 1))
-  private let pool: NIOThreadPool
-  private var waiting = CircularBuffer<Job>()
-  private var running = 0
+  /// Emptied on completion, so that the callbacks are released on their own loop.
+  private typealias Waiter = NIOLoopBoundBox<Callbacks?>
 
-  init(on loop: any EventLoop) {
-    self.loop = loop
+  private struct Job {
+    let work: @Sendable () -> PasswordDerivedKey?
+    var waiters: [Waiter]
+    /// Kept until the first waiter has had the chance to cache it.
+    var outcome: Outcome?
+  }
+
+  private struct State {
+    var jobs: [Data: Job] = [:]
+    var queued = CircularBuffer<Data>()
+    var running = 0
+    var hashCount = 0
+    var isStopped = false
+  }
+
+  /// The number of hashing threads, chosen to leave one CPU core free for Raft.
+  let threads = max(1, min(Limits.hashThreads, System.coreCount - 1))
+  private let pool: NIOThreadPool
+  private let state = Mutex(State())
+
+  init() {
     pool = NIOThreadPool(numberOfThreads: threads)
     pool.start()
   }
 
+  /// The number of hashes computed so far.
+  var hashCount: Int { state.withLock { $0.hashCount } }
+
   func stop() {
-    waiting.removeAll()
+    state.withLock { state in
+      for waiter in state.jobs.values.flatMap(\.waiters) {
+        waiter.eventLoop.execute { waiter.value.take()?.completion(.failure(.hashingStopped)) }
+      }
+      (state.jobs, state.queued, state.isStopped) = ([:], [], true)
+    }
     pool.shutdownGracefully { _ in }
   }
 
-  func run<Value: Sendable>(
-    isWanted: @escaping () -> Bool, _ work: @escaping @Sendable () -> Value,
-    completion: @escaping Completion<Value>
+  /// Must be called on `loop`, where `isWanted` and `completion` run.
+  func run(
+    _ digest: Data, on loop: any EventLoop, isWanted: @escaping () -> Bool,
+    _ work: @escaping @Sendable () -> PasswordDerivedKey?, completion: @escaping (Outcome) -> Void
   ) {
-    guard waiting.count < Limits.maxQueuedHashes else {
-      return completion(.failure(.tooManyPasswords))
-    }
-    let run = { [self] in
-      pool.runIfActive(eventLoop: loop) { work() }.assumeIsolated().whenComplete { result in
-        self.running -= 1
-        completion(result.mapError { _ in .tooManyPasswords })
-        self.startNext()
+    let waiter = Waiter(Callbacks(isWanted: isWanted, completion: completion), eventLoop: loop)
+    let outcome = state.withLock { state -> Outcome? in
+      guard !state.isStopped else { return .failure(.hashingStopped) }
+      if let job = state.jobs[digest] {
+        if job.outcome == nil { state.jobs[digest]?.waiters.append(waiter) }
+        return job.outcome
       }
+      guard state.queued.count < Limits.maxQueuedHashes else { return .failure(.tooManyPasswords) }
+      state.jobs[digest] = Job(work: work, waiters: [waiter])
+      state.queued.append(digest)
+      startNext(&state)
+      return nil
     }
-    waiting.append(
-      Job(isWanted: isWanted, run: run, drop: { completion(.failure(.tooManyPasswords)) }))
-    startNext()
+    if let outcome { completion(outcome) }
   }
 
-  private func startNext() {
-    while running < threads, let job = waiting.popFirst() {
-      guard job.isWanted() else {
-        job.drop()
-        continue
+  private func startNext(_ state: inout State) {
+    guard state.running < threads, let digest = state.queued.popFirst() else { return }
+    state.running += 1
+    offerThread(to: digest, &state)
+  }
+
+  /// Only a waiter's own loop can check whether its client is still connected.
+  private func offerThread(to digest: Data, _ state: inout State) {
+    guard let job = state.jobs[digest], let waiter = job.waiters.first else {
+      state.jobs[digest] = nil
+      state.running -= 1
+      return startNext(&state)
+    }
+    waiter.eventLoop.execute { [self] in
+      if waiter.value?.isWanted() == true {
+        return pool.submit { if case .active = $0 { self.finish(digest, with: job.work()) } }
       }
-      running += 1
-      job.run()
+      self.state.withLock {
+        $0.jobs[digest]?.waiters.removeFirst()
+        offerThread(to: digest, &$0)
+      }
+      waiter.value.take()?.completion(.failure(.tooManyPasswords))
+    }
+  }
+
+  private func finish(_ digest: Data, with key: PasswordDerivedKey?) {
+    state.withLock { state in
+      state.jobs[digest]?.outcome = .success(key)
+      for (index, waiter) in (state.jobs[digest]?.waiters ?? []).enumerated() {
+        waiter.eventLoop.execute {
+          waiter.value.take()?.completion(.success(key))
+          if index == 0 { self.state.withLock { $0.jobs[digest] = nil } }
+        }
+      }
+      state.hashCount += 1
+      state.running -= 1
+      startNext(&state)
     }
   }
 }
@@ -64,4 +123,7 @@ extension ClientError {
   fileprivate static let tooManyPasswords = ClientError(
     .overloaded, "too many passwords are waiting to be verified; retry later", outcome: .notApplied,
     retryable: true)
+  fileprivate static let hashingStopped = ClientError(
+    .overloaded, "this node is stopping and verifies no more passwords; use another node",
+    outcome: .notApplied, retryable: true)
 }

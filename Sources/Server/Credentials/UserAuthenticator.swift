@@ -1,22 +1,25 @@
 package import BinaryCodec
 package import ClientProtocol
 package import ClientServices
-internal import Crypto
 internal import FoundationEssentials
 internal import JSONText
 package import KeyValueStore
+internal import LoopEnvironment
 package import NIOCore
 
 /// Verifies passwords, tokens and client certificate names against this node's user table. Confined
-/// to the node's event loop.
+/// to one event loop.
 ///
-/// Results are cached for a few minutes under a keyed hash of the credential. A cached result is
+/// Passwords are cached for the whole node, and tokens for this loop. A cached result is
 /// valid only while the user's entry is unchanged, so a password change takes effect immediately.
 package final class UserAuthenticator: Authenticator {
-  private struct CachedLogin {
-    let entry: AuthTable.Entry
-    let token: AccessToken
-    let cachedUntil: UInt64
+  private typealias CachedLogin = CredentialCache.Login
+
+  private struct VerifiedToken {
+    let token: BearerToken
+    let caller: Caller
+    /// The `generation` in which the token last matched its user's entry.
+    var generation: UInt64?
   }
 
   private struct PendingLogin {
@@ -24,14 +27,13 @@ package final class UserAuthenticator: Authenticator {
     let completion: Completion<CachedLogin>
   }
 
-  private let queue: PasswordHashQueue
-  private let secret = SymmetricKey(size: .bits256)
+  private let loop: any EventLoop
+  private let cache: CredentialCache
   private let strength: (cost: UInt8, passes: UInt8)
   private let clock: () -> UInt64
   private var permissions: AuthTable?
-  private var logins: [Data: CachedLogin] = [:]
-  /// Tokens whose signature was verified.
-  private var tokens: [Data: BearerToken] = [:]
+  /// Tokens whose signature was verified. Each loop has its own, so that a request takes no lock.
+  private var tokens: [TokenText: VerifiedToken] = [:]
   /// Requests waiting for a password hash, keyed by credential digest. Concurrent logins with the
   /// same credentials share one hash computation.
   private var waiters: [Data: [PendingLogin]] = [:]
@@ -41,10 +43,11 @@ package final class UserAuthenticator: Authenticator {
   ///   - strength: scrypt's parameters for new passwords; tests use cheaper ones.
   ///   - clock: milliseconds since 1970.
   package init(
-    on loop: any EventLoop, strength: (cost: UInt8, passes: UInt8)? = nil,
-    clock: @escaping () -> UInt64
+    on loop: any EventLoop, cache: CredentialCache, strength: (cost: UInt8, passes: UInt8)? = nil,
+    now clock: @escaping () -> UInt64
   ) {
-    queue = PasswordHashQueue(on: loop)
+    self.loop = loop
+    self.cache = cache
     self.strength = strength ?? (Limits.cost, Limits.passes)
     self.clock = clock
   }
@@ -53,12 +56,6 @@ package final class UserAuthenticator: Authenticator {
   package func update(_ permissions: AuthTable) {
     self.permissions = permissions
     generation += 1
-  }
-
-  /// Stops the hashing threads.
-  package func stop() {
-    queue.stop()
-    waiters = [:]
   }
 
   package func isRoot(_ caller: Caller) -> Bool { permissions?.isRoot(caller) ?? false }
@@ -109,27 +106,46 @@ package final class UserAuthenticator: Authenticator {
     guard (1...Limits.password).contains(password.count) else {
       return completion(.failure(.badPassword))
     }
-    queue.run(isWanted: isWanted) { [strength] in
-      PasswordRecord.make(password, cost: strength.cost, passes: strength.passes)
-    } completion: {
-      completion($0.flatMap { $0.map { .success($0) } ?? .failure(.badPassword) })
+    let (salt, (cost, passes)) = (PasswordRecord.randomSalt(), strength)
+    cache.hashes.run(Data(salt), on: loop, isWanted: isWanted) {
+      PasswordDerivedKey(password, salt: salt, cost: cost, passes: passes)
+    } completion: { hashed in
+      completion(
+        hashed.flatMap { key in
+          guard let key else { return .failure(.badPassword) }
+          return .success(
+            PasswordRecord(salt: salt, cost: cost, passes: passes, publicKey: key.publicKey))
+        })
     }
   }
 
   private func verify(token text: Bytes) -> Result<Caller, ClientError> {
-    let digest = digest(text)
-    if tokens[digest] == nil, let (token, message, signature) = BearerToken.read(text),
+    let key = TokenText(bytes: text)
+    guard let verified = tokens[key] ?? verifySignature(of: text) else {
+      return .failure(.badToken)
+    }
+    let token = verified.token
+    guard token.expiry > clock() else { return .failure(.badToken) }
+    if verified.generation != generation {
+      guard let entry = permissions?.entry(of: token.user), entry.number == token.passwordVersion,
+        entry.changed == token.permissionsVersion
+      else { return .failure(.badToken) }
+      tokens[key]?.generation = generation
+    }
+    return .success(verified.caller)
+  }
+
+  private func verifySignature(of text: Bytes) -> VerifiedToken? {
+    guard let (token, message, signature) = BearerToken.read(text),
       let entry = permissions?.entry(of: token.user), entry.number == token.passwordVersion,
       entry.password?.verifies(signature, of: message) == true
-    {
-      if tokens.count >= Limits.cacheCapacity { tokens.removeAll(keepingCapacity: true) }
-      tokens[digest] = token
-    }
-    guard let token = tokens[digest], token.expiry > clock(),
-      let entry = permissions?.entry(of: token.user), entry.number == token.passwordVersion,
-      entry.changed == token.permissionsVersion
-    else { return .failure(.badToken) }
-    return .success(.user(token.user, password: token.passwordVersion))
+    else { return nil }
+    if tokens.count >= Limits.cacheCapacity { tokens.removeAll(keepingCapacity: true) }
+    let verified = VerifiedToken(
+      token: token, caller: .user(token.user, password: token.passwordVersion))
+    // Copy the text, because a slice would keep the whole request in memory.
+    tokens[TokenText(bytes: text.withUnsafeBytes { Bytes($0) })] = verified
+    return verified
   }
 
   /// Verifies a password, using the login cache if possible.
@@ -140,15 +156,17 @@ package final class UserAuthenticator: Authenticator {
   ) {
     let entry = permissions?.entry(of: user)
     let prefix = "\(entry?.number ?? 0):\(user.utf8.count):\(user)"
-    let digest = digest(Array(prefix.utf8)[...] + password)
-    if let login = logins[digest], login.cachedUntil > clock(), !needsToken || login.entry == entry
+    let digest = cache.digest(Array(prefix.utf8)[...] + password)
+    if let login = cache.login(for: digest), login.cachedUntil > clock(),
+      !needsToken || login.entry == entry
     {
       return completion(.success(login))
     }
     waiters[digest, default: []].append(PendingLogin(isWanted: isWanted, completion: completion))
     guard waiters[digest]?.count == 1 else { return }
     let isAnyWanted = { self.waiters[digest]?.contains { $0.isWanted() } ?? false }
-    queue.run(isWanted: isAnyWanted) { [strength] () -> PasswordDerivedKey? in
+    cache.hashes.run(digest, on: loop, isWanted: isAnyWanted) {
+      [strength] () -> PasswordDerivedKey? in
       if let record = entry?.password { return record.key(of: password) }
       // Hash the password even for an unknown user, so that response times do not reveal which
       // users exist.
@@ -156,12 +174,18 @@ package final class UserAuthenticator: Authenticator {
       return nil
     } completion: { [self] hashed in
       let result = hashed.flatMap { login(of: user, checked: entry, with: $0) }
-      if case .success(let login) = result {
-        if logins.count >= Limits.cacheCapacity { logins.removeAll(keepingCapacity: true) }
-        logins[digest] = login
-      }
-      for waiter in waiters.removeValue(forKey: digest) ?? [] { waiter.completion(result) }
+      if case .success(let login) = result { cache.store(login, for: digest) }
+      complete((waiters.removeValue(forKey: digest) ?? [])[...], with: result)
     }
+  }
+
+  /// Thousands of clients may wait for one hash, and responding to all at once would stall the loop.
+  private func complete(
+    _ logins: ArraySlice<PendingLogin>, with result: Result<CachedLogin, ClientError>
+  ) {
+    for login in logins.prefix(Limits.loginBatch) { login.completion(result) }
+    guard logins.count > Limits.loginBatch else { return }
+    loop.scheduleAfterPoll { self.complete(logins.dropFirst(Limits.loginBatch), with: result) }
   }
 
   private func login(
@@ -186,10 +210,6 @@ package final class UserAuthenticator: Authenticator {
       let colon = bytes.firstIndex(of: UInt8(ascii: ":"))
     else { return nil }
     return (String(decoding: bytes[..<colon], as: UTF8.self), bytes[(colon + 1)...])
-  }
-
-  private func digest(_ text: Bytes) -> Data {
-    Data(HMAC<SHA256>.authenticationCode(for: Array(text), using: secret))
   }
 }
 
