@@ -18,6 +18,8 @@ final class IncomingPeerHandler: ChannelInboundHandler {
   private(set) var hello: Handshake.Hello?
   /// Whether the peer has started a TLS handshake.
   var isEncrypted = false
+  /// Whether the connection comes from a member's IP address. This affects only its priority.
+  private(set) var isFromMemberHost = false
   /// The identity in the peer's certificate.
   private var verifiedPeer: VerifiedPeer?
   private let hub: PeerConnectionManager
@@ -31,6 +33,7 @@ final class IncomingPeerHandler: ChannelInboundHandler {
 
   func channelActive(context: ChannelHandlerContext) {
     channel = context.channel
+    isFromMemberHost = hub.isMemberHost(remoteHost)
     guard hub.beginHandshake(self) else { return close() }
     let deadline = hub.eventLoop.assumeIsolated().scheduleTask(in: hub.timing.handshake.amount) {
       guard case .awaitingHello = self.state else { return }
@@ -116,7 +119,10 @@ final class IncomingPeerHandler: ChannelInboundHandler {
     close()
   }
 
-  /// The remote IP address, for the log.
+  /// At the limit of pending handshakes, a connection with the lowest priority is closed.
+  var priority: Int { (isFromMemberHost ? 2 : 0) + (isEncrypted ? 1 : 0) }
+
+  /// The remote IP address.
   var remoteHost: String { channel?.remoteAddress?.ipAddress ?? "an unknown address" }
 
   private func handleHello(_ hello: Handshake.Hello) {

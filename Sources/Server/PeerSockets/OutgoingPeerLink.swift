@@ -35,6 +35,10 @@ final class OutgoingPeerLink {
   private var outbox = Outbox()
   private var backOff: ExponentialBackoff
   private var addresses: [SocketAddress] = []
+  /// The IP addresses that the member's name last resolved to.
+  private var resolvedHosts: [String] = []
+  /// The IP address that the member last connected from, which NAT or routing may make another one.
+  var sourceHost: String?
   private var lastFailure: PeerLinkError?
   /// Whether the next connection attempt uses plaintext. If both plaintext and TLS are allowed,
   /// attempts alternate between them.
@@ -65,6 +69,12 @@ final class OutgoingPeerLink {
     ) { $0 }
   }
 
+  /// Whether `host` is a known IP address of the member.
+  func isMemberHost(_ host: String) -> Bool {
+    // A dual-stack listener reports IPv4 peers as IPv4-mapped addresses (RFC 4291, 2.5.5.2).
+    host == sourceHost || resolvedHosts.contains(String(host.trimmingPrefix("::ffff:")))
+  }
+
   // MARK: Dialing
 
   func dial() {
@@ -79,6 +89,7 @@ final class OutgoingPeerLink {
       guard case .dialing = self.state else { return }
       switch $0 {
       case .success(let found):
+        self.resolvedHosts = found.compactMap(\.ipAddress)
         self.addresses = Array(found.dropFirst())
         self.connect(to: found[0])
       case .failure(let error): self.fail(self.unreachable(error.shortDescription))

@@ -33,7 +33,8 @@ package final class PeerConnectionManager: PeerLinks {
   /// TLS links that will replace plaintext ones once they are open.
   var replacementLinks = SortedMap<PeerConnectionKey, OutgoingPeerLink>()
   private(set) var incomingConnections = SortedMap<PeerConnectionKey, IncomingPeerHandler>()
-  private var pendingHandshakes: [ObjectIdentifier: IncomingPeerHandler] = [:]
+  /// Accepted connections that have not been authenticated, oldest first.
+  private var pendingHandshakes: [IncomingPeerHandler] = []
   private var isClosed = false
   private var lastCloseReason: String?
   // The last rejection per node, so that a removed node's retries log only one line.
@@ -205,11 +206,10 @@ package final class PeerConnectionManager: PeerLinks {
     for link in replacementLinks.values { _ = link.stop() }
     replacementLinks = SortedMap()
     for connection in incomingConnections.values { connection.close() }
-    // Dictionary iteration order is unspecified, but these connections can be closed in any order.
-    for handler in pendingHandshakes.values { handler.close() }
+    for handler in pendingHandshakes { handler.close() }
     links = SortedMap()
     incomingConnections = SortedMap()
-    pendingHandshakes = [:]
+    pendingHandshakes = []
     return listener?.close() ?? eventLoop.makeSucceededVoidFuture()
   }
 
@@ -314,17 +314,33 @@ extension PeerConnectionManager {
     return response
   }
 
-  /// Returns false if the connection limit is reached or the hub is closed.
+  func isMemberHost(_ host: String) -> Bool {
+    links.values.contains { $0.channelKind == .messages && $0.isMemberHost(host) }
+  }
+
+  /// Returns false if there is no room for the connection or the hub is closed.
+  ///
+  /// At the limit of pending handshakes the new connection replaces an old one, because otherwise
+  /// idle connections could keep members out. Another host never displaces a member's TLS handshake.
   func beginHandshake(_ handler: IncomingPeerHandler) -> Bool {
-    guard !isClosed, pendingHandshakes.count < Limits.pendingHandshakes,
-      pendingHandshakes.count + incomingConnections.count < Limits.incoming
-    else { return false }
-    pendingHandshakes[ObjectIdentifier(handler)] = handler
+    guard !isClosed else { return false }
+    if pendingHandshakes.count >= Limits.pendingHandshakes {
+      let lowest = pendingHandshakes.lazy.map(\.priority).min()
+      guard let oldest = pendingHandshakes.first(where: { $0.priority == lowest }),
+        handler.isFromMemberHost || !(oldest.isFromMemberHost && oldest.isEncrypted)
+      else { return false }
+      endHandshake(oldest, "more than \(Limits.pendingHandshakes) handshakes were pending")
+      oldest.close()
+    }
+    guard pendingHandshakes.count + incomingConnections.count < Limits.incoming else {
+      return false
+    }
+    pendingHandshakes.append(handler)
     return true
   }
 
   func endHandshake(_ handler: IncomingPeerHandler, _ reason: String?) {
-    pendingHandshakes[ObjectIdentifier(handler)] = nil
+    pendingHandshakes.removeAll { $0 === handler }
     // Log a repeated reason only once.
     guard let reason, reason != lastCloseReason else { return }
     lastCloseReason = reason
@@ -339,6 +355,7 @@ extension PeerConnectionManager {
     // If TLS replaces a plaintext connection, leave the old one open to drain.
     if older?.isEncrypted ?? true || !handler.isEncrypted { older?.close() }
     addProvisionalPeer(hello)
+    links[key]?.sourceHost = handler.remoteHost
     links[key]?.retryNow()
   }
 

@@ -6,7 +6,8 @@ package protocol PeerSecurity: AnyObject {
   /// Whether plaintext peers are also accepted, as during a migration to TLS.
   var allowsPlaintext: Bool { get }
   /// The TLS handler for an accepted connection.
-  func makeServerHandler() throws -> any ChannelHandler
+  /// - Parameter isFromMemberHost: whether its handshake should go before those of other hosts.
+  func makeServerHandler(isFromMemberHost: Bool) throws -> any ChannelHandler
   /// The TLS handler for an outgoing connection.
   func makeClientHandler() throws -> any ChannelHandler
   /// The member in the remote certificate, or nil if it is not a member certificate.

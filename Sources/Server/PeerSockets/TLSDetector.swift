@@ -22,7 +22,8 @@ final class TLSDetector: ChannelInboundHandler, RemovableChannelHandler {
     let pipeline = context.pipeline.syncOperations
     if Self.isEncrypted(bytes.readableBytesView) {
       do {
-        try pipeline.addHandler(try security.makeServerHandler(), position: .after(self))
+        let handler = try security.makeServerHandler(isFromMemberHost: connection.isFromMemberHost)
+        try pipeline.addHandler(handler, position: .after(self))
         connection.isEncrypted = true
       } catch {
         return connection.reject("cannot start TLS: \(error.shortDescription)")
