@@ -8,7 +8,8 @@ internal import Logging
 internal import NIOCore
 internal import NIOPosix
 
-/// Propagates the cluster's users and its authentication on/off setting to the API services.
+/// Propagates the cluster's users and its authentication on/off setting to the API services of
+/// every thread. Confined to the replica loop.
 ///
 /// Until a starting node learns the commit index from a leader, it has only the possibly outdated
 /// auth table in its snapshot. A marker file therefore records that authentication was enabled; if
@@ -16,6 +17,7 @@ internal import NIOPosix
 final class AuthenticationState {
   private let services: ClientRequestDispatcher
   private let authenticator: UserAuthenticator
+  private let workers: IOWorkerPool
   private let marker: String
   private let loop: any EventLoop
   private let log: Logger
@@ -26,23 +28,22 @@ final class AuthenticationState {
   private var isUpToDate: Bool
 
   init(
-    _ permissions: AuthTable, for services: ClientRequestDispatcher, directory: String,
-    on loop: any EventLoop,
-    log: Logger
+    _ permissions: AuthTable, for services: ClientRequestDispatcher, workers: IOWorkerPool,
+    directory: String, on loop: any EventLoop, log: Logger
   ) {
     self.services = services
+    self.workers = workers
     self.loop = loop
     self.log = log
     marker = directory + "/users-sign-in"
     isMarked = access(marker, F_OK) == 0
     isUpToDate = !isMarked
     isEnabled = permissions.isEnabled
-    authenticator = UserAuthenticator(on: loop) {
+    authenticator = UserAuthenticator(on: loop, cache: workers.credentials) {
       UInt64(max(0, Date().timeIntervalSince1970) * 1000)
     }
-    authenticator.update(permissions)
     services.authenticator = authenticator
-    services.requiresAuthentication = permissions.isEnabled || isMarked
+    publish(permissions)
   }
 
   func start() {
@@ -54,20 +55,33 @@ final class AuthenticationState {
         return
       }
       isUpToDate = true
-      publish()
+      publish(nil)
+      updateMarker()
     }
   }
 
   func update(_ permissions: AuthTable) {
-    authenticator.update(permissions)
     isEnabled = permissions.isEnabled
-    publish()
+    publish(permissions)
+    updateMarker()
   }
 
-  func stop() { authenticator.stop() }
+  func stop() { workers.credentials.stop() }
 
-  private func publish() {
-    services.requiresAuthentication = isEnabled || !isUpToDate
+  /// A broadcast precedes later replies, so a thread that has caught up with the leader also has the
+  /// users as of that moment.
+  /// - Parameter permissions: Nil if the table is unchanged.
+  private func publish(_ permissions: AuthTable?) {
+    let isRequired = isEnabled || !isUpToDate
+    if let permissions { authenticator.update(permissions) }
+    services.requiresAuthentication = isRequired
+    workers.broadcast { worker in
+      if let permissions { worker.authenticator?.update(permissions) }
+      worker.services.requiresAuthentication = isRequired
+    }
+  }
+
+  private func updateMarker() {
     guard isMarked != isEnabled, isEnabled || isUpToDate else { return }
     isMarked = isEnabled
     log.notice("authentication is \(isEnabled ? "enabled" : "disabled")")

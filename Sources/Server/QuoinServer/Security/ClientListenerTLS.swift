@@ -4,32 +4,44 @@ import Foundation
 import HTTPAPI
 import NIOCore
 import NIOPosix
+import NodeRuntime
 
-/// Provides TLS for client connections and identifies users by their certificates.
+/// Provides TLS for client connections and identifies users by their certificates. Each I/O
+/// thread has its own.
 final class ClientListenerTLS: ClientTLSProvider {
   let allowsPlaintext: Bool
   var requiresClientCertificate: Bool { options.clientAuth == .required }
   private let certificates: NodeCertificates
   private let options: TLSOptions
-  private let loop: any EventLoop
-  private let membership: () -> UInt64
+  private let link: ReplicaLink
+  private let handshakes: HandshakeScheduler
+  private let membership: @Sendable () -> UInt64
+  private var loop: any EventLoop { link.loop }
   /// Called with the events that result from a CA update.
   var report: ([NodeCertificates.Event]) -> Void = { _ in }
 
-  /// - Parameter membership: returns the log index of this node's current membership.
+  /// - Parameter membership: returns the log index of this node's current membership. Called on the
+  ///   replica loop.
   init(
     _ certificates: NodeCertificates, _ options: TLSOptions, servesPlain: Bool,
-    on loop: any EventLoop, membership: @escaping () -> UInt64
+    for worker: IOWorker, membership: @escaping @Sendable () -> UInt64
   ) {
     self.certificates = certificates
     self.options = options
     self.allowsPlaintext = servesPlain
-    self.loop = loop
     self.membership = membership
+    link = worker.link
+    handshakes = worker.handshakes
   }
 
-  func makeTLSHandler(for channel: any Channel) -> any ChannelHandler {
-    certificates.makeClientPortHandler(on: channel)
+  func makeTLSHandler(named name: String) -> any ChannelHandler {
+    certificates.makeClientPortHandler(named: name, scheduler: handshakes)
+  }
+
+  func queuedInput(on channel: any Channel) -> QueuedTLSInput? {
+    let handler = try? channel.pipeline.syncOperations.handler(type: ScheduledHandshakeHandler.self)
+    guard let handler, handler.isQueued else { return nil }
+    return handler.isStarted ? .possibleRequest : .clientHello
   }
 
   func callerName(on channel: any Channel) -> String? {
@@ -43,7 +55,16 @@ final class ClientListenerTLS: ClientTLSProvider {
   func redeemJoinToken(
     _ secret: String, _ completion: @escaping (Result<NodeEnrollment, ClientError>) -> Void
   ) {
-    let (directory, since) = (options.directory, membership())
+    link.perform(
+      { [membership] finish in finish(membership()) },
+      { (since: UInt64) in self.redeem(secret, since: since, completion) })
+  }
+
+  private func redeem(
+    _ secret: String, since: UInt64,
+    _ completion: @escaping (Result<NodeEnrollment, ClientError>) -> Void
+  ) {
+    let directory = options.directory
     NIOThreadPool.singleton.runIfActive(eventLoop: loop) { () throws -> NodeEnrollment? in
       guard let secret = JoinToken.secret(secret),
         let node = try directory.redeem(secret, at: Date()), let ca = try directory.exportCA()

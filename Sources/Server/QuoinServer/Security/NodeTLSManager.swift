@@ -9,7 +9,7 @@ import PeerSockets
 import RaftTypes
 
 /// Manages the node's TLS. It reloads certificates and TLS modes every few seconds, so that
-/// changing them needs no restart. Confined to the node's event loop.
+/// changing them needs no restart. Confined to the replica loop.
 final class NodeTLSManager {
   private static let reloadInterval = TimeAmount.seconds(2)
 
@@ -19,7 +19,8 @@ final class NodeTLSManager {
   private var modes = TLSModes.off
   private var certificates: NodeCertificates?
   private weak var hub: PeerConnectionManager?
-  private weak var server: HTTPServer?
+  private weak var workers: IOWorkerPool?
+  private let peerHandshakes: HandshakeScheduler
   private var reloadTask: RepeatedTask?
   private var lastError: String?
   /// This node's addresses in the membership, which may differ from those that it listens on.
@@ -30,6 +31,7 @@ final class NodeTLSManager {
     self.settings = settings
     self.loop = loop
     self.log = log
+    peerHandshakes = HandshakeScheduler(on: loop, policy: .fixedShare)
     let state = try LoadedTLSState(settings, nil, previous: .off, since: nil, hosts: [], plain: 0)
     adopt(state)
   }
@@ -51,9 +53,9 @@ final class NodeTLSManager {
   func stop() { reloadTask?.cancel() }
 
   /// Applies the TLS settings to the servers of a newly built node.
-  func secure(_ hub: PeerConnectionManager, _ server: HTTPServer) {
+  func secure(_ hub: PeerConnectionManager, _ workers: IOWorkerPool) {
     self.hub = hub
-    self.server = server
+    self.workers = workers
     apply()
   }
 
@@ -75,7 +77,7 @@ final class NodeTLSManager {
 
   private func adopt(_ state: LoadedTLSState) {
     lastError = nil
-    for event in state.events { logEvent(event) }
+    for event in state.events { Self.write(event, to: log) }
     certificates = state.certificates
     if state.modes != modes {
       modes = state.modes
@@ -89,14 +91,19 @@ final class NodeTLSManager {
     guard let certificates else { return }
     hub?.security =
       modes.members == .off
-      ? nil : PeerTLSProvider(certificates, allowsPlain: modes.members == .both)
-    guard let server else { return }
-    let encryption = ClientListenerTLS(
-      certificates, settings.options, servesPlain: modes.clients == .both, on: loop
-    ) { [weak hub] in hub?.membershipIndex.number ?? 0 }
-    encryption.report = { [weak self] events in for event in events { self?.logEvent(event) } }
-    server.security = modes.clients == .off ? nil : encryption
-    if modes.clients == .on { server.closePlaintextConnections() }
+      ? nil
+      : PeerTLSProvider(
+        certificates, allowsPlain: modes.members == .both, handshakes: peerHandshakes)
+    let membership = NIOLoopBound<() -> UInt64>(
+      { [weak hub] in hub?.membershipIndex.number ?? 0 }, eventLoop: loop)
+    workers?.broadcast { [options = settings.options, mode = modes.clients, log] worker in
+      let encryption = ClientListenerTLS(
+        certificates, options, servesPlain: mode == .both, for: worker
+      ) { membership.value() }
+      encryption.report = { events in for event in events { Self.write(event, to: log) } }
+      worker.http.security = mode == .off ? nil : encryption
+      if mode == .on { worker.http.closePlaintextConnections() }
+    }
   }
 
   private func logFailure(_ error: String) {
@@ -105,7 +112,7 @@ final class NodeTLSManager {
     log.error("cannot change the TLS mode: \(error)")
   }
 
-  private func logEvent(_ event: NodeCertificates.Event) {
+  private static func write(_ event: NodeCertificates.Event, to log: Logger) {
     switch event {
     case .renewed(let expiry):
       log.info("renewed this node's certificate, valid until \(Self.day(expiry))")

@@ -7,13 +7,18 @@ import RaftTypes
 final class PeerTLSProvider: PeerSecurity {
   let allowsPlaintext: Bool
   private let certificates: NodeCertificates
+  private let handshakes: HandshakeScheduler
 
-  init(_ certificates: NodeCertificates, allowsPlain: Bool) {
+  init(_ certificates: NodeCertificates, allowsPlain: Bool, handshakes: HandshakeScheduler) {
+    self.handshakes = handshakes
     self.certificates = certificates
     self.allowsPlaintext = allowsPlain
   }
 
-  func makeServerHandler() throws -> any ChannelHandler { try certificates.makePeerServerHandler() }
+  func makeServerHandler(isFromMemberHost: Bool) throws -> any ChannelHandler {
+    try certificates.makePeerServerHandler(scheduler: handshakes, isPreferred: isFromMemberHost)
+  }
+
   func makeClientHandler() throws -> any ChannelHandler { try certificates.makePeerClientHandler() }
 
   func peer(on channel: any Channel) -> VerifiedPeer? {
