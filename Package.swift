@@ -121,6 +121,8 @@ let deterministicTargets: [Target] = [
 ]
 
 let ioTargets: [Target] = [
+  .systemLibrary(
+    name: "CNghttp2", path: "Sources/Base/CNghttp2", providers: [.apt(["libnghttp2-dev"])]),
   .target(name: "CProcess", path: "Sources/Base/CProcess"),
   .target(
     name: "CBuildInfo", dependencies: ["CProcess"], path: "Sources/Base/CBuildInfo",
@@ -146,7 +148,7 @@ let ioTargets: [Target] = [
   library(
     "Sources/API/EtcdAPI",
     base + ["ClientProtocol", "ClientServices", "JSONText", "KeyValueStore"],
-    external: http2 + crypto + ["CZlib"]),
+    external: nio + crypto + ["CNghttp2", "CZlib"]),
   library(
     "Sources/API/KeyValueClient",
     base + ["AddressDefinition", "ClientProtocol", "JSONText", "NetworkTypes"],
@@ -485,6 +487,14 @@ if let executables = names(in: "QUOIN_EXECUTABLES") {
   }
   package.targets.removeAll { !needed.contains($0.name) }
   package.products.removeAll { !executables.contains($0.name) }
+}
+
+// Only tests use swift-nio-http2. Without them SwiftPM warns that it is unused, and removing it
+// would rewrite Package.resolved. A dependency for another platform counts as a use and builds
+// nothing.
+if !package.targets.contains(where: { $0.name == "EtcdAPITests" }) {
+  package.targets.first { $0.type == .executable }?.dependencies.append(
+    .product(name: "NIOHTTP2", package: "swift-nio-http2", condition: .when(platforms: [.wasi])))
 }
 
 // MARK: Helpers

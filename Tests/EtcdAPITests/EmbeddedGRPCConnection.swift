@@ -119,7 +119,7 @@ final class EmbeddedGRPCConnection {
           name: "grpc-message")
       case .data(let part):
         guard case .byteBuffer(let bytes) = part.data else { continue }
-        decoders[frame.streamID, default: GRPCMessageDecoder()].add(bytes)
+        decoders[frame.streamID, default: GRPCMessageDecoder()].add(bytes.readableBytesView)
         decoders[frame.streamID]?.limit = .max
         while let message = try decoders[frame.streamID]?.next() {
           responses[frame.streamID, default: Response()].messages.append(Array(message))

@@ -1,8 +1,8 @@
 import BinaryCodec
+import ClientServices
 import Determinism
 import JSONText
 import NIOCore
-import NIOHPACK
 import Testing
 
 @testable import EtcdAPI
@@ -50,7 +50,7 @@ struct WireFormatTests {
     var json = JSONWriter()
     try? ProtobufMessageSchema.txnRequest.write(bytes[...], to: &json)
     var decoder = GRPCMessageDecoder()
-    decoder.add(ByteBuffer(bytes: bytes))
+    decoder.add(bytes)
     _ = try? decoder.next()
   }
 
@@ -71,14 +71,40 @@ struct WireFormatTests {
     let frames: [UInt8] = [0, 0, 0, 0, 2, 8, 9, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1, 5]
     var messages: [[UInt8]] = []
     for byte in frames {
-      decoder.add(ByteBuffer(bytes: [byte]))
+      decoder.add([byte])
       while let message = try decoder.next() { messages.append(Array(message)) }
     }
-    decoder.add(ByteBuffer(bytes: frames))
+    decoder.add(frames)
     while let message = try decoder.next() { messages.append(Array(message)) }
     #expect(messages == [[8, 9], [], [5], [8, 9], [], [5]])
-    decoder.add(ByteBuffer(bytes: [0, 255, 0, 0, 0]))
+    decoder.add([0, 255, 0, 0, 0])
     #expect(throws: GRPCStatus.self) { try decoder.next() }
+  }
+
+  @Test("a message does not keep the rest of the input alive")
+  func messageStorage() throws {
+    var decoder = GRPCMessageDecoder()
+    for _ in 0..<1000 { decoder.add([0, 0, 0, 0, 1, 7]) }
+    // A slice's indices and capacity reveal the storage before and after it.
+    while let message = try decoder.next() {
+      #expect(message == [7] && message.startIndex + message.capacity < 64)
+    }
+    #expect(decoder.count == 0)
+  }
+
+  @Test("a request has only its own token")
+  func tokens() {
+    var head = GRPCRequestHead(["token": "a"])
+    let cases: [(KeyValuePairs<String, String>, Credential?)] = [
+      ([:], nil), (["token": "a"], .token([97])), (["token": "b"], .token([98])),
+      (["authorization": "Basic b"], .basic([98])), (["authorization": "Bearer c"], .token([99])),
+      (["token": "a", "authorization": "b"], .token([97])),
+      (["authorization": "b", "token": "a"], .token([97])),
+    ]
+    for (fields, credential) in cases {
+      head.parse(fields)
+      #expect(head.credential == credential)
+    }
   }
 
   @Test("a timeout has a unit and eight digits at most")
@@ -88,6 +114,22 @@ struct WireFormatTests {
     #expect(try GRPCRequestHead(["grpc-timeout": "5n"]).timeout() == 1)
     for text in ["", "S", "10", "-1S", "999999999S", "5x"] {
       #expect(throws: GRPCStatus.self) { try GRPCRequestHead(["grpc-timeout": text]).timeout() }
+    }
+  }
+}
+
+extension GRPCRequestHead {
+  fileprivate init(_ fields: KeyValuePairs<String, String>) {
+    self.init()
+    parse(fields)
+  }
+
+  fileprivate mutating func parse(_ fields: KeyValuePairs<String, String>) {
+    reset()
+    for (name, value) in fields {
+      Array(name.utf8).withUnsafeBytes { name in
+        Array(value.utf8).withUnsafeBytes { add(name: name, value: $0) }
+      }
     }
   }
 }

@@ -126,8 +126,26 @@ enum Limits {
   /// Maximum number of buffered outbound HTTP/2 frames that are exempt from flow control, such as
   /// headers.
   static let controlFrames = 10 * streams
-  /// Maximum number of stream resets in 30 seconds.
-  static let resets = 100_000
+  /// The size and refill rate of the token bucket that limits a connection's stream resets. A
+  /// client may cancel all of its calls ten times in a row.
+  static let resets = 10 * streams
+  static let resetsPerSecond = resets / 30
+  /// Maximum size of a request's decoded headers, twice the default of gRPC's C and Java libraries.
+  static let headerListBytes = 16 << 10
+  /// Maximum CONTINUATION frames per header block. The largest valid block needs one.
+  static let continuationFrames = 5
+  /// Maximum consecutive DATA frames that neither carry data nor end a stream.
+  static let emptyFrames = 16
+  /// `grpc-message` is cut to this length. When escaped, it still fits into one frame and into the
+  /// 8 KiB of metadata that clients accept.
+  static let statusMessageBytes = 2 << 10
+  /// A connection's write ends with the frame that reaches this size, so its buffer stays within
+  /// 256 KiB.
+  static let writeBytes = 236 << 10
+  /// The acknowledgment of grpc-go's bandwidth ping waits for this much output or this much time.
+  /// The client enlarges its window only for samples above two thirds of 64 KiB.
+  static let bandwidthSampleBytes = 32 << 10
+  static let bandwidthPingMilliseconds: Int64 = 5
   /// The size at which a watch response is fragmented, if the client allows fragments.
   static let fragmentBytes = 2 << 20
   /// Default interval between watch progress notifications in milliseconds, as Kubernetes

@@ -1,43 +1,55 @@
 internal import ClientProtocol
 internal import ClientServices
 internal import NIOCore
-internal import NIOHPACK
-internal import NIOHTTP2
+internal import Synchronization
 
-/// The channel handler for one client's gRPC calls. Runs on the server's event loop, after
-/// `NIOHTTP2Handler`, which handles framing and per-stream flow control.
-final class GRPCConnection: ChannelInboundHandler {
-  typealias InboundIn = HTTP2Frame
-  typealias OutboundOut = HTTP2Frame
+/// The channel handler for one client's gRPC calls. Runs on the server's event loop.
+final class GRPCConnection: ChannelInboundHandler, HTTP2SessionDelegate {
+  typealias InboundIn = ByteBuffer
+  typealias OutboundOut = ByteBuffer
+
+  /// The payload of grpc-go's bandwidth-estimation pings.
+  static let bandwidthPing: UInt64 = 0x0204_1010_090e_0707
 
   let server: EtcdServer
-  private(set) var context: ChannelHandlerContext?
-  private(set) var streams: [HTTP2StreamID: GRPCStream] = [:]
+  let session: HTTP2Session
+  private var context: ChannelHandlerContext?
+  private var head = GRPCRequestHead()
+  private(set) var streams: [HTTP2Session.StreamID: GRPCStream] = [:]
   private var isFlushScheduled = false
+  /// Whether the socket has yet to accept the last output. Further frames wait in the session.
+  private var isWriting = false
   var drainStage = DrainStage.serving
-  private(set) var lastStream = HTTP2StreamID.rootStream
+  private(set) var lastStream: HTTP2Session.StreamID = 0
+  /// Bytes received and not yet returned to the connection's flow-control window.
   private var received = 0
   /// The streams whose requests are fully received but may not start until the client has read
   /// earlier responses.
-  private var blocked = CircularBuffer<HTTP2StreamID>()
-  private var pingBudget = Limits.pingsPerSecond
+  private var blocked = CircularBuffer<HTTP2Session.StreamID>()
+  private var isBandwidthPingPending = false
+  private var isPingTimerScheduled = false
+  /// Bytes written since the last acknowledgment of a bandwidth ping.
+  private var bandwidthSample = 0
   let responseBudget = WeightedSemaphore(capacity: Limits.connectionResponseBytes)
   /// The total size of the requests that are fully received but still waiting to run. While it is
   /// high, the HTTP/2 flow-control window is not replenished, which slows the client down.
   var waitingBytes = 0 {
     didSet { if waitingBytes < oldValue { openWindow() } }
   }
-  /// The size of unsent responses, excluding those of long-lived streams.
+  /// The size of unsent responses, excluding those that long-lived streams have queued.
   var unsentBytes = 0 {
-    didSet { server.unsentBytes += unsentBytes - oldValue }
+    didSet { server.group.unsentBytes.add(unsentBytes - oldValue, ordering: .relaxed) }
   }
   /// Seconds since the last frame from the client.
   private var idleSeconds = 0
 
   /// The identity in the client's TLS certificate, if any.
   private let credential: Credential?
+  private let isHealthOnly: Bool
 
-  init(_ server: EtcdServer, _ credential: Credential?) {
+  init(_ server: EtcdServer, _ credential: Credential?, isHealthOnly: Bool) throws {
+    session = try HTTP2Session()
+    self.isHealthOnly = isHealthOnly
     self.server = server
     self.credential = credential
   }
@@ -45,9 +57,7 @@ final class GRPCConnection: ChannelInboundHandler {
   func handlerAdded(context: ChannelHandlerContext) {
     self.context = context
     server.connections[ObjectIdentifier(self)] = self
-    // `NIOHTTP2Handler` has already sent SETTINGS. Enlarge the connection window to fit several
-    // messages.
-    sendWindowUpdate(Limits.connectionWindow, on: .rootStream)
+    scheduleFlush()
   }
 
   func handlerRemoved(context: ChannelHandlerContext) { cleanUp() }
@@ -59,78 +69,86 @@ final class GRPCConnection: ChannelInboundHandler {
 
   private func cleanUp() {
     context = nil
+    session.stop()
     server.connections[ObjectIdentifier(self)] = nil
     let open = streams.values
     streams = [:]
     for stream in open { stream.remove() }
   }
 
-  func errorCaught(context: ChannelHandlerContext, error: any Error) {
-    // A stream error has already been handled by resetting that stream.
-    guard !(error is NIOHTTP2Errors.StreamError) else { return }
+  /// Ends the calls at once, because closing TLS waits for the client.
+  private func close() {
+    guard let context else { return }
+    if let failure = session.failure { writeGoAway(lastStream: lastStream, failure) }
+    cleanUp()
     context.close(promise: nil)
   }
 
-  func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
-    // Compare the type first: each call triggers several events, and a failing cast is slow.
-    if type(of: event) == StreamClosedEvent.self, let closed = event as? StreamClosedEvent {
-      remove(closed.streamID)
-    }
-  }
+  func errorCaught(context: ChannelHandlerContext, error: any Error) { close() }
+
+  // MARK: Receiving
 
   func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-    let frame = unwrapInboundIn(data)
-    idleSeconds = 0
-    switch frame.payload {
-    case .headers(let head):
-      guard streams[frame.streamID] == nil else { return }
-      open(frame.streamID, GRPCRequestHead(head.headers), isLast: head.endStream)
-    case .data(let part):
-      guard case .byteBuffer(let bytes) = part.data else { return }
-      received += bytes.readableBytes
-      server.receivedBytes += UInt64(bytes.readableBytes)
-      streams[frame.streamID]?.receive(bytes, isLast: part.endStream)
-      openWindow()
-    case .rstStream: remove(frame.streamID)
-    case .ping(let data, ack: true): pingAcknowledged(data)
-    case .ping(_, ack: false), .settings(.settings), .priority: countPing()
-    case _: break
-    }
+    unwrapInboundIn(data).withUnsafeReadableBytes { session.receive($0, delegate: self) }
+    if !session.isFinished { idleSeconds = 0 }
+    continueOrClose()
   }
 
-  private func open(_ id: HTTP2StreamID, _ head: GRPCRequestHead, isLast: Bool) {
+  func requestBegan() { head.reset() }
+
+  func receivedHeader(name: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer) {
+    head.add(name: name, value: value)
+  }
+
+  func headersEnded(on id: HTTP2Session.StreamID, isLast: Bool) {
     guard acceptsStreams else { return reset(id, .refusedStream) }
     lastStream = max(lastStream, id)
     guard head.isPost else { return reject(id, status: "405") }
     guard head.isGRPC else { return reject(id, status: "415") }
     let stream = GRPCStream(id, on: self, head)
-    allowPing()
     streams[id] = stream
     do throws(GRPCStatus) {
       if let encoding = head.encoding, encoding != "gzip" {
         throw GRPCStatus(
           .unimplemented, "grpc: Decompressor is not installed for grpc-encoding \"\(encoding)\"")
       }
+      let method = try head.method()
+      if isHealthOnly, !RPCMethods.all[method].path.hasPrefix("/grpc.health.v1.") {
+        throw GRPCStatus(
+          .unavailable, "this node is at its connection limit; reconnect later or use another node")
+      }
       if head.needsLeader, server.node.leader == nil { throw .noLeader }
       stream.begin(
-        try server.open(
-          head.path, timeout: try head.timeout(), head.credential ?? credential, to: stream))
+        server.open(
+          methodAt: method, timeout: try head.timeout(), head.credential ?? credential, to: stream))
     } catch {
       return stream.end(error)
     }
-    if isLast { stream.receive(ByteBuffer(), isLast: true) }
+    if isLast { stream.frameEnded(isLast: true) }
   }
 
-  private func reject(_ id: HTTP2StreamID, status: String) {
-    write(.headers(.init(headers: [":status": status], endStream: true)), on: id)
+  func receivedData(_ bytes: UnsafeRawBufferPointer, on id: HTTP2Session.StreamID) {
+    received += bytes.count
+    server.receivedBytes += UInt64(bytes.count)
+    streams[id]?.receive(bytes)
+    openWindow()
   }
 
-  func reset(_ id: HTTP2StreamID, _ code: HTTP2ErrorCode) {
-    write(.rstStream(code), on: id)
-    remove(id)
+  func frameEnded(on id: HTTP2Session.StreamID, isLast: Bool) {
+    streams[id]?.frameEnded(isLast: isLast)
   }
 
-  private func remove(_ id: HTTP2StreamID) {
+  private func reject(_ id: HTTP2Session.StreamID, status: String) {
+    finish(id, with: HTTP2Headers([(":status", status)]))
+  }
+
+  func reset(_ id: HTTP2Session.StreamID, _ code: HTTP2ErrorCode) {
+    session.reset(id, code)
+    scheduleFlush()
+    streamClosed(id)
+  }
+
+  func streamClosed(_ id: HTTP2Session.StreamID) {
     streams.removeValue(forKey: id)?.remove()
     startBlocked()
   }
@@ -153,69 +171,118 @@ final class GRPCConnection: ChannelInboundHandler {
   }
 
   private var isBackedUp: Bool {
-    let isUnderPressure = server.unsentBytes >= Limits.nodeUnsentBytes
+    let isUnderPressure =
+      server.group.unsentBytes.load(ordering: .relaxed) >= Limits.nodeUnsentBytes
     return unsentBytes >= (isUnderPressure ? Limits.unsentBytesUnderPressure : Limits.unsentBytes)
   }
 
   private func openWindow() {
-    guard received > Limits.connectionWindow / 2, waitingBytes < Limits.waitingBytes else { return }
-    sendWindowUpdate(received, on: .rootStream)
+    guard received > Limits.connectionWindow / 8, waitingBytes < Limits.waitingBytes else { return }
+    session.consume(received)
     received = 0
+    scheduleFlush()
   }
 
-  private func allowPing(_ count: Int = 1) {
-    pingBudget = min(pingBudget + count, Limits.pingBurst)
+  /// Allows the client to send `count` more bytes.
+  func consume(_ count: Int, on stream: HTTP2Session.StreamID) {
+    session.consume(count, on: stream)
+    scheduleFlush()
   }
 
-  /// Counts a PING, SETTINGS or PRIORITY frame against the connection's rate limit (`pingBudget`),
-  /// and closes the connection if the limit is exceeded.
-  private func countPing() {
-    pingBudget -= 1
-    guard pingBudget == -1 else { return }
-    let reason = ByteBuffer(string: "too_many_pings")
-    write(
-      .goAway(lastStreamID: lastStream, errorCode: .enhanceYourCalm, opaqueData: reason),
-      on: .rootStream)
-    flush()
-    context?.close(promise: nil)
+  // MARK: Pings
+
+  /// grpc-go pings after every response unless a ping is outstanding, which doubles the packets of
+  /// a sequential caller. So the acknowledgment is delayed while too little data flows for the
+  /// client to enlarge its window.
+  func receivedPing(_ payload: UInt64) {
+    guard payload == Self.bandwidthPing, !isBandwidthPingPending else {
+      return session.ping(payload, isAcknowledgment: true)
+    }
+    isBandwidthPingPending = true
+    guard bandwidthSample < Limits.bandwidthSampleBytes else { return acknowledgeBandwidthPing() }
+    guard !isPingTimerScheduled, let context else { return }
+    isPingTimerScheduled = true
+    let delay = TimeAmount.milliseconds(Limits.bandwidthPingMilliseconds)
+    context.eventLoop.assumeIsolated().scheduleTask(in: delay) {
+      self.isPingTimerScheduled = false
+      self.acknowledgeBandwidthPing()
+    }
+  }
+
+  private func acknowledgeBandwidthPing() {
+    guard isBandwidthPingPending else { return }
+    (isBandwidthPingPending, bandwidthSample) = (false, 0)
+    session.ping(Self.bandwidthPing, isAcknowledgment: true)
+    scheduleFlush()
   }
 
   // MARK: Writing
 
-  func write(_ payload: HTTP2Frame.FramePayload, on stream: HTTP2StreamID) {
-    guard let context else { return }
-    context.write(wrapOutboundOut(HTTP2Frame(streamID: stream, payload: payload)), promise: nil)
+  func write(_ headers: HTTP2Headers, on stream: HTTP2Session.StreamID) {
+    session.send(headers, on: stream)
     scheduleFlush()
   }
 
-  /// - Parameter onSent: Called once the bytes are written. Not called if the stream ends first.
-  func write(_ bytes: ByteBuffer, on stream: HTTP2StreamID, onSent: (() -> Void)?) {
-    server.sentBytes += UInt64(bytes.readableBytes)
-    // Allow the client one more ping per 16 KiB frame sent, because grpc-go may send a
-    // bandwidth-estimation ping for each frame it receives.
-    allowPing(1 + bytes.readableBytes >> 14)
-    let payload = HTTP2Frame.FramePayload.data(.init(data: .byteBuffer(bytes)))
-    guard let context, let onSent else { return write(payload, on: stream) }
-    let promise = context.eventLoop.makePromise(of: Void.self)
-    promise.futureResult.assumeIsolated().whenSuccess(onSent)
-    context.write(wrapOutboundOut(HTTP2Frame(streamID: stream, payload: payload)), promise: promise)
+  func write(_ segment: HTTP2SendQueue.Segment, on stream: HTTP2Session.StreamID) {
+    server.sentBytes += UInt64(segment.count)
+    session.send(segment, on: stream)
     scheduleFlush()
   }
 
-  func flush() { context?.flush() }
+  func finish(_ stream: HTTP2Session.StreamID, with trailers: HTTP2Headers) {
+    session.finish(stream, with: trailers)
+    scheduleFlush()
+  }
 
-  /// Allows the client to send `count` more bytes.
-  func sendWindowUpdate(_ count: Int, on stream: HTTP2StreamID) {
-    write(.windowUpdate(windowSizeIncrement: count), on: stream)
+  func sendGoAway(lastStream: HTTP2Session.StreamID) {
+    // SETTINGS must be the first frame.
+    flush()
+    writeGoAway(lastStream: lastStream, nil)
+  }
+
+  private func writeGoAway(lastStream: HTTP2Session.StreamID, _ error: HTTP2ConnectionError?) {
+    let frame = HTTP2Session.goAway(lastStream: lastStream, error)
+    context?.writeAndFlush(wrapOutboundOut(frame), promise: nil)
+  }
+
+  /// Writes the queued frames as one buffer, so that they share TLS records.
+  func flush() {
+    guard !isWriting, let context else { return }
+    if bandwidthSample + session.queuedBytes >= Limits.bandwidthSampleBytes {
+      acknowledgeBandwidthPing()
+    }
+    guard let output = session.takeOutput() else { return }
+    let (count, callbacks) = (output.bytes.readableBytes, output.callbacks)
+    isWriting = true
+    bandwidthSample += count
+    unsentBytes += count
+    let written = context.writeAndFlush(wrapOutboundOut(output.bytes))
+    written.assumeIsolated().whenComplete { [self] result in
+      isWriting = false
+      unsentBytes -= count
+      guard case .success = result else { return close() }
+      for callback in callbacks { callback() }
+      startBlocked()
+      continueOrClose()
+    }
+    for id in output.closedStreams { streamClosed(id) }
+  }
+
+  private func continueOrClose() {
+    if session.hasOutput {
+      scheduleFlush()
+    } else if session.failure != nil || session.isFinished && !isWriting {
+      close()
+    }
   }
 
   // Coalesces all writes of an event-loop iteration into one flush.
   private func scheduleFlush() {
-    guard !isFlushScheduled, let context else { return }
+    guard !isFlushScheduled, !isWriting, let context else { return }
     isFlushScheduled = true
     context.eventLoop.assumeIsolated().execute {
       self.isFlushScheduled = false
-      self.context?.flush()
+      self.flush()
     }
   }
 
@@ -224,15 +291,14 @@ final class GRPCConnection: ChannelInboundHandler {
   /// Called once per second to reset stalled streams and send keepalive pings.
   func tick() {
     idleSeconds += 1
-    allowPing(Limits.pingsPerSecond)
+    session.tick()
     for stream in Array(streams.values) where stream.isStalled() { reset(stream.id, .cancel) }
     startBlocked()
-    if idleSeconds == Limits.secondsUntilPing {
-      write(.ping(HTTP2PingData(withInteger: 0), ack: false), on: .rootStream)
-    }
+    if idleSeconds == Limits.secondsUntilPing { session.ping(0) }
+    continueOrClose()
     // Close an unresponsive connection to free its watches. TCP alone detects a dead client much
     // later, or never.
-    if idleSeconds >= Limits.secondsUntilDisconnect { context?.close(promise: nil) }
+    if idleSeconds >= Limits.secondsUntilDisconnect { close() }
   }
 
   /// Fails the calls that require a leader (etcd's `hasleader` request metadata), so that their

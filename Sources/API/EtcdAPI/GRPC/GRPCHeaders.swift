@@ -1,28 +1,26 @@
-internal import NIOCore
-internal import NIOHPACK
-
 /// The headers and trailers of gRPC responses.
 enum GRPCHeaders {
-  static let response: HPACKHeaders = [":status": "200", "content-type": "application/grpc"]
-  static let success: HPACKHeaders = ["grpc-status": "0"]
+  private static let responseFields = [(":status", "200"), ("content-type", "application/grpc")]
+  static let response = HTTP2Headers(responseFields)
+  private static let success = HTTP2Headers(fields(.ok))
 
-  static func trailers(_ status: GRPCStatus) -> HPACKHeaders {
-    guard status != .ok else { return success }
-    return [
-      "grpc-status": "\(status.code.rawValue)", "grpc-message": escaped(status.message),
-    ]
+  static func trailers(_ status: GRPCStatus) -> HTTP2Headers {
+    status.code == .ok ? success : HTTP2Headers(fields(status))
   }
 
   /// Returns a Trailers-Only response, for a call that ends before sending any message.
-  static func trailersOnly(_ status: GRPCStatus) -> HPACKHeaders {
-    var headers = response
-    headers.add(contentsOf: trailers(status))
-    return headers
+  static func trailersOnly(_ status: GRPCStatus) -> HTTP2Headers {
+    HTTP2Headers(responseFields + fields(status))
+  }
+
+  private static func fields(_ status: GRPCStatus) -> [(String, String)] {
+    let code = ("grpc-status", "\(status.code.rawValue)")
+    return status.code == .ok ? [code] : [code, ("grpc-message", escaped(status.message))]
   }
 
   private static func escaped(_ text: String) -> String {
     var escaped = ""
-    for byte in text.utf8 {
+    for byte in text.utf8.prefix(Limits.statusMessageBytes) {
       if 0x20...0x7e ~= byte, byte != UInt8(ascii: "%") {
         escaped.unicodeScalars.append(Unicode.Scalar(byte))
       } else {

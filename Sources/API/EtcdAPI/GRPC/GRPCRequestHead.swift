@@ -1,63 +1,126 @@
-internal import ClientProtocol
 internal import ClientServices
-internal import NIOHPACK
+internal import Glibc
 
-/// The headers of a gRPC request, parsed in one pass. HTTP/2 header names are always lowercase.
+/// The headers of a connection's latest gRPC request. Parsing a valid request allocates only if its
+/// token differs from the previous one. HTTP/2 header names are always lowercase.
 struct GRPCRequestHead {
   private(set) var isPost = false
   private(set) var isGRPC = false
-  private(set) var path = ""
   private(set) var needsLeader = false
   /// Whether the caller is etcd's Go client.
   private(set) var isClientV3 = false
   /// The `grpc-encoding` of the messages, or nil if they are uncompressed.
   private(set) var encoding: String?
-  private var timeoutText: String?
-  private var token: String?
+  private var methodIndex: Int?
+  private var unknownPath = ""
+  private var hasTimeout = false
+  private var milliseconds: UInt32?
+  private var hasToken = false
+  private var lastToken: (text: [UInt8], credential: Credential)?
 
-  init(_ headers: HPACKHeaders) {
-    for (name, value, _) in headers {
-      switch name.utf8.count {
-      case 5 where name == ":path": path = value
-      case 5 where name == "token": token = value
-      case 7 where name == ":method": isPost = value == "POST"
-      case 9 where name == "hasleader": needsLeader = value == "true"
-      case 12 where name == "content-type": isGRPC = value.hasPrefix("application/grpc")
-      case 12 where name == "grpc-timeout": timeoutText = value
-      case 13 where name == "grpc-encoding": encoding = value == "identity" ? nil : value
-      case 13 where name == "authorization": token = token ?? value
-      case 18 where name == "client-api-version": isClientV3 = true
-      default: break
-      }
+  private static let paths = RPCMethods.all.map { Array($0.path.utf8) }
+
+  /// Prepares for the next request.
+  mutating func reset() {
+    let token = lastToken.take()
+    self = GRPCRequestHead()
+    lastToken = token
+  }
+
+  mutating func add(name: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer) {
+    switch name.count {
+    case 5 where name.equals(":path"):
+      // The most frequent methods come first.
+      methodIndex = Self.paths.firstIndex { value.equals(bytes: $0) }
+      if methodIndex == nil { unknownPath = String(decoding: value, as: UTF8.self) }
+    case 5 where name.equals("token"): setToken(value)
+    case 7 where name.equals(":method"): isPost = value.equals("POST")
+    case 9 where name.equals("hasleader"): needsLeader = value.equals("true")
+    case 12 where name.equals("content-type"): isGRPC = value.hasPrefix("application/grpc")
+    case 12 where name.equals("grpc-timeout"):
+      (hasTimeout, milliseconds) = (true, Self.parseTimeout(value))
+    case 13 where name.equals("grpc-encoding"):
+      encoding = value.equals("identity") ? nil : String(decoding: value, as: UTF8.self)
+    case 13 where name.equals("authorization"): if !hasToken { setToken(value) }
+    case 18 where name.equals("client-api-version"): isClientV3 = true
+    default: break
     }
   }
 
   /// etcd clients send their token in either the `token` or the `authorization` header.
-  var credential: Credential? {
-    guard let text = token else { return nil }
-    for (scheme, isBasic) in [("Basic ", true), ("Bearer ", false)] where text.hasPrefix(scheme) {
-      let rest = Array(text.utf8.dropFirst(scheme.utf8.count))[...]
-      return isBasic ? .basic(rest) : .token(rest)
+  var credential: Credential? { hasToken ? lastToken?.credential : nil }
+
+  /// Returns the method's index in `RPCMethods.all`.
+  func method() throws(GRPCStatus) -> Int {
+    guard let methodIndex else {
+      throw GRPCStatus(.unimplemented, "unknown service or method \(unknownPath)")
     }
-    return .token(Array(text.utf8)[...])
+    return methodIndex
   }
 
-  /// Parses `grpc-timeout` (up to eight digits and a unit) into milliseconds. Returns nil if it is
-  /// absent.
+  /// Returns `grpc-timeout` in milliseconds, or nil if it is absent.
   func timeout() throws(GRPCStatus) -> UInt32? {
-    guard let text = timeoutText else { return nil }
-    guard let number = UInt64(text.dropLast()), text.utf8.count <= 9, let unit = text.utf8.last
-    else { throw GRPCStatus(.invalidArgument, "malformed grpc-timeout") }
-    let milliseconds: UInt64
-    switch unit {
-    case UInt8(ascii: "H"): milliseconds = number * 3_600_000
-    case UInt8(ascii: "M"): milliseconds = number * 60_000
-    case UInt8(ascii: "S"): milliseconds = number * 1000
-    case UInt8(ascii: "m"): milliseconds = number
-    case UInt8(ascii: "u"): milliseconds = number / 1000
-    case UInt8(ascii: "n"): milliseconds = number / 1_000_000
-    case _: throw GRPCStatus(.invalidArgument, "malformed grpc-timeout")
+    if hasTimeout, milliseconds == nil {
+      throw GRPCStatus(.invalidArgument, "malformed grpc-timeout")
     }
-    return UInt32(clamping: max(1, milliseconds))
+    return milliseconds
+  }
+
+  private mutating func setToken(_ value: UnsafeRawBufferPointer) {
+    hasToken = true
+    // A proxy sends many users' tokens on one connection, so the time must not reveal a prefix.
+    if let lastToken, value.equalsInConstantTime(lastToken.text) { return }
+    let text = Array(value)
+    if value.hasPrefix("Basic ") {
+      lastToken = (text, .basic(Array(text.dropFirst(6))[...]))
+    } else {
+      lastToken = (
+        text, .token((value.hasPrefix("Bearer ") ? Array(text.dropFirst(7)) : text)[...])
+      )
+    }
+  }
+
+  /// Parses up to eight digits and a unit.
+  private static func parseTimeout(_ text: UnsafeRawBufferPointer) -> UInt32? {
+    guard 2...9 ~= text.count else { return nil }
+    var number: UInt64 = 0
+    for byte in text.dropLast() {
+      let digit = byte &- UInt8(ascii: "0")
+      guard digit < 10 else { return nil }
+      number = number * 10 + UInt64(digit)
+    }
+    switch text[text.count - 1] {
+    case UInt8(ascii: "H"): number *= 3_600_000
+    case UInt8(ascii: "M"): number *= 60_000
+    case UInt8(ascii: "S"): number *= 1000
+    case UInt8(ascii: "m"): break
+    case UInt8(ascii: "u"): number /= 1000
+    case UInt8(ascii: "n"): number /= 1_000_000
+    case _: return nil
+    }
+    return UInt32(clamping: Swift.max(1, number))
+  }
+}
+
+extension UnsafeRawBufferPointer {
+  fileprivate func hasPrefix(_ text: StaticString) -> Bool {
+    guard count >= text.utf8CodeUnitCount, let baseAddress else { return false }
+    return memcmp(baseAddress, text.utf8Start, text.utf8CodeUnitCount) == 0
+  }
+
+  fileprivate func equals(_ text: StaticString) -> Bool {
+    count == text.utf8CodeUnitCount && hasPrefix(text)
+  }
+
+  fileprivate func equals(bytes: [UInt8]) -> Bool {
+    guard count == bytes.count, let baseAddress else { return false }
+    return memcmp(baseAddress, bytes, count) == 0
+  }
+
+  fileprivate func equalsInConstantTime(_ bytes: [UInt8]) -> Bool {
+    guard count == bytes.count else { return false }
+    var difference: UInt8 = 0
+    for index in bytes.indices { difference |= self[index] ^ bytes[index] }
+    return difference == 0
   }
 }

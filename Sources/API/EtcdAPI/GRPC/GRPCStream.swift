@@ -1,12 +1,10 @@
 internal import BinaryCodec
 internal import ClientServices
-internal import NIOCore
-internal import NIOHPACK
-internal import NIOHTTP2
+internal import Synchronization
 
 /// The HTTP/2 stream that carries one gRPC call.
 final class GRPCStream: RPCResponseSink {
-  let id: HTTP2StreamID
+  let id: HTTP2Session.StreamID
   private let connection: GRPCConnection
   private var decoder: GRPCMessageDecoder
   private var call: ActiveRPC?
@@ -15,15 +13,21 @@ final class GRPCStream: RPCResponseSink {
   private var hasResponded = false
   private var isLongLived = false
   private var hasInputEnded = false
+  private var hasDeliveredEnd = false
+  private var isInputPaused = false
   private var isDecodeScheduled = false
   private var isFinished = false
-  /// Bytes received since the last WINDOW_UPDATE.
+  /// Bytes received and not yet returned to the stream's flow-control window.
   private var received = 0
   /// The total size of the decoded request messages that are buffered until the call starts.
   private var requestBytes = 0
   /// The buffered bytes of an incomplete request.
   private var partialRequestBytes = 0 {
-    didSet { connection.server.partialRequestBytes += partialRequestBytes - oldValue }
+    didSet {
+      guard partialRequestBytes != oldValue else { return }
+      connection.server.group.partialRequestBytes.add(
+        partialRequestBytes - oldValue, ordering: .relaxed)
+    }
   }
   /// The size of a complete request that is queued and has not started.
   private var waitingBytes = 0 {
@@ -38,7 +42,7 @@ final class GRPCStream: RPCResponseSink {
   let needsLeader: Bool
   private let isClientV3: Bool
 
-  init(_ id: HTTP2StreamID, on connection: GRPCConnection, _ head: GRPCRequestHead) {
+  init(_ id: HTTP2Session.StreamID, on connection: GRPCConnection, _ head: GRPCRequestHead) {
     self.id = id
     self.connection = connection
     needsLeader = head.needsLeader
@@ -55,20 +59,32 @@ final class GRPCStream: RPCResponseSink {
 
   // MARK: Receiving
 
-  func receive(_ part: ByteBuffer, isLast: Bool) {
+  func receive(_ part: UnsafeRawBufferPointer) {
     guard !isFinished else { return }
     decoder.add(part)
-    received += part.readableBytes
+    received += part.count
+  }
+
+  func frameEnded(isLast: Bool) {
+    guard !isFinished else { return }
     hasInputEnded = isLast
-    guard decoder.isCompressed else {
+    guard decoder.isCompressed || isDecodeScheduled else {
       while decodeMessage() != nil {}
       return didDecode()
     }
     if accountForInput(requestBytes + decoder.count) { scheduleDecode() }
   }
 
+  func pauseInput() { isInputPaused = true }
+
+  func resumeInput() {
+    guard isInputPaused else { return }
+    isInputPaused = false
+    scheduleDecode()
+  }
+
   /// Decodes through the chunk scheduler, because even a few bytes can take milliseconds to
-  /// decompress.
+  /// decompress, and a paused stream may have buffered a whole window of messages.
   private func scheduleDecode() {
     guard !isDecodeScheduled else { return }
     isDecodeScheduled = true
@@ -84,7 +100,7 @@ final class GRPCStream: RPCResponseSink {
   /// - Returns: its size; nil if there is none.
   private func decodeMessage() -> Int? {
     do throws(GRPCStatus) {
-      guard !isFinished, let message = try decoder.next() else { return nil }
+      guard !isFinished, !isInputPaused, let message = try decoder.next() else { return nil }
       guard unsentBytes < Limits.streamUnsentBytes else { throw .tooManyRequests }
       requestBytes = call?.buffersInput == true ? requestBytes + message.count : 0
       call?.receive(message)
@@ -100,7 +116,10 @@ final class GRPCStream: RPCResponseSink {
   ///   error.
   private func accountForInput(_ bytes: Int) -> Bool {
     partialRequestBytes = bytes
-    guard bytes > 0, connection.server.partialRequestBytes > Limits.partialRequestBytes else {
+    guard bytes > 0,
+      connection.server.group.partialRequestBytes.load(ordering: .relaxed)
+        > Limits.partialRequestBytes
+    else {
       return true
     }
     fail(.tooManyRequests)
@@ -110,15 +129,17 @@ final class GRPCStream: RPCResponseSink {
   private func didDecode() {
     // A complete, uncompressed request is already bounded by HTTP/2 flow control, so it is not
     // charged to the node's limit on buffered input.
-    let isBounded = hasInputEnded && !decoder.isCompressed
+    let isBounded = hasInputEnded && !decoder.isCompressed && !isInputPaused
     guard !isFinished, accountForInput(isBounded ? 0 : requestBytes + decoder.count) else { return }
+    guard !isInputPaused, !hasDeliveredEnd else { return }
+    hasDeliveredEnd = hasInputEnded
     if hasInputEnded, isLongLived {
       call?.inputEnded()
     } else if hasInputEnded {
       waitingBytes = requestBytes
       connection.start(self)
-    } else if received > Limits.streamWindow / 2 {
-      connection.sendWindowUpdate(received, on: id)
+    } else if received > Limits.streamWindow / 8 {
+      connection.consume(received, on: id)
       received = 0
     }
   }
@@ -145,18 +166,16 @@ final class GRPCStream: RPCResponseSink {
     guard !isFinished else { return }
     if !hasResponded {
       hasResponded = true
-      connection.write(.headers(.init(headers: GRPCHeaders.response)), on: id)
+      connection.write(GRPCHeaders.response, on: id)
     }
     let onSent = onSent ?? trackUnsent(message.bytes.count + Limits.unsentOverhead)
     guard message.splices.isEmpty, message.size <= Limits.chunkBytes, queue?.isEmpty ?? true else {
       if queue == nil { queue = ResponseQueue(id, on: connection) }
       return queue?.append(message, onSent: onSent) ?? ()
     }
-    var frame = ByteBufferAllocator().buffer(capacity: message.size + 5)
-    frame.writeInteger(UInt8(0))
-    frame.writeInteger(UInt32(message.size))
-    frame.writeBytes(message.bytes)
-    connection.write(frame, on: id, onSent: onSent)
+    let segment = HTTP2SendQueue.Segment(
+      lengthBytes: GRPCMessageDecoder.prefixBytes, bytes: message.bytes, onSent: onSent)
+    connection.write(segment, on: id)
   }
 
   /// Counts a response as unsent when the caller of `send` passed no `onSent` callback. The bytes
@@ -196,10 +215,9 @@ final class GRPCStream: RPCResponseSink {
     if status.code == .unavailable, status == .interrupted, !isClientV3, !hasResponded {
       return connection.reset(id, .refusedStream)
     }
-    let headers = hasResponded ? GRPCHeaders.trailers(status) : GRPCHeaders.trailersOnly(status)
-    let trailers = HTTP2Frame.FramePayload.headers(.init(headers: headers, endStream: true))
+    let trailers = hasResponded ? GRPCHeaders.trailers(status) : GRPCHeaders.trailersOnly(status)
     if let queue, !queue.isEmpty { return queue.finish(with: trailers) }
-    connection.write(trailers, on: id)
+    connection.finish(id, with: trailers)
     // If no chunked response was queued, release the reserved memory now. Any remaining output is
     // already counted in `unsentBytes`.
     if queue == nil { releaseResponsePermits() }

@@ -1,21 +1,20 @@
 internal import NIOCore
-internal import NIOHTTP2
 
 /// The send queue for a gRPC stream's large responses. Smaller responses that follow a large one
 /// are queued too, to preserve their order. Each chunk is encoded only after the previous one has
 /// been written, so flow control bounds memory use.
 final class ResponseQueue {
-  private let stream: HTTP2StreamID
+  private let stream: HTTP2Session.StreamID
   private weak var connection: GRPCConnection?
   private var messages = CircularBuffer<(message: ProtobufWriter, taken: (() -> Void)?)>()
   /// The encoder of the first message, once its encoding has started.
   private var encoder: ChunkedProtobufEncoder?
   /// Whether a chunk is scheduled or being written.
   private var isBusy = false
-  private var trailers: HTTP2Frame.FramePayload?
+  private var trailers: HTTP2Headers?
   private var secondsWaited = 0
 
-  init(_ stream: HTTP2StreamID, on connection: GRPCConnection) {
+  init(_ stream: HTTP2Session.StreamID, on connection: GRPCConnection) {
     self.stream = stream
     self.connection = connection
   }
@@ -28,7 +27,7 @@ final class ResponseQueue {
   }
 
   /// Sends the trailers after the last message.
-  func finish(with trailers: HTTP2Frame.FramePayload) { self.trailers = trailers }
+  func finish(with trailers: HTTP2Headers) { self.trailers = trailers }
 
   func cancel() {
     (connection, encoder) = (nil, nil)
@@ -60,12 +59,15 @@ final class ResponseQueue {
       messages.removeFirst()
       if let onSent { callbacks.append(onSent) }
     }
-    connection.write(ByteBuffer(bytes: chunk.bytes), on: stream) { [self] in
+    let segment = HTTP2SendQueue.Segment(bytes: chunk.bytes) { [self] in
       (isBusy, secondsWaited) = (false, 0)
       schedule()
       for callback in callbacks { callback() }
     }
-    if messages.isEmpty, let trailers = trailers.take() { connection.write(trailers, on: stream) }
+    connection.write(segment, on: stream)
+    if messages.isEmpty, let trailers = trailers.take() {
+      connection.finish(stream, with: trailers)
+    }
     connection.flush()
     return chunk.size
   }

@@ -1,0 +1,51 @@
+internal import NIOCore
+
+/// A stream's response data that is not yet in DATA frames.
+struct HTTP2SendQueue {
+  struct Segment {
+    /// If positive, `bytes` is preceded by its length as a big-endian number of this many bytes.
+    /// That saves copying a message just to frame it.
+    var lengthBytes = 0
+    let bytes: [UInt8]
+    /// Called once the segment is written to the socket, unless the stream is reset before.
+    let onSent: (() -> Void)?
+
+    var count: Int { lengthBytes + bytes.count }
+  }
+
+  private var segments = CircularBuffer<Segment>(initialCapacity: 2)
+  /// The bytes of the first segment that have been moved.
+  private var offset = 0
+  private(set) var count = 0
+  /// The headers that end the stream after the data.
+  var trailers: HTTP2Headers?
+
+  /// - Returns: Whether the queue was empty.
+  mutating func append(_ segment: Segment) -> Bool {
+    segments.append(segment)
+    count += segment.count
+    return segments.count == 1
+  }
+
+  mutating func move(_ length: Int, to output: inout HTTP2Session.Output) {
+    count -= length
+    var remaining = length
+    while let segment = segments.first {
+      let end = min(offset + remaining, segment.count)
+      remaining -= end - offset
+      while offset < min(end, segment.lengthBytes) {
+        offset += 1
+        let shift = 8 * (segment.lengthBytes - offset)
+        output.bytes.writeInteger(UInt8(truncatingIfNeeded: segment.bytes.count >> shift))
+      }
+      if offset < end {
+        let range = offset - segment.lengthBytes..<end - segment.lengthBytes
+        segment.bytes[range].withUnsafeBytes { _ = output.bytes.writeBytes($0) }
+        offset = end
+      }
+      guard offset == segment.count else { return }
+      offset = 0
+      if let onSent = segments.removeFirst().onSent { output.callbacks.append(onSent) }
+    }
+  }
+}
