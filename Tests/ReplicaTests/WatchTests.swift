@@ -82,7 +82,7 @@ struct WatchTests {
     let wait = ClientRequest.awaitChange(RangeQuery(range: .key([0x61])), after: before)
     for tag in 1...200 as ClosedRange<UInt64> {
       replicas.step(
-        leader, .subscribe(ClientCall(wait, timeoutMilliseconds: 1), tag: tag),
+        leader, .subscribe(ClientCall(wait, timeoutMilliseconds: tag > 150 ? 1 : 5000), tag: tag),
         .requestNext(tag: tag)
       )
     }

@@ -15,6 +15,7 @@
 
   @inlinable public var count: Int { size }
   @inlinable public var isEmpty: Bool { size == 0 }
+  @inlinable package var firstKey: Key? { chunks.first?.first?.key }
 
   /// The value of a key; setting nil removes it.
   @inlinable public subscript(key: Key) -> Value? {

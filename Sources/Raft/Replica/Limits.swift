@@ -22,6 +22,21 @@ package struct Limits: Hashable, Sendable {
   package var workPerStep = 5000
   /// Maximum open watches, at about 500 bytes each.
   package var watches = 100_000
+  /// Maximum changes that a watch searches directly on the event loop, about 0.1 ms of work.
+  static let inlineWatchSearch = 1000
+  /// Maximum changed keys to look up in the watch index at once: as many puts as one step applies.
+  /// If more keys changed, all waiting watches are woken instead.
+  static let watchKeyLookups = 5000
+  /// The watch work that takes about as long as one unit of `workPerStep`.
+  static let searchedChangesPerWorkUnit = 20
+  static let eventsPerWorkUnit = 2
+  static let eventBytesPerWorkUnit = 2048
+  /// Watch deadlines are rounded up to a multiple of this, so that many share one step.
+  static let watchTimerResolution = TimeSpan.milliseconds(50)
+  /// The delay before unfinished watch work continues, which lets the event loop serve its sockets.
+  static let watchPause = TimeSpan.microseconds(100)
+  /// The same while events are throttled. The I/O threads then have milliseconds of work queued.
+  static let throttledWatchPause = TimeSpan.milliseconds(1)
   /// The lower bound on the snapshot threshold, in bytes of commands applied since the last
   /// snapshot. The threshold is normally the size of the store (Raft dissertation §5.1.2), so a
   /// small store would otherwise be snapshotted constantly. The default equals one log segment,

@@ -534,6 +534,9 @@ extension Replica {
   /// The number of open watches, including long polls for a single change.
   package var watchCount: Int { watches.count }
 
+  /// Defers watch events in the following steps, to let their consumers catch up.
+  package mutating func throttleWatches(_ isThrottled: Bool) { watches.isThrottled = isThrottled }
+
   /// Entries that a leader has reported as committed and this node has not applied. They may not
   /// even be in its log yet.
   package var lag: Int { state.core.chosen.distance(from: state.store.appliedIndex) }

@@ -36,6 +36,8 @@ struct Watch: Sendable {
   let minIndex: LogIndex
   /// The watching user, whose permissions are rechecked whenever they change.
   var caller: Caller?
+  /// The hash of the permissions that last authorized the watch.
+  var authorizedBy: UInt64 = 0
   /// Whether the watch stays open while there is no leader.
   var waitsForLeader = false
   /// All matching events up to this position have been sent.
@@ -47,6 +49,9 @@ struct Watch: Sendable {
   var nextDeadline: Instant
   /// When the watch times out.
   var end = Instant.distantFuture
+  /// Whether the watch is in the `WatchIndex`. Maintained by `WatchTable`, like `timer`.
+  var isIndexed = false
+  var timer: Instant?
 }
 
 /// A message for the watch with the given tag.

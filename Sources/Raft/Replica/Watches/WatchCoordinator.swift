@@ -6,6 +6,9 @@ internal import RaftCore
 internal import RaftTypes
 
 /// Serves local clients' watches from this node's applied state, whether it is leader or follower.
+///
+/// Work that concerns many watches is spread over steps: finding the watches that a change matches,
+/// reading their events, firing their timers and rechecking them each have a budget.
 struct WatchCoordinator: Sendable {
   private var table = WatchTable()
   /// The hash of the permissions at the time that the open watches were last authorized. A
@@ -15,33 +18,51 @@ struct WatchCoordinator: Sendable {
   /// units. A limit is needed because one write may be copied to thousands of watches.
   private var budget = 0
   private var deferred = ChunkedQueue<UInt64>()
-
-  /// The maximum changes searched directly on the event loop, about 0.1 ms of work.
-  private static let inlineSearchLimit = 1000
-  /// Maximum changed keys to look up individually in the watch index. If more keys changed, all
-  /// waiting watches are woken instead.
-  private static let keyLookupLimit = 1000
-  private static let bytesPerItem = 2048
+  /// How many more watches may be woken by a change, started after catching up, and rechecked in
+  /// this event-loop iteration. The budgets are separate, so that no kind of work starves another.
+  private var wakeupBudget = 0
+  private var readyBudget = 0
+  private var recheckBudget = 0
+  /// Whether watches in the `awaitingIndex` stage may be ready.
+  private var hasReadyWatches = false
+  /// The next tag of the scan that ends unauthorized and unservable watches, while one is running.
+  private var recheckCursor: UInt64?
+  private var needsRecheck = false
+  private var wasUnservable = false
+  /// The last page read. Watches of the same keys share its copies of the values.
+  private var lastPage: (start: WatchPosition, query: WatchQuery, page: ChangePage)?
+  /// Defers all events, while too many are on their way to other threads.
+  var isThrottled = false
 
   var count: Int { table.count }
 
-  /// When watches next need attention. Deferred watches resume after 100 µs, which lets the event
-  /// loop serve its sockets in between.
+  /// When watches next need attention.
   func nextDeadline(after now: Instant) -> Instant {
-    deferred.isEmpty ? table.nextDeadline : min(table.nextDeadline, now + .microseconds(100))
+    let deadline = table.nextDeadline
+    let resumption = now + (isThrottled ? Limits.throttledWatchPause : Limits.watchPause)
+    guard deadline > now else { return resumption }
+    let hasWork =
+      !deferred.isEmpty || table.hasWakeups || hasReadyWatches || needsRecheck
+      || recheckCursor != nil
+    return hasWork ? min(deadline, resumption) : deadline
   }
 
   /// Resets the work budget, then serves the watches that were deferred when an earlier event-loop
   /// iteration ran out of budget, oldest first.
   mutating func beginStep(_ node: inout ReplicaState) {
-    budget = node.settings.limits.workPerStep
-    while budget > 0, let tag = deferred.first {
+    let work = node.settings.limits.workPerStep
+    (budget, wakeupBudget, readyBudget, recheckBudget) = (isThrottled ? 0 : work, work, work, work)
+    for _ in 0..<budget {
+      guard budget > 0, let tag = deferred.first else { break }
       deferred.removeFirst()
       deferred.letGo(2)
       guard table[tag]?.stage == .deferred else { continue }
       table.update(tag) { $0.stage = .idle }
       requestNext(tag, &node)
     }
+    if node.isIsolated { hasReadyWatches = false }
+    wake(&node)
+    recheck(&node)
   }
 
   // MARK: Clients
@@ -85,7 +106,8 @@ struct WatchCoordinator: Sendable {
       Watch(
         query: query, mode: mode,
         minIndex: max(call.minIndex ?? .zero, origin?.index ?? .zero),
-        caller: call.caller, waitsForLeader: call.waitsForLeader,
+        caller: call.caller, authorizedBy: node.store.rightsHash,
+        waitsForLeader: call.waitsForLeader,
         position: WatchPosition(start ?? origin?.revision ?? node.store.revision),
         nextDeadline: min(query.nextProgress(after: node.now), end), end: end), tag)
   }
@@ -93,14 +115,12 @@ struct WatchCoordinator: Sendable {
   /// Handles a watch client's request for its next notification.
   mutating func requestNext(_ tag: UInt64, _ node: inout ReplicaState) {
     guard let watch = table[tag], watch.stage == .idle else { return }
-    if let outage = outage(&node), node.mustEndWatches || !watch.waitsForLeader {
-      return end(tag, outage, &node)
-    }
+    if let outage = outage(ending: watch, &node) { return end(tag, outage, &node) }
     guard watch.end > node.now || watch.mode != .events else { return end(tag, nil, &node) }
     // Delay notifications until `minIndex` is applied. Also delay them if this node has had no
     // leader for so long that it may have missed a revocation of the user's permission.
     guard watch.minIndex <= node.store.appliedIndex, !node.isIsolated else {
-      return table.markAwaitingIndex(tag)
+      return table.update(tag) { $0.stage = .awaitingIndex }
     }
     table.update(tag) { $0.stage = .waiting }
     serve(tag, &node)
@@ -109,9 +129,7 @@ struct WatchCoordinator: Sendable {
   /// Requests a progress notification for a watch. It is sent after any pending events.
   mutating func requestProgress(_ tag: UInt64, _ node: inout ReplicaState) {
     table.update(tag) { $0.isProgressRequested = true }
-    if table.notifiedRevision == node.store.revision, table[tag]?.stage == .waiting {
-      table.advanceToNotifiedRevision(tag)
-    }
+    if table[tag]?.stage == .waiting { table.advanceToNotifiedRevision(tag) }
     serve(tag, &node)
   }
 
@@ -131,22 +149,32 @@ struct WatchCoordinator: Sendable {
       }
       return
     }
-    guard budget > 0 else {
-      table.update(tag) { $0.stage = .deferred }
-      return deferred.append(tag)
-    }
+    guard budget > 0 else { return deferDelivery(tag) }
     budget -= 1
-    guard !node.store.hasChanges(after: watch.position, beyond: Self.inlineSearchLimit) else {
+    if let lastPage, lastPage.start == watch.position, lastPage.query.hasEvents(of: watch.query) {
+      return handleChanges(tag, .success(lastPage.page), &node)
+    }
+    let changes = node.store.changeCount(after: watch.position, limit: Limits.inlineWatchSearch)
+    guard changes <= Limits.inlineWatchSearch else {
       table.update(tag) { $0.stage = .searching }
       return node.offload(.changes(tag, after: watch.position, watch.query))
     }
-    let page = Result { () throws(StoreRejection) in
+    budget -= changes / Limits.searchedChangesPerWorkUnit
+    let result = Result { () throws(StoreRejection) in
       try node.store.changes(after: watch.position, watch.query)
     }
-    handleChanges(tag, page, &node)
+    if case .success(let page) = result { lastPage = (watch.position, watch.query, page) }
+    handleChanges(tag, result, &node)
+  }
+
+  private mutating func deferDelivery(_ tag: UInt64) {
+    table.update(tag) { $0.stage = .deferred }
+    deferred.append(tag)
   }
 
   private mutating func begin(_ watch: Watch, _ tag: UInt64, _ node: inout ReplicaState) {
+    // A long poll may respond with a large value at once.
+    guard watch.mode == .events || budget > 0 else { return deferDelivery(tag) }
     table.update(tag) { $0.hasStarted = true }
     let (start, newest) = (watch.position.revision, node.store.revision)
     switch watch.mode {
@@ -166,8 +194,9 @@ struct WatchCoordinator: Sendable {
       // Determine whether the watched data changed after `start`. For a single existing key, its
       // `modRevision` is enough. A missing key or a range needs a history search. If that history
       // has been compacted, the current value is sent instead.
+      let key = RangeQuery(range: query.range, content: .keysOnly)
       let put =
-        query.range.end == .single ? (try? node.store.read(query))?.items.first?.modRevision : nil
+        query.range.end == .single ? (try? node.store.read(key))?.items.first?.modRevision : nil
       // Keep waiting if the key is unchanged. With start revision 0, wait for a missing key to be
       // created, ignoring any earlier deletion.
       if put.map({ $0 <= start }) ?? (start == Revision(0)) {
@@ -188,9 +217,12 @@ struct WatchCoordinator: Sendable {
     switch result {
     case .failure(let rejection): end(tag, ClientError(rejection), &node)
     case .success(let page):
+      // A background search may complete when nothing more can be sent. It is then repeated.
+      let canSend = watch.mode == .events ? !isThrottled : budget > 0
+      if watch.stage == .searching, !page.revisions.isEmpty, !canSend { return deferDelivery(tag) }
       table.update(tag) { ($0.position, $0.stage) = (page.end, .waiting) }
       guard !page.revisions.isEmpty else {
-        if let outage = outage(&node), !watch.waitsForLeader { return end(tag, outage, &node) }
+        if let outage = outage(ending: watch, &node) { return end(tag, outage, &node) }
         // Check for more events, because new writes may have been applied while the background
         // thread searched the history.
         if page.end.revision < node.store.revision || watch.isProgressRequested {
@@ -198,7 +230,8 @@ struct WatchCoordinator: Sendable {
         }
         return
       }
-      budget -= page.revisions.reduce(0) { $0 + $1.size } / Self.bytesPerItem
+      budget -= page.revisions.reduce(0) { $0 + $1.size } / Limits.eventBytesPerWorkUnit
+      budget -= page.revisions.reduce(0) { $0 + $1.events.count } / Limits.eventsPerWorkUnit
       switch watch.mode {
       case .events: send(.changes(page.revisions), to: tag, &node)
       case .value(let query): sendValue(query, to: tag, &node)
@@ -207,12 +240,19 @@ struct WatchCoordinator: Sendable {
   }
 
   private mutating func sendValue(_ query: RangeQuery, to tag: UInt64, _ node: inout ReplicaState) {
-    do throws(StoreRejection) { send(.range(try node.store.read(query)), to: tag, &node) } catch {
+    do throws(StoreRejection) {
+      let result = try node.store.read(query)
+      budget -= result.items.reduce(0) { $0 + 1 + $1.value.count / Limits.eventBytesPerWorkUnit }
+      send(.range(result), to: tag, &node)
+    } catch {
       end(tag, ClientError(error), &node)
     }
   }
 
   private mutating func send(_ body: ClientReply.Body, to tag: UInt64, _ node: inout ReplicaState) {
+    // The recheck may not have reached this watch yet.
+    let isRecheckDue = needsRecheck || recheckCursor != nil || authorizedBy != node.store.rightsHash
+    if isRecheckDue, let denial = denial(of: tag, &node) { return end(tag, denial, &node) }
     let now = node.now
     table.update(tag) { watch in
       watch.stage = .idle
@@ -232,53 +272,76 @@ struct WatchCoordinator: Sendable {
 
   /// Notifies watches after entries were applied.
   mutating func stateAdvanced(_ node: inout ReplicaState) {
-    if authorizedBy != node.store.rightsHash { authorize(&node) }
-    let newest = node.store.revision
-    defer { table.notifiedRevision = newest }
-    for tag in table.takeReady(node.store.appliedIndex) {
-      table.update(tag) { $0.stage = .waiting }
-      serve(tag, &node)
+    lastPage = nil
+    if authorizedBy != node.store.rightsHash {
+      authorizedBy = node.store.rightsHash
+      requestRecheck(&node)
     }
-    guard table.isAnyWaiting, newest > table.notifiedRevision else { return }
-    guard
-      let keys = node.store.changedKeys(after: table.notifiedRevision, most: Self.keyLookupLimit)
-    else {
-      return wake(table.waiting, &node)
-    }
-    // A watch that matches several changed keys is notified only once. Notifying a watch removes it
-    // from the watch index, so the lookups for later keys do not find it.
-    for key in keys { wake(table.tags(waitingFor: key), &node) }
+    table.recordChanges(in: &node.store)
+    hasReadyWatches = true
+    wake(&node)
   }
 
   /// Wakes the watches after a snapshot has replaced the store. They read the events that they
   /// missed from the new store's history.
   mutating func stateReplaced(_ node: inout ReplicaState) {
-    table.notifiedRevision = Revision(0)
+    table.wakeAll()
     stateAdvanced(&node)
   }
 
-  private mutating func wake(_ tags: [UInt64], _ node: inout ReplicaState) {
-    for tag in tags {
-      table.advanceToNotifiedRevision(tag)
+  private mutating func wake(_ node: inout ReplicaState) {
+    while wakeupBudget > 0, table.hasWakeups {
+      for tag in table.takeWakeups(budget: &wakeupBudget) { serve(tag, &node) }
+    }
+    while hasReadyWatches, let tag = table.firstReady(node.store.appliedIndex) {
+      guard readyBudget > 0 else { return }
+      readyBudget -= 1
+      table.update(tag) { $0.stage = .waiting }
       serve(tag, &node)
     }
-  }
-
-  /// Ends the watches that are no longer permitted.
-  private mutating func authorize(_ node: inout ReplicaState) {
-    authorizedBy = node.store.rightsHash
-    guard node.store.asksWhoCalls else { return }
-    for tag in table.all {
-      guard let watch = table[tag],
-        let denial = node.store.refusal(of: .watch(watch.query), by: watch.caller)
-      else { continue }
-      end(tag, ClientError(denial), &node)
-    }
+    hasReadyWatches = false
   }
 
   mutating func isolationChanged(_ node: inout ReplicaState) {
-    guard node.isIsolated else { return stateAdvanced(&node) }
-    for tag in table.all where table[tag]?.waitsForLeader == false { end(tag, .isolated, &node) }
+    if node.isIsolated { requestRecheck(&node) } else { stateAdvanced(&node) }
+  }
+
+  // MARK: Rechecking
+
+  /// A running scan finishes before the next begins, so that frequent changes starve no watch.
+  private mutating func requestRecheck(_ node: inout ReplicaState) {
+    needsRecheck = count > 0
+    recheck(&node)
+  }
+
+  /// Continues to end the watches that are no longer permitted or cannot be served.
+  private mutating func recheck(_ node: inout ReplicaState) {
+    while recheckBudget > 0, needsRecheck || recheckCursor != nil {
+      if recheckCursor == nil { needsRecheck = false }
+      var tags = table.tags(from: recheckCursor ?? 0, limit: recheckBudget + 1)
+      recheckCursor = tags.count > recheckBudget ? tags.popLast() : nil
+      recheckBudget -= tags.count
+      for tag in tags {
+        if let denial = denial(of: tag, &node) {
+          end(tag, denial, &node)
+        } else if let watch = table[tag], watch.stage != .idle,
+          let outage = outage(ending: watch, &node)
+        {
+          end(tag, outage, &node)
+        }
+      }
+    }
+  }
+
+  /// The error for a watch whose permission was revoked, or may have been without this node's
+  /// knowledge.
+  private mutating func denial(of tag: UInt64, _ node: inout ReplicaState) -> ClientError? {
+    guard let watch = table[tag] else { return nil }
+    if node.isIsolated, !watch.waitsForLeader { return .isolated }
+    let permissions = node.store.rightsHash
+    guard watch.authorizedBy != permissions else { return nil }
+    table.update(tag) { $0.authorizedBy = permissions }
+    return node.store.refusal(of: .watch(watch.query), by: watch.caller).map { ClientError($0) }
   }
 
   // MARK: Deadlines
@@ -289,10 +352,12 @@ struct WatchCoordinator: Sendable {
     table.leaderlessDeadline =
       node.core.leader == nil
       ? table.leaderlessDeadline ?? now + node.settings.leaderTimeout * 2 : nil
-    if node.mustEndWatches || table.shouldReportOutage(at: now), count > 0 {
+    let isUnservable = node.mustEndWatches
+    if table.shouldReportOutage(at: now) || isUnservable && !wasUnservable {
       endUnservableWatches(&node)
     }
-    for tag in table.expired(at: now) {
+    wasUnservable = isUnservable
+    for tag in table.expired(at: now, limit: node.settings.limits.workPerStep) {
       guard let watch = table[tag] else { continue }
       guard watch.mode == .events else {
         expire(watch, tag, &node)
@@ -303,25 +368,25 @@ struct WatchCoordinator: Sendable {
         if watch.stage != .idle { end(tag, nil, &node) }
         continue
       }
-      // Send a progress notification only if the watch has received every event up to the current
-      // revision.
       if isCaughtUp(watch, &node) {
         table.advanceToNotifiedRevision(tag)
-        send(.progress(node.store.revision), to: tag, &node)
+        let delivered = max(watch.position.revision, table.notifiedRevision)
+        send(.progress(min(delivered, node.store.revision)), to: tag, &node)
       }
       table.reschedule(tag, for: watch.query.nextProgress(after: now))
     }
   }
 
+  /// Whether the watch has been sent every event up to `notifiedRevision`.
   private func isCaughtUp(_ watch: Watch, _ node: inout ReplicaState) -> Bool {
-    watch.stage == .waiting && watch.hasStarted && table.notifiedRevision == node.store.revision
-      && !node.isReplayingLog
+    watch.stage == .waiting && watch.hasStarted && watch.position.key == nil && !node.isReplayingLog
   }
 
   /// Ends a long poll that has timed out. The client resumes from the revision in the response, so
   /// that revision must not be past any change that the client has not received.
   private mutating func expire(_ watch: Watch, _ tag: UInt64, _ node: inout ReplicaState) {
-    let known = isCaughtUp(watch, &node) ? table.notifiedRevision : watch.position.revision
+    var known = watch.position.revision
+    if isCaughtUp(watch, &node) { known = max(known, table.notifiedRevision) }
     let revision = node.isReplayingLog ? known : min(node.store.revision, known)
     let header = ReplyHeader(
       node: node.settings.id, term: node.core.term, index: node.store.appliedIndex,
@@ -335,10 +400,14 @@ struct WatchCoordinator: Sendable {
   /// nodes. If a client is not currently waiting for a notification, its watch ends when it
   /// requests the next one.
   mutating func endUnservableWatches(_ node: inout ReplicaState) {
-    guard let outage = outage(&node) else { return }
-    for tag in table.listening where node.mustEndWatches || table[tag]?.waitsForLeader == false {
-      end(tag, outage, &node)
-    }
+    guard count > 0, outage(&node) != nil else { return }
+    // No step follows the one that stops the node. It may have to finish one scan and run another.
+    if node.isStopping { recheckBudget = 2 * count }
+    requestRecheck(&node)
+  }
+
+  private func outage(ending watch: Watch, _ node: inout ReplicaState) -> ClientError? {
+    !watch.waitsForLeader || node.mustEndWatches ? outage(&node) : nil
   }
 
   /// The reason that this node cannot serve watches, or nil if it can.
@@ -372,6 +441,13 @@ extension ReplicaState {
 }
 
 extension WatchQuery {
+  /// Whether both queries produce the same events from the same position.
+  fileprivate func hasEvents(of other: WatchQuery) -> Bool {
+    var other = other
+    (other.from, other.progress) = (from, progress)
+    return self == other
+  }
+
   fileprivate func nextProgress(after now: Instant) -> Instant {
     progress.map { now + .milliseconds(UInt64($0)) } ?? .distantFuture
   }

@@ -1,109 +1,148 @@
 internal import BinaryCodec
 internal import ClientProtocol
-internal import Determinism
+internal import KeyValueStore
 
-/// Indexes waiting watches by key, prefix or range.
+/// An interval tree of watched key ranges: an AVL tree ordered by range start and tag, whose nodes
+/// also record the greatest range end in their subtree. Insertion, removal and finding each match
+/// take logarithmic time.
 struct WatchIndex: Sendable {
-  private struct IndexKey: Comparable, Sendable {
-    let bytes: Bytes
+  /// A position in the tree's order. It stays valid while the tree changes.
+  struct Entry: Sendable {
+    let start: Bytes
+    let tag: UInt64
 
-    static func < (a: IndexKey, b: IndexKey) -> Bool { a.bytes.lexicographicallyPrecedes(b.bytes) }
+    fileprivate func precedes(_ other: Entry) -> Bool {
+      let order = KeyOrder.compare(start, to: other.start)
+      return order == 0 ? tag < other.tag : order < 0
+    }
   }
 
-  private var keys = ChunkedMap<IndexKey, [UInt64]>()
-  private var prefixes = ChunkedMap<IndexKey, [UInt64]>()
-  /// Maps a prefix length to the number of watched prefixes of that length. When a key changes,
-  /// only its prefixes with these lengths need to be looked up.
-  private var lengths = SortedMap<Int, Int>()
-  /// Watches on arbitrary ranges. These are rare, so they are searched linearly.
-  private var others: [(range: KeyRange, tag: UInt64)] = []
-  private(set) var count = 0
+  private struct Node {
+    var entry = Entry(start: [], tag: 0)
+    /// Exclusive. Nil if the range is unbounded.
+    var end: Bytes? = []
+    var left = 0
+    var right = 0
+    var height = 0
+    /// The node with the greatest `end` in this subtree.
+    var greatest = 0
+  }
 
+  /// Nodes refer to each other by index. Node 0 stands for every empty subtree.
+  private var nodes = [Node()]
+  private var free: [Int] = []
+  private var root = 0
+
+  var count: Int { nodes.count - 1 - free.count }
+  var height: Int { nodes[root].height }
+
+  /// - Precondition: `tag` is not in the index.
   mutating func insert(_ range: KeyRange, _ tag: UInt64) {
-    count += 1
-    switch range.kind {
-    case .key: Self.insert(tag, range.start, &keys)
-    case .prefix:
-      if Self.insert(tag, range.start, &prefixes) { lengths[range.start.count, or: 0] += 1 }
-    case .other: others.append((range, tag))
-    }
+    let end: Bytes? =
+      switch range.end {
+      case .single: range.start + [0]
+      case .before(let bound): bound
+      case .unbounded: nil
+      }
+    let new = free.popLast() ?? nodes.count
+    let node = Node(entry: Entry(start: range.start, tag: tag), end: end, height: 1, greatest: new)
+    if new == nodes.count { nodes.append(node) } else { nodes[new] = node }
+    root = insert(new, under: root)
   }
 
   mutating func remove(_ range: KeyRange, _ tag: UInt64) {
-    count -= 1
-    switch range.kind {
-    case .key: Self.remove(tag, range.start, &keys)
-    case .prefix:
-      guard Self.remove(tag, range.start, &prefixes) else { return }
-      let remaining = (lengths[range.start.count] ?? 1) - 1
-      lengths[range.start.count] = remaining > 0 ? remaining : nil
-    case .other: others.removeAll { $0.tag == tag }
+    root = remove(Entry(start: range.start, tag: tag), under: root)
+    if root == 0 { self = WatchIndex() }
+  }
+
+  /// Visits the ranges after `cursor` in order, until `body` returns false.
+  /// - Parameter key: If set, only the ranges that contain it are visited.
+  /// - Returns: False if `body` did.
+  func visit(containing key: Bytes?, after cursor: Entry?, _ body: (Entry) -> Bool) -> Bool {
+    visit(root, key, cursor, body)
+  }
+
+  private func visit(_ node: Int, _ key: Bytes?, _ cursor: Entry?, _ body: (Entry) -> Bool) -> Bool
+  {
+    guard node != 0, ends(nodes[node].greatest, after: key) else { return true }
+    let entry = nodes[node].entry
+    if let cursor, !cursor.precedes(entry) { return visit(nodes[node].right, key, cursor, body) }
+    guard visit(nodes[node].left, key, cursor, body) else { return false }
+    if let key, KeyOrder.compare(key, to: entry.start) < 0 { return true }
+    if ends(node, after: key), !body(entry) { return false }
+    return visit(nodes[node].right, key, nil, body)
+  }
+
+  private func ends(_ node: Int, after key: Bytes?) -> Bool {
+    guard let key, let end = nodes[node].end else { return true }
+    return KeyOrder.compare(key, to: end) < 0
+  }
+
+  // MARK: Subtree operations, which return the subtree's new root
+
+  private mutating func insert(_ new: Int, under node: Int) -> Int {
+    guard node != 0 else { return new }
+    let (left, right) = children(of: node)
+    return nodes[new].entry.precedes(nodes[node].entry)
+      ? balance(insert(new, under: left), node, right)
+      : balance(left, node, insert(new, under: right))
+  }
+
+  private mutating func remove(_ entry: Entry, under node: Int) -> Int {
+    guard node != 0 else { return 0 }
+    let (left, right) = children(of: node)
+    guard entry.tag == nodes[node].entry.tag else {
+      return entry.precedes(nodes[node].entry)
+        ? balance(remove(entry, under: left), node, right)
+        : balance(left, node, remove(entry, under: right))
     }
+    nodes[node] = Node()
+    free.append(node)
+    guard right != 0 else { return left }
+    let (successor, rest) = detachFirst(under: right)
+    return balance(left, successor, rest)
   }
 
-  /// The tags of the watches that match `key`.
-  func tags(for key: Bytes) -> [UInt64] {
-    var tags = keys[IndexKey(bytes: key)] ?? []
-    for length in lengths.keys {
-      guard length <= key.count else { break }
-      tags += prefixes[IndexKey(bytes: key.prefix(length))] ?? []
-    }
-    for other in others where other.range.contains(key) { tags.append(other.tag) }
-    return tags
+  private mutating func detachFirst(under node: Int) -> (first: Int, rest: Int) {
+    let (left, right) = children(of: node)
+    guard left != 0 else { return (node, right) }
+    let (first, rest) = detachFirst(under: left)
+    return (first, balance(rest, node, right))
   }
 
-  /// - Returns: Whether this is the first watch on the key or prefix.
-  @discardableResult
-  private static func insert(
-    _ tag: UInt64, _ name: Bytes, _ map: inout ChunkedMap<IndexKey, [UInt64]>
-  ) -> Bool {
-    // Copy the key, so that the slice does not retain a large request buffer.
-    let name = IndexKey(bytes: Array(name)[...])
-    guard map.update(name, { $0.append(tag) }) == nil else { return false }
-    map[name] = [tag]
-    return true
-  }
-
-  /// - Returns: Whether this was the last watch on the key or prefix.
-  @discardableResult
-  private static func remove(
-    _ tag: UInt64, _ name: Bytes, _ map: inout ChunkedMap<IndexKey, [UInt64]>
-  ) -> Bool {
-    let name = IndexKey(bytes: name)
-    let isEmpty = map.update(name) { tags in
-      if let position = tags.firstIndex(of: tag) {
-        tags.swapAt(position, tags.count - 1)
-        tags.removeLast()
+  /// Links two subtrees whose heights differ by at most two, with a rotation if necessary.
+  private mutating func balance(_ left: Int, _ node: Int, _ right: Int) -> Int {
+    if nodes[left].height > nodes[right].height + 1 {
+      let (outer, inner) = children(of: left)
+      guard nodes[inner].height > nodes[outer].height else {
+        return link(outer, left, link(inner, node, right))
       }
-      return tags.isEmpty
+      let (low, high) = children(of: inner)
+      return link(link(outer, left, low), inner, link(high, node, right))
     }
-    guard isEmpty == true else { return false }
-    map.remove(name)
-    return true
-  }
-}
-
-extension SortedMap {
-  fileprivate subscript(key: Key, or value: Value) -> Value {
-    get { self[key] ?? value }
-    set { self[key] = newValue }
-  }
-}
-
-extension KeyRange {
-  fileprivate enum Kind { case key, prefix, other }
-
-  fileprivate var kind: Kind {
-    if case .single = end { return .key }
-    return self == .prefix(start) ? .prefix : .other
-  }
-
-  fileprivate func contains(_ key: Bytes) -> Bool {
-    guard !key.lexicographicallyPrecedes(start) else { return false }
-    return switch end {
-    case .single: key == start
-    case .before(let bound): key.lexicographicallyPrecedes(bound)
-    case .unbounded: true
+    if nodes[right].height > nodes[left].height + 1 {
+      let (inner, outer) = children(of: right)
+      guard nodes[inner].height > nodes[outer].height else {
+        return link(link(left, node, inner), right, outer)
+      }
+      let (low, high) = children(of: inner)
+      return link(link(left, node, low), inner, link(high, right, outer))
     }
+    return link(left, node, right)
   }
+
+  private mutating func link(_ left: Int, _ node: Int, _ right: Int) -> Int {
+    nodes[node].left = left
+    nodes[node].right = right
+    nodes[node].height = 1 + max(nodes[left].height, nodes[right].height)
+    nodes[node].greatest = endingLast(endingLast(node, nodes[left].greatest), nodes[right].greatest)
+    return node
+  }
+
+  private func endingLast(_ first: Int, _ second: Int) -> Int {
+    guard let end = nodes[first].end else { return first }
+    return ends(second, after: end) ? second : first
+  }
+
+  private func children(of node: Int) -> (Int, Int) { (nodes[node].left, nodes[node].right) }
 }

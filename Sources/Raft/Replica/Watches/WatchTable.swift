@@ -6,18 +6,29 @@ internal import RaftTypes
 
 /// All watches of this node's clients.
 struct WatchTable: Sendable {
+  /// A watch in a queue that is ordered by `due`.
+  private struct QueueKey<Due: Comparable & Sendable>: Comparable, Sendable {
+    let due: Due
+    let tag: UInt64
+
+    static func < (a: Self, b: Self) -> Bool { (a.due, a.tag) < (b.due, b.tag) }
+  }
+
   private var watches = ChunkedMap<UInt64, Watch>()
-  /// The watches in the `waiting` stage.
+  /// Contains every watch in the `waiting` stage. Another watch is removed only when a change finds
+  /// it, so a client that keeps up causes no index updates, and a stalled one no further visits.
   private var index = WatchIndex()
-  /// Watches bucketed by deadline. A watch whose deadline changed is moved when its old bucket
-  /// expires.
-  private var buckets = SortedMap<UInt64, [UInt64]>()
-  private static let bucketWidth: UInt64 = 50_000_000
+  /// The watches that are waiting for this node to catch up.
+  private var awaitingIndex = ChunkedMap<QueueKey<LogIndex>, Void>()
+  /// A watch whose deadline was postponed is moved when its old timer expires.
+  private var timers = ChunkedMap<QueueKey<Instant>, Void>()
+  /// The pass in progress, and the one that collects the changes applied meanwhile.
+  private var pass: WatchWakeupPass?
+  private var nextPass = WatchWakeupPass()
   /// Waiting watches have been sent all matching events up to this revision.
   var notifiedRevision = Revision(0)
 
   var count: Int { watches.count }
-  var isAnyWaiting: Bool { index.count > 0 }
 
   subscript(tag: UInt64) -> Watch? { watches[tag] }
 
@@ -26,77 +37,110 @@ struct WatchTable: Sendable {
     schedule(tag, at: watch.nextDeadline)
   }
 
-  /// Mutates a watch, and updates `index` if the watch enters or leaves the `waiting` stage.
+  /// Mutates a watch, and indexes or queues it as its new stage requires.
   mutating func update(_ tag: UInt64, _ change: (inout Watch) -> Void) {
-    guard var watch = watches[tag] else { return }
-    let oldStage = watch.stage
-    change(&watch)
-    watches[tag] = watch
-    if oldStage == .waiting, watch.stage != .waiting { index.remove(watch.query.range, tag) }
-    if oldStage != .waiting, watch.stage == .waiting { index.insert(watch.query.range, tag) }
+    watches.update(tag) { watch in
+      let wasAwaiting = watch.stage == .awaitingIndex
+      change(&watch)
+      if wasAwaiting != (watch.stage == .awaitingIndex) {
+        awaitingIndex[QueueKey(due: watch.minIndex, tag: tag)] = wasAwaiting ? nil : ()
+      }
+      guard watch.stage == .waiting, !watch.isIndexed else { return }
+      watch.isIndexed = true
+      index.insert(watch.query.range, tag)
+    }
   }
 
   mutating func remove(_ tag: UInt64) {
     guard let watch = watches.remove(tag) else { return }
-    if watch.stage == .waiting { index.remove(watch.query.range, tag) }
-    if watch.stage == .awaitingIndex { awaitingIndex.removeAll { $0 == tag } }
+    if watch.isIndexed { index.remove(watch.query.range, tag) }
+    if let timer = watch.timer { timers.remove(QueueKey(due: timer, tag: tag)) }
+    awaitingIndex.remove(QueueKey(due: watch.minIndex, tag: tag))
   }
 
-  func tags(waitingFor key: Bytes) -> [UInt64] { index.tags(for: key) }
+  /// Returns up to `limit` tags in ascending order.
+  func tags(from first: UInt64, limit: Int) -> [UInt64] {
+    var tags: [UInt64] = []
+    watches.visit(from: first) { tag, _ in
+      tags.append(tag)
+      return tags.count < limit
+    }
+    return tags
+  }
+
+  /// Returns a watch in the `awaitingIndex` stage whose index has been applied.
+  func firstReady(_ applied: LogIndex) -> UInt64? {
+    awaitingIndex.firstKey.flatMap { $0.due <= applied ? $0.tag : nil }
+  }
+
+  // MARK: Changes
+
+  /// Whether some changes have not been matched against the waiting watches.
+  var hasWakeups: Bool { pass != nil || !nextPass.isFinished }
+
+  /// Records the store's changes since the last call.
+  mutating func recordChanges(in store: inout Store) {
+    if index.count > 0, store.revision > nextPass.revision {
+      let limit = min(index.count, Limits.watchKeyLookups)
+      let keys = store.changedKeys(
+        after: nextPass.revision, most: max(limit, Limits.inlineWatchSearch))
+      nextPass.add(keys, matching: index)
+    }
+    nextPass.revision = store.revision
+    if !hasWakeups { notifiedRevision = store.revision }
+  }
+
+  /// Makes every waiting watch search the history from its own position.
+  mutating func wakeAll() {
+    (pass, notifiedRevision) = (nil, Revision(0))
+    nextPass.add(nil, matching: index)
+  }
+
+  /// Returns the next waiting watches that may have events. The caller must serve all of them
+  /// before it uses the table for anything else, because `notifiedRevision` may be past the events.
+  mutating func takeWakeups(budget: inout Int) -> [UInt64] {
+    if pass == nil {
+      let revision = nextPass.revision
+      (pass, nextPass) = (nextPass, WatchWakeupPass())
+      nextPass.revision = revision
+    }
+    let matches = pass?.advance(in: index, budget: &budget) ?? []
+    let tags = matches.filter { !unindexUnlessWaiting($0) }
+    for tag in tags { advanceToNotifiedRevision(tag) }
+    if pass?.isFinished == true, let finished = pass.take() {
+      notifiedRevision = nextPass.isFinished ? nextPass.revision : finished.revision
+    }
+    return tags
+  }
+
+  /// - Returns: Whether the watch was removed from the index.
+  private mutating func unindexUnlessWaiting(_ tag: UInt64) -> Bool {
+    watches.update(tag) { watch in
+      guard watch.stage != .waiting else { return false }
+      watch.isIndexed = false
+      index.remove(watch.query.range, tag)
+      return true
+    } ?? true
+  }
 
   /// Advances a caught-up watch to `notifiedRevision`. If the watch could not start yet because
   /// this node's store was invalid, its position is left unchanged.
   mutating func advanceToNotifiedRevision(_ tag: UInt64) {
-    guard let watch = watches[tag], watch.hasStarted, watch.position.revision < notifiedRevision,
-      watch.position.key == nil
-    else { return }
-    let notifiedRevision = notifiedRevision
-    watches.update(tag) { $0.position = WatchPosition(notifiedRevision) }
-  }
-
-  /// The watches that are waiting for this node to catch up.
-  private(set) var awaitingIndex: [UInt64] = []
-
-  mutating func markAwaitingIndex(_ tag: UInt64) {
-    update(tag) { $0.stage = .awaitingIndex }
-    awaitingIndex.append(tag)
-  }
-
-  mutating func takeReady(_ applied: LogIndex) -> [UInt64] {
-    let isDue = { [watches] (tag: UInt64) in watches[tag].map { $0.minIndex <= applied } ?? true }
-    let due = awaitingIndex.filter(isDue)
-    if !due.isEmpty { awaitingIndex.removeAll(where: isDue) }
-    return due
-  }
-
-  /// The watches with an outstanding client request and no search in progress.
-  var listening: [UInt64] { waiting + awaitingIndex }
-  private var isAnyListening: Bool { isAnyWaiting || !awaitingIndex.isEmpty }
-
-  var all: [UInt64] {
-    var tags: [UInt64] = []
-    watches.visit { tag, _ in
-      tags.append(tag)
-      return true
+    watches.update(tag) { [notifiedRevision] watch in
+      guard watch.hasStarted, watch.position.revision < notifiedRevision, watch.position.key == nil
+      else { return }
+      watch.position = WatchPosition(notifiedRevision)
     }
-    return tags
-  }
-
-  var waiting: [UInt64] {
-    var tags: [UInt64] = []
-    watches.visit { tag, watch in
-      if watch.stage == .waiting { tags.append(tag) }
-      return true
-    }
-    return tags
   }
 
   // MARK: Deadlines
 
   private mutating func schedule(_ tag: UInt64, at instant: Instant) {
     guard instant < .distantFuture else { return }
-    let bucket = instant.nanoseconds / Self.bucketWidth
-    if buckets.update(bucket, { $0.append(tag) }) == nil { buckets[bucket] = [tag] }
+    let tick = Limits.watchTimerResolution.nanoseconds
+    let due = Instant(nanoseconds: (instant.nanoseconds / tick + 1) * tick)
+    timers[QueueKey(due: due, tag: tag)] = ()
+    watches.update(tag) { $0.timer = due }
   }
 
   /// When the lack of a leader starts to count as an outage. Nil while there is a leader.
@@ -119,12 +163,8 @@ struct WatchTable: Sendable {
   /// The earliest watch deadline or outage deadline.
   var nextDeadline: Instant {
     min(
-      nextBucketEnd,
-      isAnyListening && !hasReportedOutage ? leaderlessDeadline ?? .distantFuture : .distantFuture)
-  }
-
-  private var nextBucketEnd: Instant {
-    buckets.keys.first.map { Instant(nanoseconds: ($0 + 1) * Self.bucketWidth) } ?? .distantFuture
+      timers.firstKey?.due ?? .distantFuture,
+      count > 0 && !hasReportedOutage ? leaderlessDeadline ?? .distantFuture : .distantFuture)
   }
 
   /// Sets a new deadline for a watch whose deadline has just fired.
@@ -134,18 +174,14 @@ struct WatchTable: Sendable {
     if let deadline = watches[tag]?.nextDeadline { schedule(tag, at: deadline) }
   }
 
-  /// Returns the watches whose deadline has passed. Each fires once unless rescheduled.
-  mutating func expired(at now: Instant) -> [UInt64] {
+  /// Returns up to `limit` watches whose deadline has passed. Each fires once unless rescheduled.
+  mutating func expired(at now: Instant, limit: Int) -> [UInt64] {
     var expired: [UInt64] = []
-    while now >= nextBucketEnd, let first = buckets.keys.first {
-      for tag in buckets.remove(first) ?? [] {
-        guard let watch = watches[tag] else { continue }
-        if watch.nextDeadline <= now {
-          expired.append(tag)
-        } else {
-          schedule(tag, at: watch.nextDeadline)
-        }
-      }
+    for _ in 0..<limit {
+      guard let timer = timers.firstKey, timer.due <= now else { break }
+      timers.remove(timer)
+      guard let deadline = watches[timer.tag]?.nextDeadline else { continue }
+      if deadline <= now { expired.append(timer.tag) } else { schedule(timer.tag, at: deadline) }
     }
     return expired
   }

@@ -26,7 +26,12 @@ struct KeyPosition {
 }
 
 /// Lexicographic key comparison, eight bytes at a time.
-enum KeyOrder {
+package enum KeyOrder {
+  /// Negative if `key` sorts first, and zero if the keys are equal.
+  package static func compare(_ key: ArraySlice<UInt8>, to other: ArraySlice<UInt8>) -> Int {
+    key.withUnsafeBytes { key in other.withUnsafeBytes { compare(key, $0) } }
+  }
+
   /// The eight bytes of `key` at offset `skip` as a big-endian integer, zero-padded. Equal results
   /// do not imply equal keys.
   @inline(__always)

@@ -100,9 +100,9 @@ extension Store {
   /// The oldest revision from which a watch can receive every change.
   public var oldestChange: Revision { contents.oldestChange }
 
-  /// Whether the store has more than `limit` changes, across all keys, after `start`.
-  package func hasChanges(after start: WatchPosition, beyond limit: Int) -> Bool {
-    contents.changeCount(from: start.firstRevision.number, limit: limit) > limit
+  /// The number of changes to any key after `start`. Counting stops beyond `limit`.
+  package func changeCount(after start: WatchPosition, limit: Int) -> Int {
+    contents.changeCount(from: start.firstRevision.number, limit: limit)
   }
 
   /// The keys written or deleted after `revision`, possibly with duplicates.
