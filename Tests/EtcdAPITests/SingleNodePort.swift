@@ -24,8 +24,10 @@ final class SingleNodePort: ClientCallPort, EtcdNodeDelegate {
 
   let cluster: ClusterID? = ClusterID(7, epoch: 1)
   var oldestRevision: Revision { store.oldestRevision }
-  let isEncrypted = false
-  let holdsVirtualAddress = false
+  /// If set, fetches fail with this error.
+  var fetchError: ClientError?
+  /// If non-nil, the completions of fetches are queued here instead of running inline.
+  var fetches: [() -> Void]?
   /// Runs before the API takes a store view, so that a test can simulate concurrent clients.
   var beforeView: () -> Void = {}
   /// If non-nil, offloaded work is queued here instead of running inline.
@@ -34,11 +36,24 @@ final class SingleNodePort: ClientCallPort, EtcdNodeDelegate {
   var snapshotChunks: [[UInt8]] = []
   private(set) var snapshotsSent = 0
 
-  let memory: (used: UInt64, limit: UInt64) = (300, 4000)
+  private func complete<Value>(_ completion: @escaping Completion<Value>, with value: Value) {
+    let result: Result<Value, ClientError> = fetchError.map { .failure($0) } ?? .success(value)
+    if fetches == nil { completion(result) } else { fetches?.append { completion(result) } }
+  }
 
-  var view: AccessControlledView {
+  func fetchSummary(_ completion: @escaping Completion<EtcdNodeSummary>) {
+    let summary = EtcdNodeSummary(
+      oldestRevision: oldestRevision, holdsVirtualAddress: false, isEncrypted: false)
+    complete(completion, with: summary)
+  }
+
+  func fetchStatus(_ completion: @escaping Completion<EtcdNodeStatus>) {
+    complete(completion, with: (ownStatus, (300, 4000)))
+  }
+
+  func fetchView(_ completion: @escaping Completion<AccessControlledView>) {
     beforeView()
-    return AccessControlledView(store.view())
+    complete(completion, with: AccessControlledView(store.view()))
   }
 
   func offload<Value: Sendable>(
@@ -54,9 +69,11 @@ final class SingleNodePort: ClientCallPort, EtcdNodeDelegate {
     mutating func next() -> [UInt8]? { rest.popFirst() }
   }
 
-  func snapshot(of view: StoreView) -> (any SnapshotByteSource)? {
-    FakeSnapshotContent(rest: snapshotChunks[...])
+  func fetchSnapshot(_ completion: @escaping Completion<EtcdSnapshot?>) {
+    let content = FakeSnapshotContent(rest: snapshotChunks[...])
+    complete(completion, with: (content, AccessControlledView(store.view())))
   }
+
   func didSendSnapshot() { snapshotsSent += 1 }
 
   var header: ReplyHeader {

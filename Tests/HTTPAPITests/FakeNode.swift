@@ -1,5 +1,6 @@
 import BinaryCodec
 import ClientProtocol
+import ClientServices
 import HTTPAPI
 import RaftTypes
 
@@ -53,7 +54,21 @@ final class FakeNode: ClientCallPort, HTTPNodeDelegate {
   var vipReport = VIPReport()
   private(set) var announcements = 0
 
-  func announceAddress() { announcements += 1 }
+  /// If non-nil, health queries are queued here instead of completing immediately.
+  var healthQueries: [Completion<NodeHealth>]?
+
+  func fetchHealth(_ completion: @escaping Completion<NodeHealth>) {
+    if healthQueries == nil { completion(.success(condition)) } else { healthQueries?.append(completion) }
+  }
+
+  func fetchVIPReport(_ completion: @escaping Completion<VIPReport>) { completion(.success(vipReport)) }
+
+  func announceAddress(_ completion: @escaping Completion<VIPReport>) {
+    announcements += 1
+    fetchVIPReport(completion)
+  }
+
+  func fetchEpochs(_ completion: @escaping Completion<RecoveryEpochReport?>) { completion(.success(epochReport)) }
 
   var epochReport: RecoveryEpochReport?
   private(set) var dismissed: [ClusterID] = []
@@ -102,8 +117,10 @@ final class FakeNode: ClientCallPort, HTTPNodeDelegate {
       SnapshotFileChunk(position: position, size: UInt64(snapshot.count), bytes: bytes))
   }
 
-  func writeMetrics(to page: inout MetricsPage) {
+  func fetchMetrics(_ completion: @escaping Completion<NodeMetrics>) {
+    var page = MetricsPage()
     page.gauge("quoin_raft_term", "The current term.", 7)
+    completion(.success(NodeMetrics(page)))
   }
 
   /// Replies to the pending call at `index`, by default the oldest.

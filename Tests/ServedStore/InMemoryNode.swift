@@ -7,6 +7,7 @@ internal import RaftTypes
 /// A fake node that applies every command to its store immediately.
 final class InMemoryNode: ClientCallPort, HTTPNodeDelegate {
   let leader: NodeID? = NodeID(1)
+  let cluster: ClusterID? = ClusterID(1, epoch: 1)
   private var store = Store()
   private let outcome: @Sendable (Int) -> ServedStore.ScriptedOutcome
   private(set) var requestCount = 0
@@ -34,11 +35,13 @@ final class InMemoryNode: ClientCallPort, HTTPNodeDelegate {
 
   var condition: NodeHealth {
     NodeHealth(
-      isAlive: true, disk: DiskIncarnation(1), cluster: ClusterID(1, epoch: 1), status: status,
+      isAlive: true, disk: DiskIncarnation(1), cluster: cluster, status: status,
       leader: nil, checks: [])
   }
 
-  func writeMetrics(to page: inout MetricsPage) {}
+  func fetchHealth(_ completion: @escaping (Result<NodeHealth, ClientError>) -> Void) {
+    completion(.success(condition))
+  }
 
   func submit(_ call: ClientCall, from receiver: any ClientReplyReceiver, tag: UInt64) {
     requestCount += 1

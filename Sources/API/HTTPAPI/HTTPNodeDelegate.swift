@@ -1,53 +1,79 @@
 package import ClientProtocol
+package import ClientServices
 package import RaftTypes
 
-/// The node operations that the HTTP API needs in addition to `ClientRequestDispatcher`. Called on
-/// the server's event loop. Every result is `Sendable`, so a server on a different thread from the
-/// replica can be given copies.
+/// The node operations that the HTTP API needs in addition to `ClientRequestDispatcher`. All calls
+/// and completions run on the server's event loop.
+///
+/// Each `fetch` method completes once, possibly before it returns, with state that was read after
+/// the call and without contacting peers. It fails if the node does not respond in time.
 package protocol HTTPNodeDelegate: AnyObject {
-  /// The node's latest term, applied index and revision.
+  /// The node's term, applied index and revision, at least as new as the last reply or fetch.
   var header: ReplyHeader { get }
+  /// Nil if the node does not belong to a cluster.
+  var cluster: ClusterID? { get }
 
-  /// The node's local view of its health, obtained without contacting peers.
-  var condition: NodeHealth { get }
-  /// The Base64-encoded state that the initial members exchange while bootstrapping a new cluster.
-  /// Nil once the cluster exists.
-  var foundingState: String? { get }
-  /// Returns whether this node holds the named service address, or the cluster's virtual IP if
-  /// `name` is "vip". Returns nil for an unknown name.
-  func holds(_ name: String) -> Bool?
+  func fetchHealth(_ completion: @escaping Completion<NodeHealth>)
+  /// Reports whether this node holds the named service address, or the cluster's virtual IP if
+  /// `name` is "vip". The result is nil for any other name.
+  func fetchIsHolder(of name: String, _ completion: @escaping Completion<Bool?>)
+  func fetchVIPReport(_ completion: @escaping Completion<VIPReport>)
+  /// Reports which nodes claimed the virtual IP, according to the applied log entries.
+  func fetchVIPHistory(_ completion: @escaping Completion<VIPClaimHistory>)
+  /// Reports this node's recovery epoch and any others that it has detected. The result is nil if
+  /// the node belongs to no cluster.
+  func fetchEpochs(_ completion: @escaping Completion<RecoveryEpochReport?>)
+  func fetchMetrics(_ completion: @escaping Completion<NodeMetrics>)
   /// Reads the next chunk of a snapshot file off the event loop. `receiver` is called exactly once,
-  /// on the event loop, possibly before this method returns.
+  /// possibly before this method returns.
   func read(_ request: SnapshotReadRequest, for receiver: any SnapshotChunkReceiver)
-  /// This node's virtual IP status.
-  var vipReport: VIPReport { get }
-  /// The history of which nodes claimed the virtual IP, according to the log entries that this node
-  /// has applied.
-  var vipClaimHistory: VIPClaimHistory { get }
   /// Announces the virtual IP on the local network again, if this node holds it.
-  func announceAddress()
-  /// This node's recovery epoch (the cluster's generation, which changes with each disaster
-  /// recovery) and any other epochs that it has detected. Nil if the node belongs to no cluster.
-  var epochReport: RecoveryEpochReport? { get }
+  func announceAddress(_ completion: @escaping Completion<VIPReport>)
   /// Makes this node permanently ignore the given recovery epoch, which is another generation of
   /// this cluster resulting from a disaster recovery. `completion` receives nil once the decision
   /// is on disk, or an error on failure.
   func dismiss(_ epoch: ClusterID, _ completion: @escaping (ClientError?) -> Void)
-  /// Appends the node's own metrics.
-  func writeMetrics(to page: inout MetricsPage)
 }
 
+// The defaults describe a node without addresses, recovery epochs or metrics of its own.
 extension HTTPNodeDelegate {
-  package var foundingState: String? { nil }
-  package func holds(_ name: String) -> Bool? { nil }
-  package var vipReport: VIPReport { VIPReport() }
-  package var vipClaimHistory: VIPClaimHistory { VIPClaimHistory() }
-  package func announceAddress() {}
-  package var epochReport: RecoveryEpochReport? { nil }
-  /// The default implementation, which always fails with the error that the node belongs to no
-  /// cluster.
+  package func fetchIsHolder(of name: String, _ completion: @escaping Completion<Bool?>) {
+    completion(.success(nil))
+  }
+
+  package func fetchVIPReport(_ completion: @escaping Completion<VIPReport>) {
+    completion(.success(VIPReport()))
+  }
+
+  package func fetchVIPHistory(_ completion: @escaping Completion<VIPClaimHistory>) {
+    completion(.success(VIPClaimHistory()))
+  }
+
+  package func fetchEpochs(_ completion: @escaping Completion<RecoveryEpochReport?>) {
+    completion(.success(nil))
+  }
+
+  package func fetchMetrics(_ completion: @escaping Completion<NodeMetrics>) {
+    completion(.success(NodeMetrics(MetricsPage())))
+  }
+
+  package func announceAddress(_ completion: @escaping Completion<VIPReport>) {
+    fetchVIPReport(completion)
+  }
+
   package func dismiss(_ epoch: ClusterID, _ completion: @escaping (ClientError?) -> Void) {
     completion(.noCluster)
+  }
+}
+
+/// The contents of `/metrics`.
+package struct NodeMetrics: Sendable {
+  let text: [UInt8]
+  let http: HTTPMetricsSnapshot?
+
+  /// - Parameter http: The sum over the node's HTTP servers, or nil if there is only one.
+  package init(_ page: MetricsPage, http: HTTPMetricsSnapshot? = nil) {
+    (text, self.http) = (page.bytes, http)
   }
 }
 
@@ -85,6 +111,9 @@ package struct NodeHealth: Hashable, Sendable {
   /// Whether the node is still replaying its log after a restart. Meanwhile even stale reads wait,
   /// and the `caught_up` readiness check fails.
   package let isReplayingLog: Bool
+  /// The Base64-encoded state that the initial members exchange while bootstrapping a new cluster.
+  /// Nil once the cluster exists.
+  package var foundingState: String?
 
   /// - Parameter lag: If nil, it is computed from the commit and applied indexes in `status`.
   package init(

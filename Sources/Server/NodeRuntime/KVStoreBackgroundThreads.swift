@@ -39,7 +39,7 @@ package final class KVStoreBackgroundThreads: Sendable {
   }
 
   /// Runs `job`, which builds part of a large response, on a background thread. Does nothing after
-  /// `stop`.
+  /// `stop`. Safe to call from any thread.
   package func run(_ job: @escaping @Sendable () -> Void) { jobs.submit([job]) }
 
   /// Stops the threads after their queued work, without waiting for them.

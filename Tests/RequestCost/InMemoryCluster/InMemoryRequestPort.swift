@@ -22,9 +22,9 @@ final class InMemoryRequestPort: HTTPNodeDelegate {
       status: replica.ownStatus, leader: replica.leaderHint, checks: [])
   }
 
-  // The workload requests neither snapshots nor metrics.
-  func read(_ request: SnapshotReadRequest, for receiver: any SnapshotChunkReceiver) {
-    receiver.receive(nil)
+  var cluster: ClusterID? { condition.cluster }
+
+  func fetchHealth(_ completion: @escaping (Result<NodeHealth, ClientError>) -> Void) {
+    completion(.success(condition))
   }
-  func writeMetrics(to page: inout MetricsPage) {}
 }

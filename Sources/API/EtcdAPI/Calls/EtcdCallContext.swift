@@ -39,32 +39,57 @@ struct EtcdCallContext {
       // Respond to a lease renewal without waiting for this node to apply its log entry, because
       // renewals are latency-sensitive and change no keys.
       case .renewed: completion(.success((result, header)))
+      case _ where hasAppliedLastReply: completion(.success((result, header)))
       case _: afterApplying { completion(.success((result, header))) }
       }
     }
   }
+
+  private var hasAppliedLastReply: Bool { node.header.index >= request.header.index }
 
   /// Runs `body` once this node has applied the write. As in etcd, a follower applies a write
   /// before responding, because the client may next send a watch or serializable read to the same
   /// follower. If the follower fails to catch up, `body` runs anyway, because the write has
   /// succeeded.
   func afterApplying(_ body: @escaping () -> Void) {
-    guard node.header.index < request.header.index else { return body() }
+    guard !hasAppliedLastReply else { return body() }
     request.services.synchronize(timeout: request.timeout) { _ in
       if !request.isEnded { body() }
     }
   }
 
-  /// Returns a read-only view of this node's store. Throws if the caller lacks permission to read
-  /// `scope`.
-  func view(reading scope: @autoclosure () -> AccessControlledView.ReadScope) throws(GRPCStatus)
-    -> StoreView
+  /// Runs one of `node`'s fetch methods, and then `body` unless the call has ended. A failure ends
+  /// the call.
+  func fetch<Value>(_ method: (@escaping Completion<Value>) -> Void, _ body: @escaping (Value) -> Void) {
+    method { result in
+      guard !request.isEnded else { return }
+      switch result {
+      case .success(let value): body(value)
+      case .failure(let error): output.end(GRPCStatus(error))
+      }
+    }
+  }
+
+  /// Calls `body` with a current view of this node's store, unless the call has ended.
+  func view(
+    reading scope: AccessControlledView.ReadScope,
+    _ body: @escaping (Result<StoreView, GRPCStatus>) -> Void
+  ) {
+    node.fetchView { result in
+      guard !request.isEnded else { return }
+      body(result.mapError { GRPCStatus($0) }.flatMap { open($0, reading: scope) })
+    }
+  }
+
+  /// Fails if the caller lacks permission to read `scope`.
+  func open(_ view: AccessControlledView, reading scope: AccessControlledView.ReadScope)
+    -> Result<StoreView, GRPCStatus>
   {
     do throws(StoreRejection) {
-      return try node.view.open(for: request.caller, reading: scope())
+      return .success(try view.open(for: request.caller, reading: scope))
     } catch {
       request.services.recordDenial(ClientError(error), of: "read", to: request.caller?.name)
-      throw GRPCStatus(error)
+      return .failure(GRPCStatus(error))
     }
   }
 
@@ -75,7 +100,7 @@ struct EtcdCallContext {
     _ bytes: Int, toRead scope: AccessControlledView.ReadScope,
     _ body: @escaping (Result<StoreView, GRPCStatus>) -> Void
   ) {
-    reserve(bytes) { body(Result { () throws(GRPCStatus) in try view(reading: scope) }) }
+    reserve(bytes) { view(reading: scope, body) }
   }
 
   /// Runs `work` on another thread, and then `completion` unless the call has ended.
@@ -108,11 +133,18 @@ struct EtcdCallContext {
 
   /// - Parameter revision: Defaults to the revision in the reply's header.
   func header(of reply: ClientReply, at revision: Revision? = nil) -> EtcdResponseHeader {
-    header(revision ?? reply.stamp.revision, max(reply.stamp.term, node.header.term))
+    var header = header
+    header.revision = revision ?? reply.stamp.revision
+    header.term = max(header.term, reply.stamp.term)
+    return header
   }
 
-  /// A header with this node's current revision and term.
-  var header: EtcdResponseHeader { header(node.header.revision, node.header.term) }
+  /// A header with this node's revision and term, which are current only after a reply or fetch.
+  var header: EtcdResponseHeader {
+    let local = node.header
+    return EtcdResponseHeader(
+      cluster: server.cluster, member: local.node, revision: local.revision, term: local.term)
+  }
 
   /// Encodes a response that consists of this node's header followed by the fields written by
   /// `body`.
@@ -120,14 +152,11 @@ struct EtcdCallContext {
     -> [UInt8]
   {
     var writer = ProtobufWriter()
-    writer.write(header(revision ?? node.header.revision, node.header.term))
+    var header = header
+    if let revision { header.revision = revision }
+    writer.write(header)
     body(&writer)
     return writer.bytes
-  }
-
-  private func header(_ revision: Revision, _ term: Term) -> EtcdResponseHeader {
-    EtcdResponseHeader(
-      cluster: server.cluster, member: node.header.node, revision: revision, term: term)
   }
 }
 

@@ -2,26 +2,32 @@ internal import ClientProtocol
 internal import ClientServices
 internal import KeyValueStore
 
-// Range reads take two steps. A count-only read through the replica first ensures the requested
-// consistency. The keys are then read from a local store view, which rechecks the caller's
-// permissions.
+// Range reads that may be long take two steps. A read through the replica first ensures the
+// requested consistency. The keys are then read from a local store view, which rechecks the
+// caller's permissions.
 extension EtcdCallContext {
+  typealias RangeCompletion = (Result<(RangeReadResult, EtcdResponseHeader), GRPCStatus>) -> Void
+
   /// Reads one range for the client.
-  func read(
-    _ range: RangeRequest,
-    _ completion: @escaping (Result<(RangeReadResult, EtcdResponseHeader), GRPCStatus>) -> Void
-  ) throws(GRPCStatus) {
-    let job = RangeReadJob(request: range)
+  func read(_ range: RangeRequest, _ completion: @escaping RangeCompletion) throws(GRPCStatus) {
     let keys = try range.query().range
-    authorize(keys, range.isSerializable ? .stale : .linearizable) { result in
+    authorize(keys, range.consistency) { result in
       if case .failure(let status) = result { return completion(.failure(status)) }
-      func finish(_ result: Result<RangeReadResult, GRPCStatus>, at revision: Revision) {
-        var header = header
-        header.revision = revision
-        completion(result.map { ($0, header) })
-      }
+      readFromView(range, keys: keys, completion)
+    }
+  }
+
+  /// The second step of a range read.
+  func readFromView(_ range: RangeRequest, keys: KeyRange, _ completion: @escaping RangeCompletion) {
+    let job = RangeReadJob(request: range)
+    func finish(_ result: Result<RangeReadResult, GRPCStatus>, at revision: Revision) {
+      var header = header
+      header.revision = revision
+      completion(result.map { ($0, header) })
+    }
+    view(reading: .ranges([keys])) { opened in
       let currentView: StoreView
-      do throws(GRPCStatus) { currentView = try view(reading: .ranges([keys])) } catch {
+      do throws(GRPCStatus) { currentView = try opened.get() } catch {
         return completion(.failure(error))
       }
       guard !job.isShort(in: currentView) else {
@@ -47,18 +53,12 @@ extension EtcdCallContext {
     _ ranges: [RangeRequest],
     _ completion: @escaping (Result<[RangeReadResult], GRPCStatus>) -> Void
   ) {
-    func check(_ rest: ArraySlice<RangeRequest>) {
-      guard let range = rest.first else {
-        return select(ranges.map { RangeReadJob(request: $0) }, completion)
-      }
-      // Only the first check must be linearizable: it brings this node up to date, so the remaining
-      // ranges can be checked locally.
-      authorize(range.span.interval.range, rest.startIndex == 0 ? .linearizable : .stale) {
-        if case .failure(let status) = $0 { return completion(.failure(status)) }
-        check(rest.dropFirst())
-      }
+    guard let first = ranges.first else { return completion(.success([])) }
+    // One read brings this node up to date. The view checks the permissions for all ranges.
+    authorize(first.span.interval.range, .linearizable) { result in
+      if case .failure(let status) = result { return completion(.failure(status)) }
+      select(ranges.map { RangeReadJob(request: $0) }, completion)
     }
-    check(ranges[...])
   }
 
   /// Reads ranges from one view. Their results share `EtcdServer.transactionResponseBytes`.
@@ -69,10 +69,18 @@ extension EtcdCallContext {
     // Invalid ranges need no permission check, because their jobs fail without reading any keys.
     let scope = AccessControlledView.ReadScope.ranges(
       jobs.compactMap { try? $0.request.query().range })
-    let currentView: StoreView
-    do throws(GRPCStatus) { currentView = try view(reading: scope) } catch {
-      return completion(.failure(error))
+    view(reading: scope) { opened in
+      switch opened {
+      case .failure(let status): completion(.failure(status))
+      case .success(let view): select(jobs, reading: scope, in: view, completion)
+      }
     }
+  }
+
+  private func select(
+    _ jobs: [RangeReadJob], reading scope: AccessControlledView.ReadScope, in currentView: StoreView,
+    _ completion: @escaping (Result<[RangeReadResult], GRPCStatus>) -> Void
+  ) {
     let limit = server.transactionResponseBytes
     let isShort =
       jobs.count <= Limits.inlineRanges && jobs.allSatisfy { $0.isShort(in: currentView) }

@@ -18,7 +18,9 @@ enum ClusterService {
       guard case .membership(let view) = reply.body else {
         return completion(.failure(reply.body.status))
       }
-      completion(.success(response(view.membership.members.values, of: view, context)))
+      context.fetch(context.node.fetchSummary) { summary in
+completion(.success(response(view.membership.members.values, of: view, summary, context)))
+}
     }
   }
 
@@ -30,23 +32,25 @@ enum ClusterService {
       guard view.membership.members[id] != nil else { return .noSuchMember }
       return view.membership.voters == [id] ? .notEnoughMembers : nil
     }
-    func submit() {
+    func submit(_ summary: EtcdNodeSummary) {
       change(.remove(id), context, completion, rejection) { view in
         // Omit the removed member from the response. Its removal is committed, but a voter remains
         // briefly in the Raft joint configuration.
         let members = view.membership.members.values.filter { $0.id != id }
-        completion(.success(response(members, of: view, context)))
+        completion(.success(response(members, of: view, summary, context)))
       }
     }
     readMembership(context, completion) { view in
       if let status = rejection(view) { return completion(.failure(status)) }
-      guard id == context.node.header.node, context.node.holdsVirtualAddress else {
-        return submit()
+context.fetch(context.node.fetchSummary) { summary in
+      guard id == context.node.header.node, summary.holdsVirtualAddress else {
+        return submit(summary)
       }
       context.request.yieldLeadership(before: .remove(id)) { result in
-        guard case .failure(let error) = result else { return submit() }
+        guard case .failure(let error) = result else { return submit(summary) }
         completion(.failure(GRPCStatus(error)))
       }
+}
     }
   }
 
@@ -55,6 +59,14 @@ enum ClusterService {
     _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
     let id = try node(message)
+    // Fetch first, so that a completed change cannot be reported as a failure.
+    context.fetch(context.node.fetchSummary) { promoteMember(id, $0, context, completion) }
+  }
+
+  private static func promoteMember(
+    _ id: NodeID, _ summary: EtcdNodeSummary, _ context: EtcdCallContext,
+    _ completion: @escaping UnaryCall.ResponseHandler
+  ) {
     func rejection(_ view: MembershipView) -> GRPCStatus? {
       guard view.membership.members[id] != nil else { return .noSuchMember }
       return view.membership.isVoter(id) ? .notLearner : nil
@@ -62,7 +74,7 @@ enum ClusterService {
     func start() {
       change(.promote(id), context, completion, rejection) { _ in
         readMembership(context, completion, promoted: id) { view in
-          completion(.success(response(view.membership.members.values, of: view, context)))
+          completion(.success(response(view.membership.members.values, of: view, summary, context)))
         }
       }
     }
@@ -178,13 +190,13 @@ enum ClusterService {
   }
 
   private static func response(
-    _ members: [Member], of view: MembershipView, _ context: EtcdCallContext
+    _ members: [Member], of view: MembershipView, _ summary: EtcdNodeSummary, _ context: EtcdCallContext
   ) -> [UInt8] {
     var writer = ProtobufWriter(capacity: 256)
     var header = context.header
     header.revision = nil
     writer.write(header)
-    let scheme = context.node.isEncrypted ? "https" : "http"
+    let scheme = summary.isEncrypted ? "https" : "http"
     for member in members {
       writer.write(2) {
         $0.write(1, member.id.number)

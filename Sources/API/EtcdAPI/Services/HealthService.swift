@@ -22,29 +22,39 @@ enum HealthService {
       if field.number == 1 { service = try field.text() }
     }
 
-    func state(_ context: EtcdCallContext) -> ServingStatus {
+    func fetchState(_ context: EtcdCallContext, _ completion: @escaping (ServingStatus) -> Void) {
       guard service.isEmpty || context.server.statistics.contains(where: { $0.service == service })
-      else { return .unknownService }
-      return context.node.leader == nil || context.server.services.isReplayingLog
-        ? .notServing : .serving
+      else { return completion(.unknownService) }
+      // The fetch shows that the replica thread is running, and so that the leader is current.
+      context.node.fetchSummary { result in
+        guard !context.request.isEnded else { return }
+        guard case .success = result, context.node.leader != nil,
+          !context.server.services.isReplayingLog
+        else { return completion(.notServing) }
+        completion(.serving)
+      }
     }
   }
 
   static func check(
     _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
-    let state = try Request(message).state(context)
-    guard state != .unknownService else { throw GRPCStatus(.notFound, "unknown service") }
-    completion(.success(state.message))
+    try Request(message).fetchState(context) { state in
+      guard state != .unknownService else {
+        return completion(.failure(GRPCStatus(.notFound, "unknown service")))
+      }
+      completion(.success(state.message))
+    }
   }
 
   /// Streams the current health state and each later change.
   static func watch(_ context: EtcdCallContext, _ message: Bytes) throws(GRPCStatus) {
     let request = try Request(message)
     func report(after last: ServingStatus?) {
-      let state = request.state(context)
+      request.fetchState(context) { state in
       let next = { context.request.schedule(after: Limits.healthInterval) { report(after: state) } }
       if state == last { next() } else { context.output.send(state.message, onSent: next) }
+}
     }
     report(after: nil)
   }

@@ -3,10 +3,33 @@ internal import ClientProtocol
 
 /// Implements etcd's `etcdserverpb.KV` service.
 enum KeyValueService {
+  /// A short range arrives with the replica's reply. Any other is then read from a view, so that its
+  /// values are not copied before the client can take them.
   static func range(
     _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
-    try context.read(try RangeRequest(message)) { result in
+    let request = try RangeRequest(message)
+    var query = try request.query()
+    (query.isShortOnly, query.maxBytes) = (true, UInt32(Limits.smallResponseBytes))
+    context.submit(.read(query, request.consistency)) { [keys = query.range] reply in
+      guard case .range(let page) = reply.body else {
+        return completion(.failure(reply.body.status))
+      }
+      guard let range = request.result(from: page) else {
+        return longRange(request, keys: keys, context, completion)
+      }
+      var writer = ProtobufWriter(capacity: EtcdResponseHeader.maxSize + range.estimatedMessageSize)
+      writer.write(context.header(of: reply, at: request.revision > 0 ? nil : page.readRevision))
+      writer.write(range)
+      completion(.success(writer.bytes))
+    }
+  }
+
+  private static func longRange(
+    _ request: RangeRequest, keys: KeyRange, _ context: EtcdCallContext,
+    _ completion: @escaping UnaryCall.ResponseHandler
+  ) {
+    context.readFromView(request, keys: keys) { result in
       switch result {
       case .failure(let status): completion(.failure(status))
       case .success((let range, let header)):
@@ -126,10 +149,11 @@ enum KeyValueService {
     }
     guard request.revision > 0 else {
       // Compacting at revision 0 succeeds only on a store that was never compacted.
-      guard request.revision == 0, context.node.oldestRevision <= Revision(1) else {
-        throw .compacted
+      guard request.revision == 0 else { throw .compacted }
+      return context.fetch(context.node.fetchSummary) { summary in
+        guard summary.oldestRevision <= Revision(1) else { return completion(.failure(.compacted)) }
+        respond(context.header)
       }
-      return respond(context.header)
     }
     context.write(.compact(Revision(UInt64(request.revision)))) { result in
       switch result {

@@ -10,13 +10,18 @@ enum MaintenanceService {
   static func status(
     _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
-    let status = context.node.ownStatus
+    context.fetch(context.node.fetchStatus) { completion(.success(statusResponse($0, context))) }
+  }
+
+  private static func statusResponse(_ node: EtcdNodeStatus, _ context: EtcdCallContext) -> [UInt8] {
+    let (status, memory) = node
     // Report memory use as the database size, because memory is the resource with a quota. It must
     // be nonzero, because some clients divide by it.
-    let memory = context.node.memory
     let bytes = max(1, memory.used)
     var writer = ProtobufWriter(capacity: 128)
-    writer.write(context.header)
+    var header = context.header
+    (header.revision, header.term) = (status.revision, status.term)
+    writer.write(header)
     writer.write(2, Limits.version)
     writer.write(3, bytes)
     writer.write(4, context.node.leader?.number ?? 0)
@@ -31,7 +36,7 @@ enum MaintenanceService {
     // Field 13 is `downgradeInfo`. It is always empty, because etcd's downgrade API is not
     // supported.
     writer.write(13) { _ in }
-    completion(.success(writer.bytes))
+    return writer.bytes
   }
 
   private static func errors(of status: NodeStatus, leader: NodeID?) -> [String] {
@@ -61,7 +66,7 @@ enum MaintenanceService {
       )
     }
     guard request.action == AlarmRequest.list, request.alarm <= AlarmRequest.noSpace else {
-      return completion(.success(context.response()))
+      return context.fetch(context.node.fetchSummary) { _ in completion(.success(context.response())) }
     }
     func respond(_ leader: NodeStatus?) {
       let response = context.response { writer in
@@ -74,7 +79,7 @@ enum MaintenanceService {
       completion(.success(response))
     }
     guard let leader = context.node.leader, leader != context.node.header.node else {
-      return respond(context.node.ownStatus)
+      return context.fetch(context.node.fetchStatus) { respond($0.status) }
     }
     context.submit(.clusterStatus) { reply in
       guard case .status(let cluster) = reply.body else {
@@ -94,10 +99,10 @@ enum MaintenanceService {
   static func hash(
     _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
-    var writer = ProtobufWriter()
-    writer.write(context.header)
-    writer.write(2, UInt64(truncatingIfNeeded: context.node.ownStatus.stateHash & 0xffff_ffff))
-    completion(.success(writer.bytes))
+    context.fetch(context.node.fetchStatus) { node in
+      let hash = UInt64(truncatingIfNeeded: node.status.stateHash & 0xffff_ffff)
+      completion(.success(context.response(at: node.status.revision) { $0.write(2, hash) }))
+    }
   }
 
   /// Hashes the key history. The result is equal on all nodes for the same revision and compacted

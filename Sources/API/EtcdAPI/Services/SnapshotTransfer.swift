@@ -18,14 +18,14 @@ final class SnapshotTransfer: @unchecked Sendable {
   private init(_ content: any SnapshotByteSource) { self.content = content }
 
   static func begin(_ context: EtcdCallContext, _ message: Bytes) throws(GRPCStatus) {
-    func start() {
-      let view: StoreView
-      do throws(GRPCStatus) { view = try context.view(reading: .everything) } catch {
-        return context.output.end(error)
-      }
-      guard let content = context.node.snapshot(of: view) else {
+    func start() { context.fetch(context.node.fetchSnapshot, transfer) }
+    func transfer(_ snapshot: EtcdSnapshot?) {
+      guard let (content, view) = snapshot else {
         return context.output.end(
           GRPCStatus(.unavailable, "this node has no verified state to snapshot; use another node"))
+      }
+      if case .failure(let status) = context.open(view, reading: .everything) {
+        return context.output.end(status)
       }
       context.request.services.audit?.record(
         AuditEvent(

@@ -11,7 +11,7 @@ struct TxnResponse {
 
   /// The response encoded as an `etcdserverpb.TxnResponse`.
   var message: ProtobufWriter {
-    var writer = ProtobufWriter(capacity: 128)
+    var writer = ProtobufWriter(capacity: EtcdResponseHeader.maxSize + result.estimatedMessageSize)
     writer.write(header)
     var cursor = EncodingCursor(revision: result.wrote ? Revision(revision.number - 1) : revision)
     write(result, &cursor, to: &writer)
@@ -29,7 +29,9 @@ struct TxnResponse {
     _ outcome: TransactionResult, _ cursor: inout EncodingCursor, to writer: inout ProtobufWriter
   ) {
     writer.write(2, outcome.succeeded)
-    for step in outcome.steps { writer.write(3) { write(step, &cursor, to: &$0) } }
+    for step in outcome.steps {
+      writer.write(3, expectedLength: step.estimatedMessageSize) { write(step, &cursor, to: &$0) }
+    }
   }
 
   private func write(
@@ -39,7 +41,7 @@ struct TxnResponse {
     let selection = selections.isEmpty ? nil : selections[cursor.position]
     switch step {
     case .range(let range):
-      writer.write(1) {
+      writer.write(1, expectedLength: range.estimatedMessageSize) {
         $0.write(revision: cursor.revision)
         if let selection { $0.write(selection) } else { $0.write(range) }
       }

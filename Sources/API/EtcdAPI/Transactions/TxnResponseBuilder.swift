@@ -80,20 +80,8 @@ struct TxnResponseBuilder {
   }
 
   private mutating func complete(_ page: RangeResult, of request: RangeRequest, at position: Int) {
-    var collector = RangeResultCollector<KeyValue>(request)
-    for item in page.items where !collector.isSatisfied { collector.add(item) }
-    let isFull = request.isPlain && request.limit > 0 && page.items.count == request.limit
-    guard page.more, !isFull, !collector.isSatisfied else {
-      let (items, more) = collector.finish()
-      // Drop values that were read only for sorting.
-      let resultItems = items.map {
-        KeyValue(
-          key: $0.key, value: request.keysOnly ? [] : $0.value, createRevision: $0.createRevision,
-          modRevision: $0.modRevision, version: $0.version, lease: $0.lease)
-      }
-      ranges[position] = RangeResult(
-        items: resultItems, count: page.count, more: more || page.more,
-        readRevision: page.readRevision)
+    if let result = request.result(from: page) {
+      ranges[position] = result
       return
     }
     let parts =

@@ -60,25 +60,26 @@ struct ProtobufWriter: Sendable {
   }
 
   /// Writes a nested message, even if it is empty.
-  mutating func write(_ field: Int, _ body: (inout ProtobufWriter) -> Void) {
+  /// - Parameter expectedLength: Determines the space reserved for the length prefix. If the real
+  ///   length needs a prefix of another size, the message is moved.
+  mutating func write(_ field: Int, expectedLength: Int = 0, _ body: (inout ProtobufWriter) -> Void) {
     append(UInt64(field) << 3 | 2)
-    let (start, before) = (bytes.count, size)
-    bytes.append(0)
+    let start = bytes.count
+    append(UInt64(expectedLength))
+    let (reserved, before) = (bytes.count - start, size)
     body(&self)
-    let length = size - before - 1
-    guard length > 127 else {
-      bytes[start] = UInt8(length)
-      return
+    var length = UInt64(size - before)
+    let needed = Self.size(of: length)
+    if needed != reserved {
+      bytes.replaceSubrange(start..<start + reserved, with: repeatElement(0, count: needed))
+      for index in splices.indices.reversed() {
+        guard splices[index].offset > start else { break }
+        splices[index].offset += needed - reserved
+      }
     }
-    // One byte was reserved for the nested message's length prefix, but the length needs more, so
-    // the message must be shifted. This is acceptable because it is rare and the bytes are still in
-    // the CPU cache.
-    var prefix = ProtobufWriter(capacity: 10)
-    prefix.append(UInt64(length))
-    bytes.replaceSubrange(start...start, with: prefix.bytes)
-    for index in splices.indices.reversed() {
-      guard splices[index].offset > start else { break }
-      splices[index].offset += prefix.size - 1
+    for index in start..<start + needed {
+      bytes[index] = UInt8(length & 127) | (length > 127 ? 128 : 0)
+      length >>= 7
     }
   }
 

@@ -1,5 +1,6 @@
 internal import ClientProtocol
 internal import ClientServices
+internal import JSONText
 
 /// Routes for etcd's JSON gateway, described in docs/guides/ETCD.md.
 enum EtcdRoutes {
@@ -14,7 +15,19 @@ enum EtcdRoutes {
       respond: describe(.version)),
     Route(
       .get, "/health", "etcd-compatible health check", [.exclude, .serializable],
-      for: .anonymous, respond: describe(.health)),
+      for: .anonymous, reporting: NodeHealth.self
+    ) { _, server, completion in
+      server.port.fetchHealth(completion)
+    } render: { result, request, server, response throws(ClientError) in
+      guard case .failure(let error) = result else {
+        return try describe(.health)(request, server, &response)
+      }
+      response.head.status = 503
+      response.json.beginObject()
+      response.json.member("health", "false")
+      response.json.member("reason", error.message)
+      response.json.endObject()
+    },
   ]
 
   private static func describe(_ endpoint: EtcdInfoEndpoint) -> Route.LocalHandler {

@@ -5,68 +5,104 @@ internal import RaftTypes
 
 /// Routes that this node serves locally, without contacting the cluster.
 enum NodeRoutes {
-  // The status route responds immediately, but accepts `timeout_ms` like the routes that wait for
-  // the cluster.
   static let status = Route(
-    .get, "/v1/status", "returns this node's role, indexes, lag, disk and checks", [.timeout]
-  ) { request, server, response in
+    .get, "/v1/status", "returns this node's role, indexes, lag, disk and checks", [.timeout],
+    reporting: NodeHealth.self
+  ) { _, server, completion in
+    server.port.fetchHealth(completion)
+  } render: { result, request, _, response throws(ClientError) in
+    let health = try result.get()
     // Include the cluster bootstrap state only for the root user's client certificate, because the
     // state contains the root password hash.
-    let founding = request.credential == .rootCertificate ? server.port.foundingState : nil
-    response.json.write(server.port.condition, founding: founding)
+    let founding = request.credential == .rootCertificate ? health.foundingState : nil
+    response.json.write(health, founding: founding)
   }
 
-  static let all = [
+  private struct ProbeResult {
+    let isPassed: Bool
+    let checks: [NodeHealth.Check]
+
+    init(_ checks: [NodeHealth.Check], isPassed: Bool? = nil) {
+      self.checks = checks
+      self.isPassed = isPassed ?? checks.allSatisfy(\.isPassed)
+    }
+  }
+
+  /// Creates a probe, which fails if the node does not respond.
+  /// - Parameter fetch: Its result is nil if the request names an unknown check.
+  private static func probe(
+    _ path: String, _ summary: String, fetch: @escaping NodeQueryResponder<ProbeResult?>.Fetch
+  ) -> Route {
+    Route(
+      .get, path, summary, [.verbose], for: .anonymous, reporting: ProbeResult?.self, fetch: fetch
+    ) { result, request, _, response throws(ClientError) in
+      let verbose = try request.parameters.flag(.verbose)
+      switch result {
+      case .success(nil): throw .noSuchCheck
+      case .success(let probe?): response.probe(probe.isPassed, probe.checks, verbose: verbose)
+      case .failure(let error):
+        let check = NodeHealth.Check(name: "running", isPassed: false, detail: error.message)
+        response.probe(false, [check], verbose: verbose)
+      }
+    }
+  }
+
+  private static func fetchReadinessCheck(
+    _ request: Request, _ server: HTTPServer, _ completion: @escaping Completion<ProbeResult?>
+  ) {
+    let name = String(decoding: request.key, as: UTF8.self)
+    server.port.fetchIsHolder(of: name) { result in
+      guard case .success(nil) = result else {
+        return completion(result.map { ProbeResult([.init(name: name, isPassed: $0 == true)]) })
+      }
+      server.port.fetchHealth { result in
+        let checks = result.map { $0.checks(named: name) }
+        completion(checks.map { $0.isEmpty ? nil : ProbeResult($0) })
+      }
+    }
+  }
+
+  static let all: [Route] = [
     status,
-    Route(
-      .get, "/livez", "liveness probe: 200 while the process is working", [.verbose],
-      for: .anonymous
-    ) { request, server, response throws(ClientError) in
-      let condition = server.port.condition
-      try response.probe(
-        condition.isAlive, condition.checks, verbose: request.parameters.flag(.verbose))
+    probe("/livez", "liveness probe: 200 while the process is working") { _, server, completion in
+      server.port.fetchHealth { result in
+        completion(result.map { ProbeResult($0.checks, isPassed: $0.isAlive) })
+      }
     },
-    Route(
-      .get, "/readyz",
+    probe(
+      "/readyz",
       """
       readiness probe: 200 while the node knows a leader and has applied everything that leader \
       committed
-      """, [.verbose], for: .anonymous
-    ) { request, server, response throws(ClientError) in
-      let condition = server.port.condition
-      try response.probe(
-        condition.isReady, condition.checks, verbose: request.parameters.flag(.verbose))
+      """
+    ) { _, server, completion in
+      server.port.fetchHealth { result in
+        completion(result.map { ProbeResult($0.checks, isPassed: $0.isReady) })
+      }
     },
-    Route(
-      .get, "/livez/{check}", "etcd's liveness check `serializable_read`", [.verbose],
-      for: .anonymous
-    ) { request, server, response throws(ClientError) in
-      guard request.key.elementsEqual("serializable_read".utf8) else { throw .noSuchCheck }
-      let isAlive = server.port.condition.isAlive
-      let check = NodeHealth.Check(name: "serializable_read", isPassed: isAlive)
-      try response.probe(isAlive, [check], verbose: request.parameters.flag(.verbose))
+    probe("/livez/{check}", "etcd's liveness check `serializable_read`") {
+      request, server, completion in
+      let name = "serializable_read"
+      guard request.key.elementsEqual(name.utf8) else { return completion(.success(nil)) }
+      server.port.fetchHealth { result in
+        completion(result.map { ProbeResult([.init(name: name, isPassed: $0.isAlive)]) })
+      }
     },
-    Route(
-      .get, "/readyz/{check}",
+    probe(
+      "/readyz/{check}",
       """
       one check of `/readyz?verbose`, or etcd's `data_corruption`, `serializable_read`, \
       `linearizable_read` or `non_learner`. For `vip` or a service address: 200 only on a \
       healthy holder
-      """, [.verbose], for: .anonymous
-    ) { request, server, response throws(ClientError) in
-      let name = String(decoding: request.key, as: UTF8.self)
-      let checks =
-        server.port.holds(name).map { [NodeHealth.Check(name: name, isPassed: $0)] }
-        ?? server.port.condition.checks(named: name)
-      guard !checks.isEmpty else { throw .noSuchCheck }
-      try response.probe(
-        checks.allSatisfy(\.isPassed), checks, verbose: request.parameters.flag(.verbose))
-    },
-    Route(.get, "/metrics", "Prometheus metrics") { _, server, response in
+      """, fetch: fetchReadinessCheck),
+    Route(.get, "/metrics", "Prometheus metrics", reporting: NodeMetrics.self) {
+      _, server, completion in
+      server.port.fetchMetrics(completion)
+    } render: { result, _, server, response throws(ClientError) in
+      let metrics = try result.get()
       var page = MetricsPage()
-      server.port.writeMetrics(to: &page)
-      server.metrics.write(to: &page)
-      response.body(page.bytes[...], .metrics)
+      (metrics.http ?? server.metricsSnapshot).write(to: &page)
+      response.body((metrics.text + page.bytes)[...], .metrics)
     },
     Route(.get, "/", "lists routes and parameters; browsers get the dashboard", for: .anonymous) {
       request, _, response in

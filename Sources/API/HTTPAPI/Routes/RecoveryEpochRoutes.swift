@@ -1,5 +1,5 @@
 internal import BinaryCodec
-internal import ClientProtocol
+package import ClientProtocol
 internal import ClientServices
 internal import JSONText
 internal import RaftTypes
@@ -13,9 +13,11 @@ enum RecoveryEpochRoutes {
     """
     lists the [other recovery epochs](../guides/RECOVERY.md#two-clusters) that this node knows, \
     and the members' client addresses
-    """, [.timeout]
-  ) { _, server, response throws(ClientError) in
-    guard let report = server.port.epochReport else { throw .noCluster }
+    """, [.timeout], reporting: RecoveryEpochReport?.self
+  ) { _, server, completion in
+    server.port.fetchEpochs(completion)
+  } render: { result, _, _, response throws(ClientError) in
+    guard let report = try result.get() else { throw .noCluster }
     response.json.write(report)
   }
 
@@ -51,7 +53,7 @@ enum RecoveryEpochRoutes {
     for: .anonymous
   ) { _, server, response in
     response.json.beginObject()
-    response.json.writeMembers(of: server.port.condition.cluster)
+    response.json.writeMembers(of: server.port.cluster)
     response.json.endObject()
   }
 
@@ -61,7 +63,7 @@ enum RecoveryEpochRoutes {
     _ number: UInt64, _ id: UInt64, _ request: Request, _ server: HTTPServer,
     _ completion: @escaping (ClientError?) -> Void
   ) {
-    guard let localCluster = server.port.condition.cluster else { return completion(.noCluster) }
+    guard let localCluster = server.port.cluster else { return completion(.noCluster) }
     guard let epoch = localCluster.recovery(epoch: number, id: id) else {
       return completion(
         .badRequest("epoch or epoch_id is out of range: see GET /v1/cluster/epochs"))
@@ -100,7 +102,7 @@ enum RecoveryEpochRoutes {
 }
 
 extension ClientError {
-  static let noCluster = ClientError(
+  package static let noCluster = ClientError(
     .starting, "this node belongs to no cluster yet; use another node", outcome: .notApplied,
     retryable: true)
 }

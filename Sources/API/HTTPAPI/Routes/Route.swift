@@ -23,9 +23,9 @@ final class Route: Sendable {
 
   /// How a route processes its requests.
   enum Handler: Sendable {
-    /// Calls the node. At the in-flight limit, requests are rejected without being parsed.
+    /// Calls the node.
     case node(@Sendable (Request, Limits) throws(ClientError) -> Action)
-    /// Responds immediately from local state.
+    /// Responds immediately from the HTTP server's own state.
     case local(LocalHandler)
     /// A snapshot is streamed from the node's disk.
     case download(@Sendable (Request) throws(ClientError) -> SnapshotReadRequest)
@@ -54,13 +54,17 @@ final class Route: Sendable {
   let supportsPreconditions: Bool
   let handler: Handler
   let access: RequiredRole
+  /// Whether this route submits requests to the node, and so is subject to the limit on in-flight
+  /// requests.
+  let submitsToNode: Bool
 
   private init(
     _ method: RequestMethod, _ path: String, _ summary: String, _ parameters: [QueryParameter],
     _ body: BodyKind,
-    conditions: Bool = false, _ access: RequiredRole, _ handler: Handler
+    conditions: Bool = false, submitsToNode: Bool = false, _ access: RequiredRole, _ handler: Handler
   ) {
     self.access = access
+    self.submitsToNode = submitsToNode
     self.method = method
     self.path = PathPattern(path)
     self.summary = summary
@@ -77,7 +81,7 @@ final class Route: Sendable {
     action makeAction: @escaping @Sendable (Request, Limits) throws(ClientError) -> Action
   ) {
     self.init(
-      method, path, summary, parameters + [.timeout], body, conditions: conditions, access,
+      method, path, summary, parameters + [.timeout], body, conditions: conditions, submitsToNode: true, access,
       .node(makeAction))
   }
 
@@ -97,11 +101,23 @@ final class Route: Sendable {
     self.init(method, path, summary, parameters, .json, .root, .download(makeRequest))
   }
 
+  /// Creates a route that reports the local node's state. It is served even at the in-flight limit.
+  convenience init<Value: Sendable>(
+    _ method: RequestMethod, _ path: String, _ summary: String, _ parameters: [QueryParameter] = [],
+    for access: RequiredRole = .user, reporting _: Value.Type,
+    fetch: @escaping NodeQueryResponder<Value>.Fetch,
+    render: @escaping NodeQueryResponder<Value>.Renderer
+  ) {
+    let handler = Handler.node { request, limits throws(ClientError) in
+      try request.validateHeaderOptions(for: nil)
+      // A fetch has a fixed timeout. Validate `timeout_ms` anyway, as the other routes do.
+      _ = try request.timeout(limits)
+      return .run { NodeQueryResponder(request, on: $0, fetch: fetch, render: render) }
+    }
+    self.init(method, path, summary, parameters, .json, access, handler)
+  }
+
   /// The route's name in the audit log. Uses the template, because the actual path may contain a
   /// session ID.
   var name: String { "\(method.name) \(path)" }
-
-  /// Whether this route submits requests to the node, and so is subject to the limit on in-flight
-  /// requests.
-  var submitsToNode: Bool { if case .node = handler { true } else { false } }
 }

@@ -2,53 +2,28 @@ package import BinaryCodec
 internal import ClientProtocol
 package import ClientServices
 import EtcdAPI
-import Glibc
 package import HTTPAPI
 import KeyValueStore
-import NIOCore
 import NodeRuntime
 import RaftCore
 import RaftTypes
 import Replica
 import WriteAheadLog
 
-extension ClientAPIBackend: EtcdNodeDelegate {
-  var holdsVirtualAddress: Bool { replica?.replica.isServingVIP == true }
-  var cluster: ClusterID? { replica?.replica.state.settings.cluster }
-
-  var oldestRevision: Revision { replica?.replica.state.store.oldestRevision ?? Revision(1) }
-
-  var leader: NodeID? { port.leader }
-
-  var ownStatus: NodeStatus { condition.status }
-
-  var isEncrypted: Bool { security?.requiresClientTLS ?? false }
+extension ClientAPIBackend {
+  var summary: EtcdNodeSummary {
+    EtcdNodeSummary(
+      oldestRevision: replica?.replica.state.store.oldestRevision ?? Revision(1),
+      holdsVirtualAddress: replica?.replica.isServingVIP == true,
+      isEncrypted: security?.requiresClientTLS ?? false)
+  }
 
   var view: AccessControlledView { AccessControlledView(replica?.view ?? Store().view()) }
 
-  var memory: (used: UInt64, limit: UInt64) { (MemoryUsage.used ?? 0, memoryLimit) }
-
-  func offload<Value: Sendable>(
-    _ work: @escaping @Sendable () -> Value, _ completion: @escaping (Value) -> Void
-  ) {
-    guard let loop = replica?.eventLoop else { return }
-    // Keep `completion` in a box that is emptied on the event loop, so that the objects it captures
-    // are never released on the worker thread.
-    let waiting = NIOLoopBoundBox<((Value) -> Void)?>(completion, eventLoop: loop)
-    scans?.run {
-      let value = work()
-      loop.execute { waiting.value.take()?(value) }
-    }
+  var snapshot: EtcdSnapshot? {
+    guard let (descriptor, view) = replica?.replica.backup else { return nil }
+    return (StreamedSnapshot(descriptor, view), AccessControlledView(view))
   }
-
-  func snapshot(of view: StoreView) -> (any SnapshotByteSource)? {
-    guard let (descriptor, _) = replica?.replica.backup,
-      descriptor.position.index == view.appliedIndex
-    else { return nil }
-    return StreamedSnapshot(descriptor, view)
-  }
-
-  func didSendSnapshot() { backupTime = time(nil) }
 }
 
 private struct StreamedSnapshot: SnapshotByteSource {

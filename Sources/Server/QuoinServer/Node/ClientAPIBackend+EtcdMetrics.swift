@@ -11,28 +11,15 @@ import Replica
 // The metrics used by etcd's standard alerts and dashboard, wherever Quoin has an equivalent.
 extension ClientAPIBackend {
   func writeEtcdMetrics(to page: inout MetricsPage) {
-    guard let loop = replica, let etcd else { return }
+    guard let loop = replica else { return }
     writeServer(loop.replica, to: &page)
     loop.logTimes.write(
       "etcd_disk_wal_fsync_duration_seconds", "Latency of syncing log entries to disk.", to: &page)
-    // Memory is Quoin's equivalent of etcd's backend quota: the leader rejects writes when it runs
-    // out.
-    let used = Double(MemoryUsage.used ?? 0)
-    page.gauge("etcd_server_quota_backend_bytes", "The memory limit.", Double(memoryLimit))
-    page.gauge("etcd_mvcc_db_total_size_in_bytes", "Memory that counts against the limit.", used)
-    page.gauge(
-      "etcd_mvcc_db_total_size_in_use_in_bytes", "The same: there is nothing to defragment.", used)
-    page.counter(
-      "etcd_network_client_grpc_received_bytes_total", "Bytes of gRPC messages received.",
-      etcd.receivedBytes)
-    page.counter(
-      "etcd_network_client_grpc_sent_bytes_total", "Bytes of gRPC messages sent.", etcd.sentBytes)
     page.counter(
       "etcd_network_peer_received_bytes_total", "Bytes received from all peers.",
       loop.links.receivedBytes)
     page.counter(
       "etcd_network_peer_sent_bytes_total", "Bytes sent to all peers.", loop.links.sentBytes)
-    write(etcd.statistics, to: &page)
   }
 
   private func writeServer(_ replica: Replica, to page: inout MetricsPage) {
@@ -43,7 +30,7 @@ extension ClientAPIBackend {
       "etcd_server_version", "Always 1, labelled with the emulated version.", type: "gauge")
     page.sample(
       "etcd_server_version", labels: "server_version=\"\(EtcdServer.emulatedVersion)\"", 1)
-    page.gauge("etcd_server_has_leader", "1 when a leader is known.", leader == nil ? 0 : 1)
+    page.gauge("etcd_server_has_leader", "1 when a leader is known.", port.leader == nil ? 0 : 1)
     page.gauge("etcd_server_is_leader", "1 on the leader.", status.role == .leader ? 1 : 0)
     page.gauge("etcd_server_is_learner", "1 on a learner.", status.role == .learner ? 1 : 0)
     page.counter(
@@ -69,32 +56,5 @@ extension ClientAPIBackend {
     page.gauge(
       "etcd_debugging_mvcc_watcher_total", "Open watches and long polls.",
       Double(replica.watchCount))
-  }
-
-  private func write(_ methods: [RPCMethodStatistics], to page: inout MetricsPage) {
-    func labels(_ method: RPCMethodStatistics) -> String {
-      "grpc_method=\"\(method.method)\",grpc_service=\"\(method.service)\","
-        + "grpc_type=\"\(method.type)\""
-    }
-    page.begin("grpc_server_started_total", "Calls of etcd's API, by method.", type: "counter")
-    for method in methods {
-      page.sample("grpc_server_started_total", labels: labels(method), Double(method.started))
-    }
-    page.begin(
-      "grpc_server_handled_total", "Finished calls, by method and status.", type: "counter")
-    for method in methods {
-      for (code, count) in method.handled {
-        page.sample(
-          "grpc_server_handled_total", labels: "grpc_code=\"\(code)\",\(labels(method))",
-          Double(count))
-      }
-    }
-    let name = "grpc_server_handling_seconds"
-    page.begin(name, "Latency of unary calls, by method.", type: "histogram")
-    for method in methods where method.latencies.contains(where: { $0 > 0 }) {
-      page.histogram(
-        name, labels: labels(method), bounds: RPCMethodStatistics.bounds, counts: method.latencies,
-        sum: method.seconds)
-    }
   }
 }

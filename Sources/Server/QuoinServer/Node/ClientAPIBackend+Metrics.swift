@@ -10,17 +10,20 @@ import Replica
 
 // Keep the names and help texts in sync with docs/reference/METRICS.md.
 extension ClientAPIBackend {
-  func writeMetrics(to page: inout MetricsPage) {
-    ProcessMetadata.write(to: &page, version: version)
-    processMetrics?(&page)
+  var metrics: NodeMetricsSample.ReplicaSample? {
+    var page = MetricsPage()
+    writeMetrics(to: &page)
+    return NodeMetricsSample.ReplicaSample(
+      page: page, openContexts: services?.openContexts ?? 0, version: version,
+      directory: directory, memoryLimit: memoryLimit, processMetrics: processMetrics)
+  }
+
+  private func writeMetrics(to page: inout MetricsPage) {
     guard let loop = replica else { return }
     loop.iterationTimes.write(
       "quoin_loop_turn_seconds", "Duration of event-loop iterations.", to: &page)
     loop.logTimes.write(
       "quoin_log_sync_seconds", "Latency of syncing log entries to disk.", to: &page)
-    if let free = directory.flatMap(FreeDiskSpace.bytes) {
-      page.gauge("quoin_disk_free_bytes", "Free space on the data volume.", Double(free))
-    }
     page.gauge(
       "quoin_backup_timestamp_seconds",
       "Unix time of this node's last backup or snapshot download; 0 if none.",
@@ -33,10 +36,6 @@ extension ClientAPIBackend {
       "quoin_certificate_end_timestamp_seconds",
       "Unix time when this node's first certificate expires; 0 if it has none.",
       security?.expiry ?? 0)
-    page.gauge(
-      "quoin_requests_open",
-      "Streams, lock waiters and multi-step requests in progress, including their cleanup.",
-      Double(services?.openContexts ?? 0))
     page.gauge(
       "quoin_watches", "Open watches and long polls.",
       Double(max(port.subscriptionCount, loop.replica.watchCount)))

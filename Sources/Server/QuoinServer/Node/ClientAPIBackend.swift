@@ -1,7 +1,6 @@
 import ClientProtocol
 internal import ClientServices
 import Determinism
-import EtcdAPI
 import Glibc
 import HTTPAPI
 import KeyValueStore
@@ -16,7 +15,7 @@ import Replica
 import WriteAheadLog
 
 /// Provides a running node's status, metrics and snapshot files to the client protocols.
-final class ClientAPIBackend: HTTPNodeDelegate {
+final class ClientAPIBackend: NodeStateSource {
   let port: ReplicaPort
   weak var replica: ReplicaLoop<PosixFileSystem, PeerConnectionManager>?
   var address: (any VIPDriver)?
@@ -32,35 +31,40 @@ final class ClientAPIBackend: HTTPNodeDelegate {
   var reporter: ProcessStatusReporter?
   var epochs: RecoveryEpochService?
   weak var services: ClientRequestDispatcher?
-  weak var etcd: EtcdServer?
-  /// The worker threads that build large responses off the event loop.
-  var scans: KVStoreBackgroundThreads?
+  weak var workers: IOWorkerPool?
+  var queries: NodeQueries?
   /// `memory.limit`, in bytes.
   var memoryLimit: UInt64 = 0
   var version = ProcessMetadata.version
+  /// Called on I/O threads.
   var processMetrics: (@Sendable (inout MetricsPage) -> Void)?
 
   init(_ port: ReplicaPort) { self.port = port }
 
-  func read(_ request: SnapshotReadRequest, for receiver: any SnapshotChunkReceiver) {
+  func readSnapshot(
+    _ request: SnapshotReadRequest, _ completion: @escaping (SnapshotFileChunk?) -> Void
+  ) {
     guard let snapshots, let loop = replica?.eventLoop,
       let position = request.position ?? replica?.replica.state.core.snapshot?.position
-    else { return receiver.receive(nil) }
-    let (waiting, this) = (
-      NIOLoopBound(receiver, eventLoop: loop), NIOLoopBound(self, eventLoop: loop)
-    )
+    else { return completion(nil) }
+    let finish = { (chunk: SnapshotFileChunk?) in
+      if let chunk, request.offset + UInt64(chunk.bytes.count) == chunk.size {
+        self.didSendSnapshot()
+      }
+      completion(chunk)
+    }
+    let waiting = NIOLoopBoundBox(Optional(finish), eventLoop: loop)
     snapshots.read(position, at: request.offset, request.count) { chunk in
       loop.execute {
-        if let chunk, request.offset + UInt64(chunk.bytes.count) == chunk.size {
-          this.value.backupTime = time(nil)
-        }
-        waiting.value.receive(
+        waiting.value.take()?(
           chunk.map { SnapshotFileChunk(position: position, size: $0.size, bytes: $0.bytes[...]) })
       }
     }
   }
 
-  var header: ReplyHeader { port.header }
+  func didSendSnapshot() { backupTime = time(nil) }
+
+  var isAvailable: Bool { replica != nil }
 
   var condition: NodeHealth {
     guard let replica = replica?.replica else {
@@ -129,11 +133,8 @@ final class ClientAPIBackend: HTTPNodeDelegate {
         ? "" : "this node is not a member of the cluster: stop it, or add it with kvctl member add")
   }
 
-  func holds(_ name: String) -> Bool? {
-    guard name != "vip" else { return replica?.replica.isServingVIP }
-    // Return false both for a service address that this node does not hold and for one that is not
-    // configured, so that anonymous callers cannot discover which addresses are configured.
-    return IPAddress(name).map { replica?.replica.isServing($0) == true }
+  var servedAddresses: ServedAddresses? {
+    (replica?.replica).map { ($0.isServingVIP, $0.servedServiceAddresses) }
   }
 
   var vipReport: VIPReport {
@@ -161,7 +162,7 @@ final class ClientAPIBackend: HTTPNodeDelegate {
       epochs: monitor.epochs)
   }
 
-  func dismiss(_ epoch: ClusterID, _ completion: @escaping (ClientError?) -> Void) {
+  func dismissEpoch(_ epoch: ClusterID, _ completion: @escaping (ClientError?) -> Void) {
     guard let epochs else {
       preconditionFailure("ClientAPIBackend: used before the node was built")
     }

@@ -1,10 +1,12 @@
 import ClientProtocol
+import EtcdAPI
 import Glibc
 import HTTPAPI
+import KeyValueStore
 import RaftTypes
 
 /// Serves status, and rejects all other requests, for a node that has not joined a cluster.
-final class UninitializedNodeResponder: ClientCallPort, HTTPNodeDelegate {
+final class UninitializedNodeResponder: ClientCallPort, NodeStateSource {
   static let remedy =
     "This node is waiting to join a cluster, and never creates one itself. To create one, use "
     + "`kvctl setup` or `kvctl cluster init`; to add this node, `kvctl member add`. A member "
@@ -16,6 +18,8 @@ final class UninitializedNodeResponder: ClientCallPort, HTTPNodeDelegate {
   private let disk: DiskIncarnation
   let leader: NodeID? = nil
   var foundingState: String?
+  weak var workers: IOWorkerPool?
+  var queries: NodeQueries?
 
   init(_ configuration: NodeConfiguration, _ disk: DiskIncarnation) {
     self.configuration = configuration
@@ -46,10 +50,35 @@ final class UninitializedNodeResponder: ClientCallPort, HTTPNodeDelegate {
       lastIndex: .zero, commitIndex: .zero, appliedIndex: .zero, snapshotIndex: .zero,
       stateHash: 0, revision: Revision(0), keys: 0, diskBytes: 0, reachable: true,
       standing: .stranger)
-    return NodeHealth(
+    var health = NodeHealth(
       isAlive: true, disk: disk, cluster: nil, status: status, leader: nil,
       checks: [.init(name: "member", isPassed: false, detail: remedy)])
+    health.foundingState = foundingState
+    return health
   }
 
-  func writeMetrics(to page: inout MetricsPage) {}
+  // A node outside a cluster has no store, addresses or recovery epoch.
+  var isAvailable: Bool { true }
+  var memoryLimit: UInt64 { 0 }
+  var servedAddresses: ServedAddresses? { nil }
+  var vipReport: VIPReport { VIPReport() }
+  var vipClaimHistory: VIPClaimHistory { VIPClaimHistory() }
+  var epochReport: RecoveryEpochReport? { nil }
+  var view: AccessControlledView { AccessControlledView(Store().view()) }
+  var snapshot: EtcdSnapshot? { nil }
+  var metrics: NodeMetricsSample.ReplicaSample? { nil }
+  var summary: EtcdNodeSummary {
+    EtcdNodeSummary(oldestRevision: Revision(1), holdsVirtualAddress: false, isEncrypted: false)
+  }
+
+  func announceAddress() {}
+  func didSendSnapshot() {}
+
+  func dismissEpoch(_ epoch: ClusterID, _ completion: @escaping (ClientError?) -> Void) {
+    completion(.noCluster)
+  }
+
+  func readSnapshot(
+    _ request: SnapshotReadRequest, _ completion: @escaping (SnapshotFileChunk?) -> Void
+  ) { completion(nil) }
 }
