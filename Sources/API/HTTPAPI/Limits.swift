@@ -39,6 +39,9 @@ package struct Limits: Hashable, Sendable {
   /// connection costs a few KiB and its socket (see docs/reference/PERFORMANCE.md). A node with a
   /// lower open file limit accepts fewer.
   package var connections = 16_384
+  /// Further connections for probes and a local `kvctl status`. Half of them are only for clients
+  /// on this host. They use the node's reserved file descriptors.
+  package var reservedConnections = 128
   /// Maximum number of rejected connections kept open so that their clients can read the rejection;
   /// further ones are closed without a response. They use the node's reserved file descriptors.
   package var lingeringConnections = 128
@@ -88,6 +91,11 @@ package struct Limits: Hashable, Sendable {
   /// ends the connection. Closing at once could cause a TCP reset before the client has read the
   /// rejection (RFC 9112, section 9.6).
   package var lingerTicks: UInt64 = 4
+  /// Maximum lifetime of a reserved connection: a handshake, a login and a request that times out.
+  /// An idle one closes after `lingerTicks`.
+  package var reserveTicks: UInt64 = 20
+  /// The age from which an idle reserved connection yields to a new one: at least one full tick.
+  static let evictionTicks: UInt64 = 2
   /// A drain closes a connection without notice after this many idle ticks: at least one second.
   package var longIdleTicks: UInt64 = 3
 
@@ -98,16 +106,31 @@ package struct Limits: Hashable, Sendable {
   package var drainClientTimeout = TimeAmount.milliseconds(100)
   /// The delay between a drain's passes over the connections; short compared with an election.
   static let drainInterval = TimeAmount.milliseconds(1)
-  /// Connections that a drain visits per event-loop iteration: a few milliseconds of system calls.
-  static let drainBatch = 128
+  /// Connections drained, closed or checked for timeouts per event-loop iteration: a few
+  /// milliseconds of system calls.
+  static let closeBatch = 128
+  /// New connections that an I/O thread adopts per event-loop iteration: under a millisecond.
+  static let adoptionBatch = 16
   /// The delay between two batches, in which the event loop serves its sockets.
-  static let drainBatchInterval = TimeAmount.microseconds(200)
+  static let batchInterval = TimeAmount.microseconds(200)
   /// The longest chain of tasks that closing a connection starts: its flush, the removal of its
-  /// handlers, the replica's step and the flush to the peers.
-  static let drainTaskDepth = 4
-  /// Connections accepted per event-loop iteration. All clients reconnect at once in a handover,
-  /// but the TLS handshakes of one batch must not delay a heartbeat.
-  static let acceptBatch: UInt = 16
+  /// handlers, and the cancellation of its requests.
+  static let batchTaskDepth = 4
+  /// Connections accepted per iteration of the accept loop, which must stay responsive to a close.
+  static let acceptBatch: UInt = 64
+  /// All clients reconnect at once after a failover, and a dropped SYN costs a second. The kernel
+  /// caps the backlog at net.core.somaxconn.
+  static let backlog: Int32 = 16_384
+  /// The pause after a failed accept, so that the loop does not spin while descriptors are short.
+  static let acceptBackoff = TimeAmount.milliseconds(10)
+  /// The minimum time between two log lines about the connection limit, which can last for hours.
+  static let limitWarningInterval = TimeAmount.seconds(30)
+  /// How long the virtual IP's connection events are collected; short compared with a heartbeat.
+  static let flowEventInterval = TimeAmount.milliseconds(1)
+  /// Connection events per iteration of the replica's loop, which must not delay a heartbeat.
+  static let flowEventBatch = 256
+  /// Undelivered events beyond which new connections go unreported: four per possible connection.
+  static let queuedFlowEvents = 65_536
   /// A longer gap between two steps of a drain is the node's fault, and is not charged to clients.
   static let drainStall = TimeAmount.milliseconds(10)
   /// Linux's minimum TCP retransmission timeout.

@@ -20,12 +20,10 @@ extension ClientConnection: DrainableConnection {
     guard context != nil else { return .finished }
     if let http2 { return http2.drain(isOverdue: isOverdue) }
     if isClosing { return isDelivered ? .finished : .waitingForClient }
-    if wireProtocol == .unknown, let channel = context?.channel,
-      let queued = server.security?.queuedInput(on: channel)
-    {
-      guard queued == .clientHello else { return .waitingForNode }
-      // A backlog of handshakes must not prolong the drain, and closing one loses no request.
-      return isOverdue ? .finished : .waitingForClient
+    // Most HTTP clients fail the request for which they connected if its handshake is cut off.
+    if isHandshakeQueued {
+      stateStartTick = server.tick
+      return .waitingForNode
     }
     interruptStream()
     switch exchanges.first?.state {
@@ -49,13 +47,25 @@ extension ClientConnection: DrainableConnection {
 
   /// Closes a plaintext connection so that the client reconnects with TLS.
   func closePlaintext() {
-    if case .streaming? = exchanges.first?.state { return reset() }
+    if case .streaming(let stream)? = exchanges.first?.state,
+      stream.framing != nil || stream.source.endsOnHalfClose
+    {
+      return reset()
+    }
     guard wireProtocol != .http2 else { return reset() }
     if !exchanges.isEmpty {
       newestExchange.delivery.persistence = .close
     } else if case .idle = inputState {
       closeWhenSent()
     }
+  }
+
+  /// Whether the client's input waits for its turn among the TLS handshakes.
+  var isHandshakeQueued: Bool {
+    guard wireProtocol == .unknown, isEncrypted, let channel = context?.channel else {
+      return false
+    }
+    return server.security?.queuedInput(on: channel) != nil
   }
 
   private var isLongIdle: Bool { server.tick - stateStartTick >= server.limits.longIdleTicks }

@@ -6,6 +6,7 @@ internal import NIOCore
 
 extension ClientConnection {
   func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+    guard !permit.isRevoked else { return reset() }
     var bytes = unwrapInboundIn(data)
     server.metrics.receivedBytes += UInt64(bytes.readableBytes)
     if wireProtocol == .http2 { return context.fireChannelRead(wrapInboundOut(bytes)) }
@@ -42,9 +43,11 @@ extension ClientConnection {
     }
     // The HTTP/2 connection preface starts with "PRI" (RFC 9113, section 3.4). No HTTP/1.1 method
     // starts with those bytes.
-    guard bytes.readableBytesView.starts(with: "PRI".utf8), let serve = server.serveHTTP2,
-      let context
-    else { return false }
+    guard bytes.readableBytesView.starts(with: "PRI".utf8), let context else { return false }
+    guard let serve = leaveReserve() ? server.serveHTTP2 : server.serveHTTP2Probes else {
+      if isReserved { rejectAndClose(.connectionLimit) }
+      return false
+    }
     do {
       http2 = try serve(context.channel, certificate)
       wireProtocol = .http2
@@ -113,8 +116,14 @@ extension ClientConnection {
   }
 
   func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
-    if let event = event as? ChannelEvent, event == .inputClosed { inputClosed() }
-    context.fireUserInboundEventTriggered(event)
+    guard event as? ChannelEvent == .inputClosed else {
+      return context.fireUserInboundEventTriggered(event)
+    }
+    // Thousands of clients may disconnect at once.
+    server.closes.submit {
+      if self.context != nil { self.inputClosed() }
+      self.context?.fireUserInboundEventTriggered(event)
+    }
   }
 
   /// Handles a half-close by the client, which may still be waiting for responses.
@@ -167,6 +176,7 @@ extension ClientConnection {
         return
       }
       let request = try Request(head.method, target, fields, server.limits)
+      if isReserved { try checkReserve(for: request.route) }
       request.isAtVirtualAddress = listener.isVirtual
       if let missingCertificate, request.route !== JoinRoutes.join { throw missingCertificate }
       exchange.state = .receiving(needsContinue: fields.expectsContinue)
@@ -177,7 +187,7 @@ extension ClientConnection {
       exchange.state = .responseReady(.rejection(error))
       exchanges.append(exchange)
       setInputState(.discarding(0))
-      if error.status == 413 || error.status == 417 || head.fields.hasExpectation {
+      if error.status == 413 || error.status == 417 || head.fields.hasExpectation || isReserved {
         endInput()
       }
       writeReadyResponses()
@@ -192,7 +202,7 @@ extension ClientConnection {
   }
 
   private func persistence(after head: RequestHead) -> ResponseHead.KeepAliveMode {
-    guard head.isKeepAlive, listener.phase != .draining else { return .close }
+    guard head.isKeepAlive, listener.phase != .draining, !isReserveExpiring else { return .close }
     return head.version == .http11 ? .keepAlive : .explicitKeepAlive
   }
 
@@ -208,8 +218,7 @@ extension ClientConnection {
       inputState = .discarding(0)
       do throws(HTTPRejection) {
         try request.checkBodyLength(body.readableBytes + part.readableBytes, server.limits)
-        guard server.metrics.bufferedBytes + part.readableBytes <= server.limits.inFlightBytes
-        else {
+        guard server.group.canBuffer(part.readableBytes) else {
           throw HTTPRejection(.overloaded("too much request data is in flight; try again later"))
         }
         if body.readableBytes == 0 {
@@ -255,7 +264,7 @@ extension ClientConnection {
   }
 
   private func perform(_ request: Request, _ body: ByteBuffer) {
-    guard server.metrics.inFlight < server.limits.inFlight || !request.route.submitsToNode else {
+    guard !server.group.isAtInFlightLimit || !request.route.submitsToNode else {
       return shedLoad()
     }
     if body.readableBytes > 0 { request.body = [UInt8](body.readableBytesView)[...] }
@@ -276,6 +285,7 @@ extension ClientConnection {
   }
 
   func dispatch(_ request: Request) {
+    guard !permit.isRevoked else { return reset() }
     do throws(ClientError) {
       switch request.route.handler {
       case .node(let makeQuery):
@@ -391,5 +401,6 @@ extension ClientConnection {
   func setInputState(_ inputState: ConnectionInputState) {
     self.inputState = inputState
     stateStartTick = server.tick
+    checkTimeoutsAtNextTick()
   }
 }

@@ -1,5 +1,4 @@
 internal import ClientProtocol
-internal import Glibc
 internal import NIOCore
 
 extension ClientConnection {
@@ -39,7 +38,7 @@ extension ClientConnection {
   // connection is reset instead.
   private func buffer(_ reply: ClientReply, at index: CircularBuffer<HTTPExchange>.Index) {
     let size = reply.bufferedBytes
-    if server.metrics.bufferedBytes + size <= server.limits.inFlightBytes {
+    if server.group.canBuffer(size) {
       exchanges[index].bufferedBytes = size
       server.metrics.bufferedBytes += size
     } else if case .range = reply.body {
@@ -159,9 +158,7 @@ extension ClientConnection {
     let wasLagging = unsentBytes > 0
     unsentBytes += count
     server.metrics.unsentBytes += count
-    if (wasLagging && unsentBytes > server.limits.unsentBytes)
-      || server.metrics.unsentBytes > server.limits.totalUnsentBytes
-    {
+    if (wasLagging && unsentBytes > server.limits.unsentBytes) || server.group.exceedsUnsentLimit {
       abort()
     }
   }
@@ -201,9 +198,31 @@ extension ClientConnection {
 
   // MARK: Timeouts and closing
 
-  /// Enforces the connection's timeouts. Called once per server tick.
-  func checkTimeouts(at tick: UInt64) {
-    guard wireProtocol != .http2 else { return }
+  func checkTimeouts() {
+    if context != nil, isReserved { checkReserveTimeouts() }
+    if context != nil, wireProtocol != .http2 { checkHTTP1Timeouts(at: server.tick) }
+    if context != nil { scheduleTimeoutCheck() }
+  }
+
+  /// A connection between requests needs no check until it can have been idle for too long. Leaving
+  /// that state calls `checkTimeoutsAtNextTick`. HTTP/2 has timeouts of its own.
+  func scheduleTimeoutCheck() {
+    var due = server.tick + 1
+    if !isReserved {
+      if wireProtocol == .http2 { return server.timeouts.move(self, to: nil) }
+      if case .idle = inputState, case .writable = backpressure {
+        due = max(due, (exchanges.isEmpty ? stateStartTick : server.tick) + server.limits.idleTicks)
+      }
+    }
+    server.timeouts.move(self, to: due)
+  }
+
+  func checkTimeoutsAtNextTick() {
+    guard let nextCheckTick, nextCheckTick > server.tick + 1 else { return }
+    server.timeouts.move(self, to: server.tick + 1)
+  }
+
+  private func checkHTTP1Timeouts(at tick: UInt64) {
     let limits = server.limits
     let age = tick - stateStartTick
     if hasStalled(at: tick) { return abort() }
@@ -252,16 +271,9 @@ extension ClientConnection {
     reset()
   }
 
-  /// Closes the connection abortively, so that the client notices at once: with SO_LINGER 0 the
-  /// kernel sends a reset and discards unsent data (socket(7)).
+  /// Closes the connection abortively, so that the client notices at once.
   func reset() {
-    guard let context else { return }
-    // A non-socket channel, as in tests, is simply closed.
-    if let socket = context.channel as? any SocketOptionProvider {
-      // There is no need to wait for the future: on the channel's event loop, SO_LINGER is set
-      // synchronously.
-      socket.setSoLinger(linger(l_onoff: 1, l_linger: 0)).whenComplete { _ in }
-    }
+    TCPSocket(context?.channel)?.resetOnClose()
     closeSocket()
   }
 

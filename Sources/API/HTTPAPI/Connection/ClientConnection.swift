@@ -55,11 +55,15 @@ final class ClientConnection: ChannelDuplexHandler, ClientReplyReceiver {
   var certificate: Credential? { callerName.map { .certificate($0) } }
   /// Whether the newest request is being authenticated. Later requests wait until that finishes.
   var isAuthenticating = false
-  /// The socket addresses reported to the virtual IP's connection observer, or nil if the
-  /// connection was not reported.
-  private var reportedEndpoints: (local: SocketAddress, remote: SocketAddress)?
+  var permit: ConnectionPermit
+  let openedTick: UInt64
+  /// Whether the last request was one that the reserve admits.
+  var isProbe = false
+  /// Maintained by `TimeoutSchedule`.
+  var nextCheckTick: UInt64?
 
-  init(_ server: HTTPServer, _ listener: Listener) {
+  init(_ server: HTTPServer, _ listener: Listener, _ permit: ConnectionPermit) {
+    (self.permit, openedTick) = (permit, server.tick)
     self.server = server
     self.listener = listener
     decoder = RequestDecoder(server.limits)
@@ -70,16 +74,8 @@ final class ClientConnection: ChannelDuplexHandler, ClientReplyReceiver {
     self.context = context
     listener.connections[ObjectIdentifier(self)] = self
     server.metrics.connectionOpened()
-  }
-
-  func channelActive(context: ChannelHandlerContext) {
-    if listener.isVirtual, let observer = server.vipConnectionObserver,
-      let local = context.channel.localAddress, let remote = context.channel.remoteAddress
-    {
-      reportedEndpoints = (local, remote)
-      observer.opened(local: local, remote: remote)
-    }
-    context.fireChannelActive()
+    if isReserved { server.reserved.append(self) }
+    scheduleTimeoutCheck()
   }
 
   func handlerRemoved(context: ChannelHandlerContext) { cleanUp() }
@@ -92,10 +88,8 @@ final class ClientConnection: ChannelDuplexHandler, ClientReplyReceiver {
   private func cleanUp() {
     guard context != nil else { return }
     (context, http2) = (nil, nil)
-    if let reportedEndpoints {
-      server.vipConnectionObserver?.closed(
-        local: reportedEndpoints.local, remote: reportedEndpoints.remote)
-    }
+    releasePermit()
+    server.timeouts.move(self, to: nil)
     out = ByteBuffer()
     unread = ByteBuffer()
     releaseUnsentBytes()
@@ -166,6 +160,7 @@ final class ClientConnection: ChannelDuplexHandler, ClientReplyReceiver {
       resumeReading()
     } else if case .writable = backpressure {
       backpressure = .lagging(since: server.tick, consumedBytes: sentBytes - channelBufferedBytes)
+      checkTimeoutsAtNextTick()
     }
     context.fireChannelWritabilityChanged()
   }

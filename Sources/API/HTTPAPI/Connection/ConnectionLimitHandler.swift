@@ -1,7 +1,7 @@
 internal import ClientProtocol
 internal import NIOCore
 
-/// Responds with 503 on a connection that exceeds the connection limit, and closes it.
+/// Responds with 503 on a connection that exceeds the limit and its reserve, and closes it.
 ///
 /// The response is sent only after the client's first bytes, because many clients treat an
 /// unsolicited response as an error. Input is then drained until the client closes or the timeout
@@ -12,15 +12,16 @@ final class ConnectionLimitHandler: ChannelInboundHandler {
   typealias OutboundOut = ByteBuffer
 
   private let server: HTTPServer
+  private let permit: ConnectionPermit
   private var closeTimer: Scheduled<Void>?
   private var hasResponded = false
 
-  init(_ server: HTTPServer) { self.server = server }
-
-  func handlerAdded(context: ChannelHandlerContext) { server.metrics.lingeringConnections += 1 }
+  init(_ server: HTTPServer, _ permit: ConnectionPermit) {
+    (self.server, self.permit) = (server, permit)
+  }
 
   func handlerRemoved(context: ChannelHandlerContext) {
-    server.metrics.lingeringConnections -= 1
+    server.release(permit)
     closeTimer?.cancel()
   }
 
@@ -39,10 +40,7 @@ final class ConnectionLimitHandler: ChannelInboundHandler {
     let status = server.writer.write(
       server.port.header, .init(persistence: .close), into: &response
     ) {
-      $0.reject(
-        HTTPRejection(
-          .overloaded("this node is at its connection limit; use another node, or retry later"),
-          status: 503))
+      $0.reject(.connectionLimit)
     }
     server.metrics.responses[status] += 1
     context.writeAndFlush(wrapOutboundOut(response), promise: nil)
@@ -57,5 +55,13 @@ final class ConnectionLimitHandler: ChannelInboundHandler {
 
   func errorCaught(context: ChannelHandlerContext, error: any Error) {
     context.close(promise: nil)
+  }
+}
+
+extension HTTPRejection {
+  static var connectionLimit: Self {
+    HTTPRejection(
+      .overloaded("this node is at its connection limit; use another node, or retry later"),
+      status: 503)
   }
 }

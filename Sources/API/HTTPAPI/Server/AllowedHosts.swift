@@ -22,8 +22,7 @@ package struct AllowedHosts: Sendable {
 
   /// Returns whether host names are validated on a listener bound to `address`.
   func isEnforced(on address: SocketAddress) -> Bool {
-    guard !enforceOnAllListeners, let text = address.ipAddress else { return true }
-    return text == "::1" || ["127.", "::ffff:127."].contains { text.hasPrefix($0) }
+    enforceOnAllListeners || address.isLoopback
   }
 
   /// - Parameter origin: The Origin header, or nil for a non-browser client.

@@ -8,11 +8,9 @@ internal import NIOCore
 final class ConnectionDrain {
   private let listeners: [Listener]
   private let phase: Listener.Phase
-  private let isStopping: Bool
   private let loop: any EventLoop
   private let services: ClientRequestDispatcher
-  private let deadline: NIODeadline
-  private let clientTimeout: TimeAmount
+  private let batches: BatchScheduler
   private var completion: EventLoopPromise<Void>?
   private var isFinished = false
 
@@ -22,20 +20,16 @@ final class ConnectionDrain {
   /// The current pass abandons the connections that wait for no more than this.
   private var timedOut = DrainProgress.finished
 
-  /// The time that clients have had. It excludes stalls of the event loop.
-  private var elapsed = TimeAmount.zero
-  private var elapsedAtLastWork = TimeAmount.zero
-  private var lastStep: NIODeadline
+  /// Whether connections may arrive that the current pass does not cover.
+  private var expectsConnections = false
 
-  init(
-    _ listeners: [Listener], _ phase: Listener.Phase, of server: HTTPServer,
-    within timeout: TimeAmount
-  ) {
-    (self.listeners, self.phase) = (listeners, phase)
-    (isStopping, loop, services) = (server.isStopping, server.loop, server.services)
-    (lastStep, deadline) = (loop.now, loop.now + timeout)
-    // Only at the virtual IP does waiting for one client pause the others.
-    clientTimeout = phase == .draining && !isStopping ? server.limits.drainClientTimeout : timeout
+  private var clock: DrainClock
+  private var elapsedAtLastWork = TimeAmount.zero
+
+  init(_ listeners: [Listener], _ phase: Listener.Phase, of server: HTTPServer, _ clock: DrainClock)
+  {
+    (self.listeners, self.phase, self.clock) = (listeners, phase, clock)
+    (loop, services, batches) = (server.loop, server.services, server.batches)
   }
 
   func start() -> EventLoopFuture<Void> {
@@ -51,51 +45,42 @@ final class ConnectionDrain {
     completion.take()?.succeed()
   }
 
-  private var isOverdue: Bool { timedOut > .finished || elapsed >= clientTimeout }
+  private var isOverdue: Bool { timedOut > .finished || clock.isOverdue }
 
   private func step() {
     guard !isFinished else { return }
-    elapsed += min(loop.now - lastStep, Limits.drainStall)
-    lastStep = loop.now
+    clock.advance(to: loop.now)
     if unvisited.isEmpty { beginPass() }
-    for _ in 0..<Limits.drainBatch {
+    for _ in 0..<Limits.closeBatch {
       guard let connection = unvisited.popLast() else { break }
       progress = max(progress, visit(connection))
     }
-    if unvisited.isEmpty, progress <= timedOut { return finish() }
+    if unvisited.isEmpty, progress <= timedOut, !expectsConnections { return finish() }
     // A long pass must not use up the time that the replica allows for the second phase.
-    if phase == .endingKeepAlive, loop.now >= deadline { return finish() }
-    if progress == .waitingForNode { elapsedAtLastWork = elapsed }
-    scheduleStep(afterTasks: Limits.drainTaskDepth)
-  }
-
-  /// NIO polls its sockets only when no task is due. A timer set now would expire during the work
-  /// that this step has deferred, and a long pass would cut the node off from its peers.
-  private func scheduleStep(afterTasks depth: Int) {
-    guard depth == 0 else {
-      return loop.assumeIsolated().execute { self.scheduleStep(afterTasks: depth - 1) }
-    }
-    let delay = unvisited.isEmpty ? Limits.drainInterval : Limits.drainBatchInterval
-    loop.assumeIsolated().scheduleTask(in: delay) { self.step() }
+    if phase == .endingKeepAlive, clock.isExpired { return finish() }
+    if progress == .waitingForNode { elapsedAtLastWork = clock.elapsed }
+    let delay = unvisited.isEmpty ? Limits.drainInterval : Limits.batchInterval
+    batches.schedule(after: delay, step)
   }
 
   private func beginPass() {
-    let extra = listeners.contains(where: \.awaitsRetransmission) ? Limits.retransmission : .zero
+    let sockets = listeners.compactMap(\.socket)
+    expectsConnections = !clock.isExpired && sockets.contains(where: \.expectsConnections)
+    for listener in listeners {
+      // The wait for adoption is not charged to the client.
+      if listener.hasNewConnections { elapsedAtLastWork = clock.elapsed }
+      listener.hasNewConnections = false
+      unvisited += listener.connections.values
+    }
+    let extra = sockets.contains(where: \.awaitsRetransmission) ? Limits.retransmission : .zero
     // A request may have arrived since the last pass, and the clients' timeout must not fail it.
-    timedOut = elapsed - elapsedAtLastWork >= clientTimeout + extra ? .waitingForClient : .finished
-    if loop.now >= deadline { timedOut = .waitingForNode }
+    let waited = clock.elapsed - elapsedAtLastWork
+    timedOut = waited >= clock.clientTimeout + extra ? .waitingForClient : .finished
+    if clock.isExpired { timedOut = .waitingForNode }
     // A password hash takes longer than a whole handover, and etcd's clients log in again after
     // each one. Waiting for it in the first phase pauses nobody.
     let awaitsHash = phase == .endingKeepAlive && services.pendingVerifications > 0
     progress = awaitsHash ? .waitingForNode : .finished
-    for listener in listeners {
-      if phase == .draining || isStopping,
-        !listener.stopAccepting(closes: isStopping || !listener.isStandby, isOverdue: isOverdue)
-      {
-        progress = .waitingForClient
-      }
-      unvisited += listener.connections.values
-    }
   }
 
   private func visit(_ connection: ClientConnection) -> DrainProgress {

@@ -1,65 +1,50 @@
-package import NIOCore
+internal import NIOCore
 
-/// Winds connections down before a planned handover or a stop: `endKeepAlive`, then `drain`.
-///
-/// Neither phase fails. A phase completes early if the next one begins, or if the virtual IP is
-/// resumed, reset or closed.
+/// One server's part in the drains and resets that `ClientListeners` coordinates.
 extension HTTPServer {
-  /// The connections that a drain covers.
-  package enum DrainScope: Sendable {
-    case virtualAddress
-    /// The node is stopping, so the listeners close for good.
-    case all
-  }
-
-  /// Adds `Connection: close` to every HTTP/1 response, and completes once no client is about to
-  /// reuse a connection. HTTP/1 has no other way to close one without crossing a request. The
-  /// virtual IP still accepts connections, so its clients see no pause.
-  package func endKeepAlive(_ scope: DrainScope) -> EventLoopFuture<Void> {
-    begin(.endingKeepAlive, scope, within: limits.drainTimeout)
-  }
-
-  /// Stops accepting, finishes the requests that have started, and ends streams and waits so that
-  /// their clients resume them. Completes when every connection is closed.
-  package func drain(_ scope: DrainScope) -> EventLoopFuture<Void> {
-    begin(.draining, scope, within: limits.drainTimeout)
-  }
-
-  /// Drains all connections and stops the server.
-  package func drain(within timeout: TimeAmount) -> EventLoopFuture<Void> {
-    stopSweepTimer()
-    return begin(.draining, .all, within: timeout)
-  }
-
-  /// Serves the virtual IP as usual after an abandoned handover. Fails only in loopback mode, if
-  /// the address cannot be bound again.
-  package func resumeVirtualAddress() -> EventLoopFuture<Void> {
-    guard !isStopping else { return loop.makeSucceededVoidFuture() }
-    let bound = virtualListeners.filter(\.isAdmitting).compactMap { listener in
-      let wasClosed = listener.isClosed
-      listener.resume()
-      return wasClosed ? listener.address.map { bind(listener, to: $0).map { _ in } } : nil
-    }
-    cancelVirtualAddressDrain()
-    return EventLoopFuture.andAllSucceed(bound, on: loop)
-  }
-
-  func cancelVirtualAddressDrain() {
-    if !isStopping { activeDrain.take()?.finish() }
-  }
-
-  private func begin(
-    _ phase: Listener.Phase, _ scope: DrainScope, within timeout: TimeAmount
+  func begin(
+    _ phase: Listener.Phase, _ scope: DrainScope, _ clock: DrainClock
   ) -> EventLoopFuture<Void> {
-    if isStopping, scope == .virtualAddress { return loop.makeSucceededVoidFuture() }
     isStopping = scope == .all
-    let covered = isStopping ? listeners : virtualListeners
+    let covered = listeners.filter { isStopping || $0.isVirtual }
     for listener in covered { listener.phase = max(listener.phase, phase) }
-    let drain = ConnectionDrain(covered, phase, of: self, within: timeout)
+    let drain = ConnectionDrain(covered, phase, of: self, clock)
     let previous = activeDrain
     activeDrain = drain
     previous?.finish()
     flushDelayedRejections()
     return drain.start()
+  }
+
+  func resumeVirtualAddress() {
+    for listener in listeners where listener.isVirtual { listener.phase = .serving }
+    activeDrain.take()?.finish()
+  }
+
+  /// Completes when the connections of a released virtual IP have been reset.
+  func resetRevokedConnections() -> EventLoopFuture<Void> {
+    if !isStopping { activeDrain.take()?.finish() }
+    let waiting = unadopted
+    unadopted.removeAll()
+    for accepted in waiting {
+      if accepted.permit.isRevoked {
+        closes.submit { self.discard(accepted) }
+      } else {
+        unadopted.append(accepted)
+      }
+    }
+    for listener in listeners where listener.isVirtual {
+      for connection in Array(listener.connections.values) where connection.permit.isRevoked {
+        closes.submit(connection.reset)
+      }
+    }
+    return pendingCloses()
+  }
+
+  /// Completes when the closes that are queued now have run.
+  func pendingCloses() -> EventLoopFuture<Void> {
+    let done = loop.makePromise(of: Void.self)
+    closes.submit { done.succeed() }
+    return done.futureResult
   }
 }

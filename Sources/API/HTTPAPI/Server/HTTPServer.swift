@@ -1,21 +1,20 @@
 package import ClientProtocol
 package import ClientServices
-internal import Glibc
 internal import LoopEnvironment
 package import NIOCore
+internal import Synchronization
 
-/// A node's HTTP server: its listeners, connections and their shared state.
-///
-/// Confined to a single event loop.
+/// Serves the client connections of one I/O thread. Confined to that thread's event loop.
 package final class HTTPServer {
   package let limits: Limits
+  let group: HTTPServerGroup
   let names: AllowedHosts
   let port: any HTTPNodeDelegate
   package let services: ClientRequestDispatcher
   let loop: any EventLoop
 
   var writer = ResponseWriter()
-  let metrics = HTTPServerMetrics()
+  let metrics: HTTPServerMetrics
   /// Incremented every `Limits.tickMilliseconds`. All connection timeouts are measured in these
   /// ticks.
   private(set) var tick: UInt64 = 0
@@ -25,46 +24,61 @@ package final class HTTPServer {
   private var isThrottling = false
 
   var listeners: [Listener] = []
-  /// The listeners on the virtual IP. They serve connections only while this node holds it.
-  var virtualListeners: [Listener] = []
+  var unadopted = CircularBuffer<AcceptedSocket>()
+  /// The connections above the connection limit, oldest first.
+  var reserved: [ClientConnection] = []
+  var timeouts = TimeoutSchedule()
+  let batches: BatchScheduler
+  let adoptions: PacedWorkQueue
+  let closes: PacedWorkQueue
+  private let timeoutChecks: PacedWorkQueue
+
   /// Installs the HTTP/2 handlers on a channel, given the client's certificate credential. Nil
   /// disables HTTP/2.
   package var serveHTTP2: ((any Channel, Credential?) throws -> any DrainableConnection)?
+  /// Replaces `serveHTTP2` above the connection limit. Nil rejects HTTP/2 there.
+  package var serveHTTP2Probes: ((any Channel, Credential?) throws -> any DrainableConnection)?
   /// Nil if TLS is disabled.
   package var security: (any ClientTLSProvider)?
   /// The settings that a joining node inherits, by their keys in node.yaml.
   package var sharedSettings: [(key: String, value: String)] = []
   /// etcd's JSON gateway, which serves the paths under `/v3`. Nil if it is disabled.
   package weak var etcdGateway: (any EtcdJSONGateway)?
-  package weak var vipConnectionObserver: (any VIPConnectionObserver)?
   var isStopping = false
   var activeDrain: ConnectionDrain?
 
   /// - Parameter services: Must belong to the same node as `port` and run on `loop`.
   package init(
     on loop: any EventLoop, port: any HTTPNodeDelegate, services: ClientRequestDispatcher,
-    limits: Limits = Limits(),
-    names: AllowedHosts = AllowedHosts()
+    group: HTTPServerGroup = HTTPServerGroup(), names: AllowedHosts = AllowedHosts()
   ) {
     self.services = services
     self.names = names
     self.loop = loop
     self.port = port
-    self.limits = limits
+    self.group = group
+    limits = group.limits
+    metrics = HTTPServerMetrics(group)
+    batches = BatchScheduler(on: loop)
+    adoptions = PacedWorkQueue(batchSize: Limits.adoptionBatch, batches)
+    closes = PacedWorkQueue(batchSize: Limits.closeBatch, batches)
+    timeoutChecks = PacedWorkQueue(batchSize: Limits.closeBatch, batches)
   }
 
   /// Creates a server without authentication or audit logging.
   package convenience init(
-    on loop: any EventLoop, port: any HTTPNodeDelegate & ClientCallPort, limits: Limits = Limits(),
-    names: AllowedHosts = AllowedHosts()
+    on loop: any EventLoop, port: any HTTPNodeDelegate & ClientCallPort,
+    group: HTTPServerGroup = HTTPServerGroup(), names: AllowedHosts = AllowedHosts()
   ) {
     let services = ClientRequestDispatcher(
       port: port, environment: EventLoopTimeAndRandomSource(loop))
-    self.init(on: loop, port: port, services: services, limits: limits, names: names)
+    self.init(on: loop, port: port, services: services, group: group, names: names)
   }
 
-  /// Starts the periodic timeout sweep. `drain` stops it.
-  package func start() {
+  package var metricsSnapshot: HTTPMetricsSnapshot { HTTPMetricsSnapshot(metrics) }
+
+  /// Starts the periodic timeout sweep.
+  func start() {
     let loopBound = NIOLoopBound(self, eventLoop: loop)
     let period = TimeAmount.milliseconds(limits.tickMilliseconds)
     sweepTimer = loop.scheduleRepeatedTask(initialDelay: period, delay: period) { _ in
@@ -72,49 +86,21 @@ package final class HTTPServer {
     }
   }
 
-  func stopSweepTimer() {
-    sweepTimer?.cancel()
-    sweepTimer = nil
+  /// Stops the sweep, and resets the connections that arrived too late for the last drain.
+  func stop() -> EventLoopFuture<Void> {
+    sweepTimer.take()?.cancel()
+    while let accepted = unadopted.popFirst() { discard(accepted) }
+    for listener in listeners {
+      for connection in Array(listener.connections.values) { connection.reset() }
+    }
+    return pendingCloses()
   }
 
-  /// Advances the tick and checks every connection's timeouts.
+  /// Advances the tick and checks the connections whose timeouts may have expired.
   func sweep() {
     tick += 1
-    for listener in listeners {
-      for connection in Array(listener.connections.values) { connection.checkTimeouts(at: tick) }
-    }
-  }
-
-  /// Builds the pipeline for a connection that `listener` accepted, or rejects it at the connection
-  /// limit.
-  func adopt(_ channel: any Channel, by listener: Listener) throws {
-    if !listener.isAdmitting {
-      // This node is not serving the virtual IP, but connections can still arrive until the address
-      // is removed from the interface. Reset them, so that their clients reconnect to the new
-      // holder. The fence may drop the reset, so the observer must learn of them.
-      if let local = channel.localAddress, let remote = channel.remoteAddress {
-        vipConnectionObserver?.opened(local: local, remote: remote)
-        vipConnectionObserver?.closed(local: local, remote: remote)
-      }
-      if let socket = channel as? any SocketOptionProvider {
-        socket.setSoLinger(linger(l_onoff: 1, l_linger: 0)).whenComplete { _ in }
-      }
-      throw ChannelError.ioOnClosedChannel
-    }
-    listener.didAccept(channel)
-    guard metrics.connections < limits.connections, !listener.isClosed else {
-      metrics.connectionsRefused += 1
-      guard metrics.lingeringConnections < limits.lingeringConnections else {
-        throw ChannelError.ioOnClosedChannel
-      }
-      try channel.pipeline.syncOperations.addHandler(ConnectionLimitHandler(self))
-      return
-    }
-    let connection = ClientConnection(self, listener)
-    if let security {
-      try channel.pipeline.syncOperations.addHandler(TLSDetector(security, connection))
-    }
-    try channel.pipeline.syncOperations.addHandler(connection)
+    timeoutChecks.beginBatch()
+    for connection in timeouts.takeDue(at: tick) { timeoutChecks.submit(connection.checkTimeouts) }
   }
 
   /// Flushes `connection` at the end of this event-loop iteration, so that all of its responses go
@@ -137,9 +123,10 @@ package final class HTTPServer {
   func mayReject(_ connection: ClientConnection) -> Bool {
     if !isThrottling {
       isThrottling = true
+      group.throttlingServers.add(1, ordering: .relaxed)
       scheduleThrottleInterval()
     }
-    if rejections.tryAcquire(limits.rejectionRate) || connection.listener.phase == .draining {
+    if rejections.tryAcquire(group.rejectionShare) || connection.listener.phase == .draining {
       return true
     }
     rejections.append(connection)
@@ -156,7 +143,8 @@ package final class HTTPServer {
 
   private func throttleIntervalElapsed() {
     isThrottling = !rejections.isIdle
-    let due = rejections.advanceInterval(limits.rejectionRate)
+    if !isThrottling { group.throttlingServers.subtract(1, ordering: .relaxed) }
+    let due = rejections.advanceInterval(group.rejectionShare)
     metrics.rejectionsWaiting = rejections.count
     for connection in due { connection.sendDelayedRejection() }
     if isThrottling { scheduleThrottleInterval() }

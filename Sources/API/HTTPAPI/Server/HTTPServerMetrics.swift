@@ -1,29 +1,52 @@
 internal import NIOCore
+internal import Synchronization
 
-/// The server's counters, used both to enforce its limits and for `/metrics`.
+/// One server's counters for `/metrics`. Those that have a limit also update the group's total.
 final class HTTPServerMetrics {
+  static let statusCount = 600
+
+  let group: HTTPServerGroup
   var connections = 0
-  private var connectionsAccepted: UInt64 = 0
-  var connectionsRefused: UInt64 = 0
-  /// Rejected connections that stay open until the client has read the rejection.
-  var lingeringConnections = 0
+  private(set) var connectionsAccepted: UInt64 = 0
   var slowConnectionsClosed: UInt64 = 0
   /// Requests awaiting a reply from the node.
-  var inFlight = 0
+  var inFlight = 0 {
+    didSet { Self.add(inFlight - oldValue, to: group.inFlight) }
+  }
   /// 429 responses delayed by rate limiting.
   var rejectionsWaiting = 0
   /// Snapshots being downloaded.
-  var downloads = 0
+  var downloads = 0 {
+    didSet { Self.add(downloads - oldValue, to: group.downloads) }
+  }
   /// The total size of in-flight request bodies and of buffered out-of-order responses.
-  var bufferedBytes = 0
+  var bufferedBytes = 0 {
+    didSet { Self.add(bufferedBytes - oldValue, to: group.bufferedBytes) }
+  }
   /// Response bytes that slow clients have not read yet.
-  var unsentBytes = 0
+  var unsentBytes = 0 {
+    didSet { Self.add(unsentBytes - oldValue, to: group.unsentBytes) }
+  }
   var receivedBytes: UInt64 = 0
   var sentBytes: UInt64 = 0
   /// Response counts, indexed by HTTP status.
-  var responses = [UInt64](repeating: 0, count: 600)
-  private var reads = LatencyHistogram()
-  private var writes = LatencyHistogram()
+  var responses = [UInt64](repeating: 0, count: statusCount)
+  private(set) var reads = LatencyHistogram()
+  private(set) var writes = LatencyHistogram()
+
+  init(_ group: HTTPServerGroup) { self.group = group }
+
+  private static func add(_ change: Int, to total: borrowing Atomic<Int>) {
+    if change != 0 { total.add(change, ordering: .relaxed) }
+  }
+
+  /// Counts a download unless the node is at its limit.
+  func admitDownload() -> Bool {
+    downloads += 1
+    if group.downloads.load(ordering: .relaxed) <= group.limits.downloads { return true }
+    downloads -= 1
+    return false
+  }
 
   func connectionOpened() {
     connections += 1
@@ -41,39 +64,6 @@ final class HTTPServerMetrics {
     case .other: break
     }
   }
-
-  func write(to page: inout MetricsPage) {
-    page.gauge("quoin_http_connections", "Open client connections.", Double(connections))
-    page.counter(
-      "quoin_http_connections_accepted_total", "Connections accepted.", connectionsAccepted)
-    page.counter(
-      "quoin_http_connections_refused_total", "Connections rejected at the connection limit.",
-      connectionsRefused)
-    page.counter(
-      "quoin_http_connections_cut_total", "Connections closed for being too slow.",
-      slowConnectionsClosed)
-    page.gauge("quoin_http_requests_in_flight", "Requests awaiting a response.", Double(inFlight))
-    page.gauge(
-      "quoin_http_refusals_waiting", "429 responses delayed by rate limiting.",
-      Double(rejectionsWaiting))
-    page.gauge("quoin_http_downloads", "Snapshots being downloaded.", Double(downloads))
-    page.gauge(
-      "quoin_http_body_bytes", "Buffered bytes of request bodies and queued pipelined responses.",
-      Double(bufferedBytes))
-    page.gauge(
-      "quoin_http_unsent_bytes", "Response bytes buffered for slow clients.",
-      Double(unsentBytes))
-    page.counter("quoin_http_received_bytes_total", "Bytes received.", receivedBytes)
-    page.counter("quoin_http_sent_bytes_total", "Bytes sent.", sentBytes)
-    page.begin("quoin_http_responses_total", "Responses by status.", type: "counter")
-    for (status, count) in responses.enumerated() where count > 0 {
-      page.sample("quoin_http_responses_total", labels: "status=\"\(status)\"", Double(count))
-    }
-    let name = "quoin_http_request_seconds"
-    page.begin(name, "Latency from a request's last byte to its response.", type: "histogram")
-    reads.write(name, labels: "kind=\"read\"", to: &page)
-    writes.write(name, labels: "kind=\"write\"", to: &page)
-  }
 }
 
 /// A latency histogram with power-of-two buckets from 16 µs to 16 s. That resolution is enough to
@@ -90,6 +80,12 @@ struct LatencyHistogram {
     sum &+= nanoseconds
     let bucket = UInt64.bitWidth - (nanoseconds >> 14).leadingZeroBitCount
     if bucket < Self.buckets { counts[bucket] += 1 }
+  }
+
+  mutating func merge(_ other: Self) {
+    counts = zip(counts, other.counts).map(+)
+    total += other.total
+    sum &+= other.sum
   }
 
   func write(_ name: String, labels: String, to page: inout MetricsPage) {

@@ -30,11 +30,10 @@ final class SnapshotDownload: StreamingResponseSource, SnapshotChunkReceiver {
         remainingBytes == nil ? .complete(.rejection(HTTPRejection(denial))) : .aborted)
     }
     if !isAdmitted {
-      guard server.metrics.downloads < server.limits.downloads else {
+      guard server.metrics.admitDownload() else {
         return connection.receive(.complete(.rejection(.tooManyDownloads)))
       }
       isAdmitted = true
-      server.metrics.downloads += 1
     }
     self.connection = connection
     server.port.read(readRequest, for: self)

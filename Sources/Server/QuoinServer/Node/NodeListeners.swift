@@ -8,7 +8,7 @@ import PeerSockets
 enum NodeListeners {
   /// Fails with a `StartError` that names the setting whose address cannot be bound.
   static func start(
-    _ hub: PeerConnectionManager, _ server: HTTPServer, _ configuration: NodeConfiguration,
+    _ hub: PeerConnectionManager, _ listeners: ClientListeners, _ configuration: NodeConfiguration,
     on loop: any EventLoop, log: Logger
   ) -> EventLoopFuture<Void> {
     let (peer, client) = (configuration.peer, configuration.client)
@@ -22,7 +22,7 @@ enum NodeListeners {
       warn("listen.peer", peer, at: bound, log)
       do {
         let address = try SocketAddress.makeAddressResolvingHost(client.host, port: client.port)
-        return server.listen(on: address).flatMapErrorThrowing {
+        return listeners.listen(on: address).flatMapErrorThrowing {
           throw StartError.bind("listen.client", client, $0)
         }
       } catch {
@@ -30,7 +30,7 @@ enum NodeListeners {
       }
     }.map { bound in
       warn("listen.client", client, at: bound, log)
-      server.start()
+      listeners.start()
     }.nonisolated()
   }
 

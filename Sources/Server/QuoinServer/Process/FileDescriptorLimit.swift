@@ -2,8 +2,9 @@ import Glibc
 
 /// How many files and sockets this process may have open.
 package enum FileDescriptorLimit {
-  /// Descriptors reserved for the log, snapshots, peers and the runtime.
-  private static let reserved = 512
+  /// Descriptors reserved for the log, snapshots, peers, the runtime, and the connections above
+  /// the connection limit.
+  private static let reserved = 640
   /// Three for the event loop, and three for each direction of its link.
   private static let perIOThread = 9
 

@@ -22,9 +22,9 @@ final class CommandVIPDriver: VIPDriver {
   private let binding: VIPConfiguration.Binding
   private let program: String
   private let loop: any EventLoop
-  private let server: HTTPServer
+  private let listeners: ClientListeners
   private let log: Logger
-  private lazy var drainer = VIPConnectionDrainer(server)
+  private lazy var drainer = VIPConnectionDrainer(listeners)
   private var listener: StandbyVIPListener?
   private var problem = VIPProblemReporter()
   private var nextCheck: Scheduled<Void>?
@@ -44,17 +44,17 @@ final class CommandVIPDriver: VIPDriver {
   private static let checkInterval = TimeSpan.seconds(2)
 
   init(
-    _ binding: VIPConfiguration.Binding, program: String, server: HTTPServer,
+    _ binding: VIPConfiguration.Binding, program: String, listeners: ClientListeners,
     on loop: any EventLoop,
     log: Logger
   ) {
-    (self.binding, self.program, self.server, self.loop, self.log) = (
-      binding, program, server, loop, log
+    (self.binding, self.program, self.listeners, self.loop, self.log) = (
+      binding, program, listeners, loop, log
     )
   }
 
   func start() -> EventLoopFuture<Void> {
-    let listener = StandbyVIPListener(on: binding.addresses, port: binding.port, server, loop) {
+    let listener = StandbyVIPListener(on: binding.addresses, port: binding.port, listeners, loop) {
       [weak self] in self?.checkProgram()
     }
     self.listener = listener
@@ -118,7 +118,7 @@ final class CommandVIPDriver: VIPDriver {
     }
     (self.term, leaseEnd, pendingClaims) = (term, until, binding.addresses.count)
     // Clients arrive as soon as the program has moved the address, which is before it exits.
-    server.admitToVirtualAddress()
+    listeners.admitToVirtualAddress()
     do throws(SpawnError) {
       for address in binding.addresses {
         let arguments = [program, "claim", "\(address)", "\(term.number)"]
@@ -172,17 +172,18 @@ final class CommandVIPDriver: VIPDriver {
   /// - Returns: a future that completes when the release commands have exited, or nil if there is
   ///   nothing to release.
   private func release() -> EventLoopFuture<Void>? {
-    drainer.cancel()
-    server.resetVirtualAddress()
+    let reset = drainer.reset(leaseLeft: leaseEnd.since(BootClock.now()))
     guard let term = term.take() else { return releasing }
     expiry?.cancel()
     for hook in claims { hook.kill() }
     (claims, pendingClaims) = ([], 0)
-    let deadline = max(leaseEnd, BootClock.now() + Self.releaseTimeout)
-    let runs = binding.addresses.map {
-      run(["release", "\($0)", "\(term.number)"], until: deadline)
-    }
-    let done = EventLoopFuture.andAllComplete(runs, on: loop)
+    let done = reset.assumeIsolated().flatMap { [self] in
+      let deadline = max(leaseEnd, BootClock.now() + Self.releaseTimeout)
+      let runs = binding.addresses.map {
+        run(["release", "\($0)", "\(term.number)"], until: deadline)
+      }
+      return EventLoopFuture.andAllComplete(runs, on: loop)
+    }.nonisolated()
     releasing = done
     done.assumeIsolated().whenSuccess { self.releasing = nil }
     return done

@@ -1,6 +1,7 @@
 import AddressHosting
 import AddressRuntime
 import ClientProtocol
+import Determinism
 import GuardProtocol
 import HTTPAPI
 import Logging
@@ -18,19 +19,23 @@ final class InterfaceVIPDriver: VIPDriver {
   private let runtime: HostingRuntime<VIPHost>
   private let times: Settings
   private let loop: any EventLoop
-  private let server: HTTPServer
+  private let listeners: ClientListeners
   private let log: Logger
-  private lazy var drainer = VIPConnectionDrainer(server)
+  private lazy var drainer = VIPConnectionDrainer(listeners)
   private var listener: StandbyVIPListener?
   private var problem = VIPProblemReporter()
   private var started: EventLoopPromise<Void>?
   private var released: EventLoopPromise<Void>?
+  /// Set while a release waits for the connections' resets, which the fence would drop.
+  private var resetting: EventLoopFuture<Void>?
 
   init(
-    _ hello: GuardHello, guardSocket: String, times: Settings, server: HTTPServer,
+    _ hello: GuardHello, guardSocket: String, times: Settings, listeners: ClientListeners,
     on loop: any EventLoop, log: Logger
   ) {
-    (self.hello, self.times, self.server, self.loop, self.log) = (hello, times, server, loop, log)
+    (self.hello, self.times, self.listeners, self.loop, self.log) = (
+      hello, times, listeners, loop, log
+    )
     let host = VIPHost(hello, seed: .random(in: .min ... .max), at: BootClock.now())
     runtime = HostingRuntime(host, guardSocket: guardSocket, on: loop, log: log)
     runtime.onReport = { [weak self] in self?.handle($0) }
@@ -42,9 +47,9 @@ final class InterfaceVIPDriver: VIPDriver {
     started = promise
     runtime.updateNow { $0.tick(at: $1) }
     return promise.futureResult.assumeIsolated().flatMap { [self] in
-      server.vipConnectionObserver = self
+      listeners.vipConnectionObserver = self
       let listener = StandbyVIPListener(
-        on: hello.addresses.map(\.address), port: hello.port, server, loop
+        on: hello.addresses.map(\.address), port: hello.port, listeners, loop
       ) { [weak self] in
         self?.runtime.update { $0.setListenerProblem(self?.listener?.failure, at: $1) }
       }
@@ -55,6 +60,7 @@ final class InterfaceVIPDriver: VIPDriver {
 
   func stop() -> EventLoopFuture<Void> {
     listener?.stop()
+    finishReset()
     runtime.stop()
     released.take()?.succeed()
     return loop.makeSucceededVoidFuture()
@@ -65,21 +71,38 @@ final class InterfaceVIPDriver: VIPDriver {
   }
 
   func announce() {
-    if let term = runtime.host.heldTerm { _ = perform(.announce(term)) }
+    if resetting == nil, let term = runtime.host.heldTerm { _ = perform(.announce(term)) }
   }
 
   func perform(_ action: VIPHostAction) -> EventLoopFuture<Void>? {
-    runtime.updateNow { $0.perform(action, at: $1) }
-    guard action == .release, runtime.host.isReleasing else { return nil }
+    if action != .release {
+      // The host must see the actions in order.
+      finishReset()
+      runtime.updateNow { $0.perform(action, at: $1) }
+      return nil
+    }
+    if resetting == nil {
+      let reset = drainer.reset(leaseLeft: .milliseconds(report.leaseLeftMilliseconds ?? 0))
+      resetting = reset
+      reset.assumeIsolated().whenComplete { _ in if self.resetting === reset { self.finishReset() }
+      }
+    }
+    guard isReleasing else { return nil }
     released = released ?? loop.makePromise()
     return released?.futureResult
+  }
+
+  private var isReleasing: Bool { resetting != nil || runtime.host.isReleasing }
+
+  private func finishReset() {
+    if resetting.take() != nil { runtime.updateNow { $0.perform(.release, at: $1) } }
   }
 
   var report: VIPReport { runtime.host.report(at: BootClock.now()) }
 
   private func completeWaits() {
     if runtime.host.hasStarted { started.take()?.succeed() }
-    if !runtime.host.isReleasing { released.take()?.succeed() }
+    if !isReleasing { released.take()?.succeed() }
   }
 
   private func handle(_ report: HostingReport) {
@@ -88,11 +111,12 @@ final class InterfaceVIPDriver: VIPDriver {
     case .vipTier(let tier): submit(.addressLeasePolicy(VIPConfiguration.leasePolicy(tier, times)))
     case .vipProblem(let reason): problem.update(reason, log, submit)
     case .vipUnverified(let reason): submit(.addressUnverified(reason))
-    case .servesVIP(true): server.admitToVirtualAddress()
+    case .servesVIP(true): listeners.admitToVirtualAddress()
     case .servesVIP(false):
       drainer.cancel()
-      server.resetVirtualAddress()
+      listeners.resetVirtualAddress()
     case .drainVIP(let step):
+      guard resetting == nil else { break }
       drainer.run(step) { [runtime] in runtime.update { $0.complete(step, at: $1) } }
     case .resumeVIP: drainer.resume()
     case .vipDrained: submit(.addressDrained)

@@ -16,14 +16,15 @@ final class LoopbackVIPDriver: VIPDriver {
   var submit: (ReplicaInput) -> Void = { _ in }
   private let endpoint: ListenAddress?
   private let address: SocketAddress?
-  private let server: HTTPServer
+  private let listeners: ClientListeners
   private let loop: any EventLoop
   private let log: Logger
-  private lazy var drainer = VIPConnectionDrainer(server)
+  private lazy var drainer = VIPConnectionDrainer(listeners)
   private var held: Term?
+  private var closing: EventLoopFuture<Void>?
 
   init(
-    _ endpoint: ListenAddress?, server: HTTPServer, on loop: any EventLoop, log: Logger
+    _ endpoint: ListenAddress?, listeners: ClientListeners, on loop: any EventLoop, log: Logger
   ) throws {
     self.endpoint = endpoint
     address = try endpoint.map { endpoint in
@@ -33,17 +34,23 @@ final class LoopbackVIPDriver: VIPDriver {
         throw StartError.badAddress("vip.address", endpoint)
       }
     }
-    self.server = server
+    self.listeners = listeners
     self.loop = loop
     self.log = log
   }
 
   func start() -> EventLoopFuture<Void> { loop.makeSucceededVoidFuture() }
 
-  func stop() -> EventLoopFuture<Void> {
+  func stop() -> EventLoopFuture<Void> { close() ?? loop.makeSucceededVoidFuture() }
+
+  /// Completes when another process can bind the VIP. Nil if one can already.
+  private func close() -> EventLoopFuture<Void>? {
     drainer.cancel()
-    server.closeVirtualAddress()
-    return loop.makeSucceededVoidFuture()
+    guard listeners.holdsVirtualAddress else { return closing }
+    let closed = listeners.closeVirtualAddress()
+    closing = closed
+    closed.assumeIsolated().whenComplete { _ in if self.closing === closed { self.closing = nil } }
+    return closed
   }
 
   var report: VIPReport {
@@ -61,22 +68,24 @@ final class LoopbackVIPDriver: VIPDriver {
     guard let address, let endpoint else { return nil }
     switch action {
     case .release:
-      if server.holdsVirtualAddress { log.notice("releasing the VIP \(endpoint)") }
+      if listeners.holdsVirtualAddress { log.notice("releasing the VIP \(endpoint)") }
       held = nil
-      drainer.cancel()
-      server.closeVirtualAddress()
+      return close()
     case .claim(let term, _):
-      server.openVirtualAddress(address).assumeIsolated().whenComplete { result in
+      listeners.openVirtualAddress(address).assumeIsolated().whenComplete { result in
         switch result {
         case .success:
           self.log.notice("holds the VIP \(endpoint) in term \(term.number)")
           self.held = term
           self.submit(.address(.claimed(term)))
         case .failure(let error):
-          let isTaken = (error as? IOError)?.errnoCode == EADDRINUSE
+          // A release during the bind is no sign that this host cannot hold the VIP.
+          let isBusy =
+            (error as? IOError)?.errnoCode == EADDRINUSE
+            || error as? ChannelError == .ioOnClosedChannel
           let reason = "\(StartError.bind("vip.address", endpoint, error))"
           self.log.debug("cannot acquire the VIP yet: \(reason)")
-          self.submit(.address(.refused(term, isTaken ? .busy : .unavailable(reason))))
+          self.submit(.address(.refused(term, isBusy ? .busy : .unavailable(reason))))
         }
       }
     case .drain: drainer.runAllSteps { self.submit(.addressDrained) }

@@ -10,7 +10,7 @@ final class StandbyVIPListener {
   /// Why the last attempt to listen failed, or nil if it succeeded.
   private(set) var failure: String?
   private let addresses: [SocketAddress]
-  private let server: HTTPServer
+  private let listeners: ClientListeners
   private let loop: any EventLoop
   /// Called when `failure` changes.
   private let onChange: () -> Void
@@ -20,20 +20,20 @@ final class StandbyVIPListener {
   private static let retryInterval = TimeAmount.seconds(2)
 
   init(
-    on addresses: [IPAddress], port: UInt16, _ server: HTTPServer, _ loop: any EventLoop,
+    on addresses: [IPAddress], port: UInt16, _ listeners: ClientListeners, _ loop: any EventLoop,
     onChange: @escaping () -> Void
   ) {
     self.addresses = addresses.compactMap {
       try? SocketAddress(ipAddress: "\($0)", port: Int(port))
     }
-    self.server = server
+    self.listeners = listeners
     self.loop = loop
     self.onChange = onChange
   }
 
   /// Completes after the first attempt, even if that fails.
   func start() -> EventLoopFuture<Void> {
-    server.standBy(on: addresses).assumeIsolated().map { self.finishAttempt(nil) }
+    listeners.standBy(on: addresses).assumeIsolated().map { self.finishAttempt(nil) }
       .flatMapErrorThrowing {
         let cause = ($0 as? IOError).map { String(cString: strerror($0.errnoCode)) } ?? "\($0)"
         self.finishAttempt("cannot listen on the VIP's port: \(cause)")
@@ -51,7 +51,7 @@ final class StandbyVIPListener {
     if hasChanged { onChange() }
     guard reason != nil, !isStopped else { return }
     // Close the listeners that succeeded, because the retry binds all addresses again.
-    server.closeVirtualAddress()
+    listeners.closeVirtualAddress()
     retryTask = loop.assumeIsolated().scheduleTask(in: Self.retryInterval) { _ = self.start() }
   }
 }

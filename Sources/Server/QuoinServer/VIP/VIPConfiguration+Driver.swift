@@ -11,22 +11,22 @@ import WriteAheadLog
 
 extension VIPConfiguration {
   func makeDriver(
-    for identity: DiskIdentity, times settings: Settings, server: HTTPServer,
+    for identity: DiskIdentity, times settings: Settings, listeners: ClientListeners,
     on loop: any EventLoop, log: Logger
   ) throws -> any VIPDriver {
     switch self {
-    case .none: return try LoopbackVIPDriver(nil, server: server, on: loop, log: log)
+    case .none: return try LoopbackVIPDriver(nil, listeners: listeners, on: loop, log: log)
     case .loopback(let endpoint):
-      return try LoopbackVIPDriver(endpoint, server: server, on: loop, log: log)
+      return try LoopbackVIPDriver(endpoint, listeners: listeners, on: loop, log: log)
     case .interface(let binding, let interface, let path):
       let hello = GuardHello(
         cluster: identity.cluster, node: identity.node,
         addresses: binding.addresses.map { .init(address: $0, interface: interface) },
         lifetimeSeconds: Self.lifetime(settings), port: binding.port)
       return InterfaceVIPDriver(
-        hello, guardSocket: path, times: settings, server: server, on: loop, log: log)
+        hello, guardSocket: path, times: settings, listeners: listeners, on: loop, log: log)
     case .command(let binding, let program):
-      return CommandVIPDriver(binding, program: program, server: server, on: loop, log: log)
+      return CommandVIPDriver(binding, program: program, listeners: listeners, on: loop, log: log)
     }
   }
 

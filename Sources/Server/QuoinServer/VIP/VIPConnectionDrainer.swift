@@ -1,21 +1,25 @@
 import AddressHosting
+import Determinism
 import HTTPAPI
 import NIOCore
 
 /// Runs the steps of a drain on the VIP's connections. A cancelled step never reports completion,
 /// which could be mistaken for that of a later drain.
 final class VIPConnectionDrainer {
-  private let server: HTTPServer
+  private let listeners: ClientListeners
   private var generation = 0
 
-  init(_ server: HTTPServer) { self.server = server }
+  /// The longest that a release waits for a busy I/O thread. The next leader waits as long.
+  private static let resetTimeout = TimeSpan.milliseconds(100)
+
+  init(_ listeners: ClientListeners) { self.listeners = listeners }
 
   func run(_ step: VIPDrainStep, completion: @escaping () -> Void) {
     let started = generation
     let done =
       switch step {
-      case .endKeepAlive: server.endKeepAlive(.virtualAddress)
-      case .finishConnections: server.drain(.virtualAddress)
+      case .endKeepAlive: listeners.endKeepAlive(.virtualAddress)
+      case .finishConnections: listeners.drain(.virtualAddress)
       }
     done.assumeIsolated().whenComplete { _ in if self.generation == started { completion() } }
   }
@@ -28,11 +32,21 @@ final class VIPConnectionDrainer {
   /// Call this before resetting or closing the connections, which ends the running step early.
   func cancel() { generation += 1 }
 
+  /// Stops serving the VIP at once, and completes when the address may be removed. A reset can only
+  /// be sent before that, and without one an idle client would not notice the move.
+  ///
+  /// The wait leaves three quarters of the remaining lease for the removal.
+  func reset(leaseLeft: TimeSpan) -> EventLoopFuture<Void> {
+    cancel()
+    let timeout = min(Self.resetTimeout.nanoseconds, leaseLeft.nanoseconds / 4)
+    return listeners.resetVirtualAddress(within: .nanoseconds(Int64(timeout)))
+  }
+
   /// - Parameter onFailure: called if a listener that the drain has closed cannot be bound again.
   func resume(onFailure: @escaping (any Error) -> Void = { _ in }) {
     cancel()
     let started = generation
-    server.resumeVirtualAddress().assumeIsolated().whenFailure {
+    listeners.resumeVirtualAddress().assumeIsolated().whenFailure {
       if self.generation == started { onFailure($0) }
     }
   }

@@ -1,10 +1,12 @@
 internal import Glibc
 internal import NIOCore
 
-/// The kernel's state of a channel's socket, which NIO does not report. A value must not be stored,
-/// because the channel may close the descriptor.
+/// The kernel's state of a channel's socket, which NIO does not report. A value is valid only until
+/// the channel closes the descriptor.
 struct TCPSocket {
-  private let descriptor: NIOBSDSocket.Handle
+  let descriptor: NIOBSDSocket.Handle
+
+  init(descriptor: NIOBSDSocket.Handle) { self.descriptor = descriptor }
 
   /// Nil if the channel is closed or has no socket.
   init?(_ channel: (any Channel)?) {
@@ -13,6 +15,18 @@ struct TCPSocket {
     ) { $0 }
     guard let descriptor else { return nil }
     self.descriptor = descriptor
+  }
+
+  /// Returns a descriptor that outlives the channel, or nil if the process has none left.
+  func duplicate() -> NIOBSDSocket.Handle? {
+    let copy = fcntl(descriptor, F_DUPFD_CLOEXEC, 0)
+    return copy >= 0 ? copy : nil
+  }
+
+  /// With SO_LINGER 0, a close sends a reset and discards unsent data (socket(7)).
+  func resetOnClose() {
+    var option = linger(l_onoff: 1, l_linger: 0)
+    setsockopt(descriptor, SOL_SOCKET, SO_LINGER, &option, socklen_t(MemoryLayout<linger>.size))
   }
 
   var hasUnreadInput: Bool {

@@ -1,0 +1,35 @@
+internal import NIOCore
+
+/// Runs the next batch of a long job after the event loop has served its sockets.
+///
+/// NIO polls only when no task is due. Two jobs with a timer each would prevent that, because each
+/// timer expires during the other's batch. So a server's jobs share one timer, which runs in two
+/// halves: if another component's batch uses up the first, the loop polls during the second.
+final class BatchScheduler {
+  private let loop: any EventLoop
+  private var batches: [() -> Void] = []
+
+  init(on loop: any EventLoop) { self.loop = loop }
+
+  /// - Parameter delay: Ignored if the timer is already running.
+  func schedule(after delay: TimeAmount = Limits.batchInterval, _ batch: @escaping () -> Void) {
+    batches.append(batch)
+    guard batches.count == 1 else { return }
+    startTimer(half: .nanoseconds(delay.nanoseconds / 2), afterTasks: Limits.batchTaskDepth)
+  }
+
+  /// A timer set at once would expire during the tasks that the last batch has deferred.
+  private func startTimer(half: TimeAmount, afterTasks depth: Int) {
+    let loop = loop.assumeIsolated()
+    guard depth == 0 else {
+      return loop.execute { self.startTimer(half: half, afterTasks: depth - 1) }
+    }
+    loop.scheduleTask(in: half) { _ = loop.scheduleTask(in: half) { self.run() } }
+  }
+
+  private func run() {
+    let due = batches
+    batches = []
+    for batch in due { batch() }
+  }
+}

@@ -1,0 +1,27 @@
+internal import NIOCore
+
+/// The time that clients have had during a drain. It excludes stalls of the event loop.
+struct DrainClock: Sendable {
+  let deadline: NIODeadline
+  let clientTimeout: TimeAmount
+  private(set) var elapsed = TimeAmount.zero
+  private var lastStep: NIODeadline
+
+  init(
+    _ phase: Listener.Phase, _ scope: DrainScope, within timeout: TimeAmount, _ limits: Limits,
+    at now: NIODeadline
+  ) {
+    (lastStep, deadline) = (now, now + timeout)
+    // Only at the virtual IP does waiting for one client pause the others.
+    let pausesClients = phase == .draining && scope == .virtualAddress
+    clientTimeout = pausesClients ? limits.drainClientTimeout : timeout
+  }
+
+  mutating func advance(to now: NIODeadline) {
+    elapsed += min(now - lastStep, Limits.drainStall)
+    lastStep = now
+  }
+
+  var isExpired: Bool { lastStep >= deadline }
+  var isOverdue: Bool { isExpired || elapsed >= clientTimeout }
+}
