@@ -86,8 +86,16 @@ enum Limits {
   /// Timeout for one call to the node if the client sets no deadline, as in etcd.
   static let timeout = TimeSpan.seconds(7)
   static let maxTimeout = TimeSpan.seconds(60)
-  /// Maximum number of queued watch creation requests per stream.
-  static let queuedWatches = 100_000
+  /// Maximum lease renewals of one stream that await their responses, and in one log entry. Further
+  /// renewals wait.
+  static let renewals = 10_000
+  /// Maximum rounds in which the watches of a stream try to agree on a revision for a progress
+  /// request. It is then dropped, as etcd drops one while a watch is catching up.
+  static let progressRounds = 16
+  /// A watch stream's input pauses while this many requests wait for the creation of a watch.
+  static let watchRequestsUntilPause = 64
+  /// Maximum queued requests per watch stream, for input that cannot pause, such as a JSON body.
+  static let queuedWatchRequests = 100_000
   /// Maximum concurrent streams per connection. Kubernetes uses hundreds, and a proxy in front of
   /// it thousands.
   static let streams = 10_000

@@ -1,5 +1,6 @@
 package import BinaryCodec
 internal import JSONText
+internal import NIOCore
 
 /// A call made through etcd's JSON gateway. The HTTP server pulls each response chunk after the
 /// client has accepted the previous one.
@@ -15,7 +16,11 @@ package final class JSONGatewayCall {
 
   private let method: RPCMethod
   private var call: ActiveRPC?
-  private var chunks: [(chunk: ResponsePart, taken: (() -> Void)?)] = []
+  private var chunks = CircularBuffer<(chunk: ResponsePart, taken: (() -> Void)?)>(
+    initialCapacity: 2)
+  /// The `onSent` callback of the chunk that the HTTP server is writing. It runs when the next chunk
+  /// is requested, so that an unread chunk keeps its memory reservation.
+  private var onWritten: (() -> Void)?
   private var consumer: ((ResponsePart) -> Void)?
   private var hasResponded = false
   private var isFinished = false
@@ -66,7 +71,9 @@ package final class JSONGatewayCall {
   /// Requests the next chunk. `completion` is called exactly once, unless `stop` is called first.
   package func next(_ completion: @escaping (ResponsePart) -> Void) {
     consumer = completion
+    let onWritten = onWritten.take()
     deliverNextChunk()
+    onWritten?()
   }
 
   /// Makes a stream or a wait end soon, because the connection is being drained.
@@ -77,7 +84,8 @@ package final class JSONGatewayCall {
     consumer = nil
     isFinished = true
     call?.stop()
-    (call, chunks, deferred) = (nil, [], nil)
+    (call, onWritten, deferred) = (nil, nil, nil)
+    chunks.removeAll(keepingCapacity: true)
     if let permit = responsePermit.take() { server.responseBudget.release(permit) }
     if let permit = documentPermit.take() { server.jsonBudget.release(permit) }
   }
@@ -86,8 +94,8 @@ package final class JSONGatewayCall {
     guard let completion = consumer, !chunks.isEmpty else { return }
     consumer = nil
     let (chunk, onSent) = chunks.removeFirst()
+    onWritten = onSent
     completion(chunk)
-    onSent?()
   }
 
   private func add(_ chunk: ResponsePart, onSent: (() -> Void)? = nil) {

@@ -12,6 +12,8 @@ final class WatchMemoryBudget {
     var isSent = false
     fileprivate var isAllowance = false
 
+    var bytes: Int { stream.weight }
+
     init(bytes: Int) { (stream, node) = (.init(weight: bytes), .init(weight: bytes)) }
   }
 
@@ -60,9 +62,14 @@ final class WatchMemoryBudget {
   func release(_ reservation: Reservation) {
     guard !reservation.isAllowance else { return allowance.release(reservation.stream) }
     guard reservations.removeValue(forKey: ObjectIdentifier(reservation)) != nil else { return }
-    if reservation.isSent { checksWithoutProgress = 0 }
     node.release(reservation.node)
     stream.release(reservation.stream)
+  }
+
+  /// Records that the client has read the response that was sent under `reservation`.
+  func didWrite(_ reservation: Reservation) {
+    reservation.isSent = false
+    if !reservation.isAllowance { checksWithoutProgress = 0 }
   }
 
   private func track(_ reservation: Reservation) {

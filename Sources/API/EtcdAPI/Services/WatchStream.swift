@@ -11,15 +11,16 @@ final class WatchStream: RPCMessageHandler {
   let budget: WatchMemoryBudget
   private var watchers: [Int64: Watcher] = [:]
   private var nextID: Int64 = 0
-  /// Pending watch creation requests. They are processed one at a time, because clients match
-  /// responses to requests by order.
-  private var queued = CircularBuffer<WatchCreateRequest>()
+  /// The requests that wait for the creation of a watch. As in etcd, requests take effect in order:
+  /// clients match responses to create requests by order, and a later request may concern the watch.
+  private var queued = CircularBuffer<WatchRequest.Action>()
   private var creating: Int64?
   private var isDraining = false
   /// The IDs of the watches that must still report their revision before the stream can respond to
   /// the client's progress request.
   private var awaitingProgress: Set<Int64> = []
-  private var progress: Revision?
+  /// The rounds of reports that the pending progress request has taken.
+  private var progressRounds = 0
   private var isProgressRequestQueued = false
 
   init(_ context: EtcdCallContext, _ output: any RPCResponseSink) {
@@ -30,15 +31,10 @@ final class WatchStream: RPCMessageHandler {
 
   func receive(_ message: Bytes) {
     do throws(GRPCStatus) {
-      switch try WatchRequest(message).action {
-      case .none: break
-      case .create(let request):
-        guard queued.count < Limits.queuedWatches else { throw .tooManyRequests }
-        queued.append(request)
-        createQueued()
-      case .cancel(let id): cancel(id)
-      case .progress: requestProgress()
-      }
+      guard queued.count < Limits.queuedWatchRequests else { throw .tooManyRequests }
+      queued.append(try WatchRequest(message).action)
+      if queued.count >= Limits.watchRequestsUntilPause { output.pauseInput() }
+      processQueued()
     } catch {
       output.end(error)
     }
@@ -51,12 +47,12 @@ final class WatchStream: RPCMessageHandler {
     output.send(response.message, onSent: onSent)
   }
 
-  /// Starts the next queued watch creation. Called after responding to the create request for watch
+  /// Continues with the queued requests. Called after responding to the create request for watch
   /// `id`.
   func didCreate(_ id: Int64) {
     guard creating == id else { return }
     creating = nil
-    createQueued()
+    processQueued()
   }
 
   /// Responds to a create request that fails.
@@ -68,15 +64,21 @@ final class WatchStream: RPCMessageHandler {
 
   func removeWatcher(_ id: Int64) {
     watchers[id] = nil
+    recordProgress(id)
     didCreate(id)
-    if awaitingProgress.remove(id) != nil { sendProgressIfReady() }
   }
 
-  private func createQueued() {
+  private func processQueued() {
     guard !isDraining else { return }
     isDraining = true
-    while creating == nil, !context.request.isEnded, let request = queued.popFirst() {
-      create(request)
+    while creating == nil, !context.request.isEnded, let action = queued.popFirst() {
+      switch action {
+      case .none: break
+      case .create(let request): create(request)
+      case .cancel(let id): watchers[id]?.cancel()
+      case .progress: requestProgress()
+      }
+      if queued.isEmpty { output.resumeInput() }
     }
     isDraining = false
   }
@@ -105,19 +107,7 @@ final class WatchStream: RPCMessageHandler {
       awaitingProgress.insert(id)
       watcher.requestProgress()
     }
-    if request.isCancelled { watcher.cancel() } else { watcher.pull() }
-  }
-
-  private func cancel(_ id: Int64) {
-    guard let watcher = watchers[id] else {
-      // A client that assigns its own watch IDs may cancel a watch whose create request is still
-      // queued.
-      if id != 0, let index = queued.firstIndex(where: { $0.id == id }) {
-        queued[index].isCancelled = true
-      }
-      return
-    }
-    watcher.cancel()
+    watcher.pull()
   }
 
   // MARK: Progress
@@ -129,29 +119,33 @@ final class WatchStream: RPCMessageHandler {
       isProgressRequestQueued = true
       return
     }
-    guard !watchers.isEmpty else { return }
-    progress = nil
+    progressRounds = 0
+    collectProgress(from: watchers)
+  }
+
+  private func collectProgress(from watchers: [Int64: Watcher]) {
+    progressRounds += 1
     awaitingProgress = Set(watchers.keys)
-    for watcher in Array(watchers.values) { watcher.requestProgress() }
+    for watcher in watchers.values { watcher.requestProgress() }
   }
 
   func isAwaitingProgress(_ id: Int64) -> Bool { awaitingProgress.contains(id) }
 
-  /// Records that a watch has sent all events up to `revision`.
-  /// - Returns: Whether a progress request was waiting for this watch.
-  func recordProgress(_ id: Int64, upTo revision: Revision) -> Bool {
-    guard awaitingProgress.remove(id) != nil else { return false }
-    progress = min(progress ?? revision, revision)
-    sendProgressIfReady()
-    return true
-  }
-
-  private func sendProgressIfReady() {
-    guard awaitingProgress.isEmpty, let progress else { return }
-    self.progress = nil
-    var header = context.header
-    header.revision = progress
-    send(WatchResponse(header: header, id: -1))
+  /// Records that a watch has reported its revision, or has ended.
+  func recordProgress(_ id: Int64) {
+    guard awaitingProgress.remove(id) != nil, awaitingProgress.isEmpty else { return }
+    // Watches report at different times, so one may have sent events beyond another's report. The
+    // client resumes every watch after the response's revision, and would receive them again.
+    let newest = watchers.values.lazy.map(\.sentRevision).max() ?? Revision(0)
+    let lagging = watchers.filter { $0.value.completeRevision < newest }
+    if !lagging.isEmpty, progressRounds < Limits.progressRounds {
+      return collectProgress(from: lagging)
+    }
+    if lagging.isEmpty, let progress = watchers.values.lazy.map(\.completeRevision).min() {
+      var header = context.header
+      header.revision = progress
+      send(WatchResponse(header: header, id: -1))
+    }
     if isProgressRequestQueued {
       isProgressRequestQueued = false
       requestProgress()

@@ -14,6 +14,16 @@ final class Watcher {
   private var isCreated = false
   /// The encoded events of a revision that has not been received in full.
   private var partialRevision: [[UInt8]] = []
+  private var partialBytes = 0
+  /// Whether the client has received some fragments of a revision, but not the last.
+  private var isMidRevision = false
+  private var isClosed = false
+  /// Whether the next progress report may be a periodic one that is older than the client's request.
+  private var isReportStale = false
+  /// All events up to this revision have been sent.
+  private(set) var completeRevision = Revision(0)
+  /// The latest revision that the client has been sent as this watch's position.
+  private(set) var sentRevision = Revision(0)
 
   init(_ id: Int64, _ request: WatchCreateRequest, _ query: WatchQuery, on stream: WatchStream) {
     self.id = id
@@ -31,7 +41,10 @@ final class Watcher {
 
   func pull() { subscription.next(receive) }
 
-  func requestProgress() { subscription.requestProgress() }
+  func requestProgress() {
+    isReportStale = request.wantsProgress
+    subscription.requestProgress()
+  }
 
   func cancel() {
     subscription.cancel()
@@ -50,21 +63,34 @@ final class Watcher {
     case .watching where isCreated: pull()
     case .watching(let revision):
       (isCreated, response.isCreated) = (true, true)
-      if request.start == 0 { response.header.revision = revision }
+      if request.start == 0 { (response.header.revision, sentRevision) = (revision, revision) }
       send(response, on: stream)
       stream.didCreate(id)
-    case .changes(let revisions):
-      if reserveMemory(for: revisions, on: stream) { sendEvents(revisions, response, on: stream) }
-    case .progress(let revision):
-      response.header.revision = revision
-      let isResponse = stream.recordProgress(id, upTo: revision)
-      guard !isResponse, request.wantsProgress, Int64(clamping: revision.number) >= request.start
-      else { return pull() }
-      send(response, on: stream)
+    case .changes(let revisions): deliver(revisions, response, on: stream)
+    case .progress(let revision): report(revision, response, on: stream)
     case let body:
       subscription.cancel()
       end(body.failure, on: stream)
     }
+  }
+
+  private func report(_ revision: Revision, _ template: WatchResponse, on stream: WatchStream) {
+    completeRevision = revision
+    if stream.isAwaitingProgress(id) {
+      if isReportStale {
+        isReportStale = false
+        subscription.requestProgress()
+      } else {
+        stream.recordProgress(id)
+      }
+      return pull()
+    }
+    guard request.wantsProgress, Int64(clamping: revision.number) >= request.start else {
+      return pull()
+    }
+    var response = template
+    (response.header.revision, sentRevision) = (revision, revision)
+    send(response, on: stream)
   }
 
   private func send(_ response: WatchResponse, on stream: WatchStream) {
@@ -77,22 +103,27 @@ final class Watcher {
     guard let error, ![.stopping, .starting, .timeout, .unauthenticated].contains(error.code) else {
       return stream.output.end(error.map(GRPCStatus.init) ?? .stopped)
     }
-    var response = WatchResponse(header: stream.context.header, id: id)
-    if error.code == .compacted {
-      let next = Revision(UInt64(max(0, request.start)) + 1)
-      response.compacted = max(stream.context.node.oldestRevision, next)
-      response.header.revision = nil
-    } else {
-      response.reason = GRPCStatus(error).cancelReason
-      guard isCreated else {
-        stream.reject(response.reason)
-        return stream.removeWatcher(id)
-      }
+    guard error.code != .compacted else { return endAsCompacted(on: stream) }
+    let reason = GRPCStatus(error).cancelReason
+    guard isCreated else {
+      stream.reject(reason)
+      return stream.removeWatcher(id)
     }
-    close(response, on: stream)
+    close(WatchResponse(header: stream.context.header, id: id, reason: reason), on: stream)
+  }
+
+  private func endAsCompacted(on stream: WatchStream) {
+    stream.context.fetch(stream.context.node.fetchSummary) { [self] summary in
+      var response = WatchResponse(header: stream.context.header, id: id)
+      response.compacted = max(summary.oldestRevision, Revision(UInt64(request.start) + 1))
+      response.header.revision = nil
+      close(response, on: stream)
+    }
   }
 
   private func close(_ cancellation: WatchResponse, on stream: WatchStream) {
+    guard !isClosed else { return }
+    isClosed = true
     if !isCreated {
       stream.send(WatchResponse(header: stream.context.header, id: id, isCreated: true))
     }
@@ -105,16 +136,23 @@ final class Watcher {
 
   // MARK: Events
 
-  /// Reserves memory for sending the events. Returns false if not enough is available. The events
-  /// are then dropped, and are read again from history once memory is free.
+  /// Reserves memory for the events and for the earlier parts of their revision. Returns false if
+  /// not enough is available. All of them are then dropped, and are read again from history once
+  /// memory is free.
   private func reserveMemory(for revisions: [RevisionEvents], on stream: WatchStream) -> Bool {
-    guard reservation == nil, let first = revisions.first else { return true }
-    let bytes = revisions.reduce(0) { $0 + $1.size }
-    guard bytes > Limits.smallEventBytes || revisions.last?.isPart == true else { return true }
+    // Fragments cannot be taken back, so the first one reserves enough for each later page.
+    guard !isMidRevision, let first = revisions.first else { return true }
+    var bytes = revisions.reduce(partialBytes) { $0 + $1.size }
+    if first.isPart, request.allowsFragments { bytes = max(bytes, Limits.eventPageBytes) }
+    guard bytes > reservation?.bytes ?? Limits.smallEventBytes else { return true }
+    // A watch never waits while it holds memory, because two such watches could deadlock.
+    if let insufficient = reservation.take() { stream.budget.release(insufficient) }
     reservation = stream.budget.tryReserve(bytes)
     guard reservation == nil else { return true }
     subscription.cancel()
-    query.from = first.revision
+    (query.from, partialRevision, partialBytes) = (first.revision, [], 0)
+    // The size of the whole revision is unknown. Doubling keeps the repeated reads linear in it.
+    if first.isPart, !request.allowsFragments { bytes *= 2 }
     let next = WatchMemoryBudget.Reservation(bytes: max(bytes, Limits.eventPageBytes))
     reservation = next
     stream.budget.wait(for: next) { [weak self] in self?.resume() }
@@ -129,55 +167,62 @@ final class Watcher {
   }
 
   /// Sends each revision in a single response, or in fragments if the client allows them.
-  private func sendEvents(
-    _ revisions: [RevisionEvents], _ template: WatchResponse, on stream: WatchStream
-  ) {
-    var events: [(revision: Revision, event: KeyEvent)] = []
-    for revision in revisions {
-      events += revision.events.map { (revision.revision, $0) }
-    }
-    let isPart = revisions.last?.isPart == true
-    if isPart, !request.allowsFragments {
-      partialRevision.append(WatchResponse.encoded(events))
+  private func deliver(_ page: [RevisionEvents], _ template: WatchResponse, on stream: WatchStream)
+  {
+    guard reserveMemory(for: page, on: stream) else { return }
+    var response = template
+    response.revisions = page
+    // Complete revisions go ahead of an incomplete one. Otherwise a history of transactions, whose
+    // pages rarely end between two revisions, would become a single response.
+    let rest = page.count > 1 && page.last?.isPart == true ? response.revisions.popLast() : nil
+    guard let last = response.revisions.last else { return pull() }
+    if last.isPart, !request.allowsFragments {
+      partialRevision.append(WatchResponse.encoded(last))
+      partialBytes += last.size
       return pull()
     }
-    var response = template
-    swap(&response.encodedEvents, &partialRevision)
-    response.header.revision = revisions.last?.revision
-    if request.allowsFragments {
-      for part in splitFragments(of: &events) {
-        response.events = part
-        response.isFragment = true
-        stream.send(response)
+    (response.encodedEvents, partialRevision, partialBytes) = (partialRevision, [], 0)
+    (response.header.revision, sentRevision) = (last.revision, last.revision)
+    if request.allowsFragments { sendLeadingFragments(of: &response, on: stream) }
+    (response.isFragment, isMidRevision) = (last.isPart, last.isPart)
+    if !last.isPart { completeRevision = last.revision }
+    // The response owns the reservation until it is written, even if the watch is canceled.
+    let held = reservation.take()
+    held?.isSent = true
+    stream.send(response) { [weak self, budget = stream.budget] in
+      let watcher = self?.isClosed == false ? self : nil
+      if let held {
+        budget.didWrite(held)
+        if let watcher, watcher.isMidRevision {
+          watcher.reservation = held
+        } else {
+          budget.release(held)
+        }
       }
-    }
-    response.isFragment = isPart
-    response.events = events
-    // Keep the memory reservation until the last part of a revision is sent, because a watch can
-    // pause for memory only between revisions.
-    reservation?.isSent = true
-    let finished = isPart ? nil : reservation.take()
-    stream.send(response) { [weak self, window = stream.budget] in
-      if let finished { window.release(finished) }
-      self?.pull()
+      guard let watcher, let stream = watcher.stream, !stream.context.request.isEnded else {
+        return
+      }
+      if let rest { watcher.deliver([rest], template, on: stream) } else { watcher.pull() }
     }
   }
 
-  /// Removes and returns the full-sized fragments of `events`, leaving the final one.
-  private func splitFragments(
-    of events: inout [(revision: Revision, event: KeyEvent)]
-  ) -> [[(revision: Revision, event: KeyEvent)]] {
-    var fragments: [[(revision: Revision, event: KeyEvent)]] = []
-    var (start, bytes) = (0, 0)
-    for index in events.indices {
-      let size = events[index].event.size
-      if bytes > 0, bytes + size > Limits.fragmentBytes {
-        fragments.append(Array(events[start..<index]))
-        (start, bytes) = (index, 0)
+  /// Sends the full-sized fragments of `response`, and leaves the final one in it.
+  private func sendLeadingFragments(of response: inout WatchResponse, on stream: WatchStream) {
+    let revisions = response.revisions
+    (response.revisions, response.isFragment) = ([], true)
+    var bytes = 0
+    for revision in revisions {
+      var unsent = revision.events[...]
+      for (index, event) in revision.events.enumerated() {
+        if bytes > 0, bytes + event.size > Limits.fragmentBytes {
+          let events = Array(unsent[..<index])
+          response.revisions.append(RevisionEvents(revision: revision.revision, events: events))
+          stream.send(response)
+          (response.revisions, unsent, bytes) = ([], unsent[index...], 0)
+        }
+        bytes += event.size
       }
-      bytes += size
+      response.revisions.append(RevisionEvents(revision: revision.revision, events: Array(unsent)))
     }
-    events.removeSubrange(..<start)
-    return fragments
   }
 }

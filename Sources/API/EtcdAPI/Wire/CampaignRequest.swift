@@ -1,7 +1,8 @@
 internal import BinaryCodec
 internal import ClientProtocol
 
-/// Decodes etcd's `LockRequest` and `CampaignRequest`.
+/// Decodes etcd's `LockRequest` and `CampaignRequest`. Fields are copied, because a slice would
+/// keep the whole message for as long as the client waits.
 struct CampaignRequest: RequestMessage {
   var name: Bytes = []
   var lease: Int64 = 0
@@ -9,9 +10,9 @@ struct CampaignRequest: RequestMessage {
 
   mutating func decodeField(_ field: ProtobufReader.Field) throws(GRPCStatus) {
     switch field.number {
-    case 1: name = try field.bytes()
+    case 1: name = Array(try field.bytes())[...]
     case 2: lease = try field.int64()
-    case 3: value = try field.bytes()
+    case 3: value = Array(try field.bytes())[...]
     case _: break
     }
   }

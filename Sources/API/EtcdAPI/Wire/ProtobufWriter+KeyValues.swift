@@ -53,19 +53,4 @@ extension ProtobufWriter {
     write(3, range.more)
     write(4, range.count)
   }
-
-  mutating func write(_ field: Int, _ event: KeyEvent, at revision: Revision) {
-    write(field) { writer in
-      switch event.kind {
-      case .put(let item): writer.write(2, item)
-      case .delete(let key):
-        writer.write(1, UInt64(1))
-        writer.write(2) {
-          $0.write(1, key)
-          $0.write(3, revision.number)
-        }
-      }
-      if let previous = event.previous { writer.write(3, previous) }
-    }
-  }
 }

@@ -31,13 +31,11 @@ struct WatchCreateRequest: RequestMessage {
   var id: Int64 = 0
   /// Whether large responses may be split into fragments.
   var allowsFragments = false
-  /// Set if the client canceled the watch while this request was queued.
-  var isCancelled = false
 
   mutating func decodeField(_ field: ProtobufReader.Field) throws(GRPCStatus) {
     switch field.number {
-    case 1: span.key = try field.bytes()
-    case 2: span.end = try field.bytes()
+    case 1: span.key = try Self.bound(field)
+    case 2: span.end = try Self.bound(field)
     case 3: start = try field.int64()
     case 4: wantsProgress = try field.bool()
     case 5: try decodeFilters(field)
@@ -46,6 +44,12 @@ struct WatchCreateRequest: RequestMessage {
     case 8: allowsFragments = try field.bool()
     case _: break
     }
+  }
+
+  /// Copies a range bound, because a slice would keep the whole message for as long as the watch.
+  /// Bytes beyond the longest valid key affect no comparison with a key, and are dropped.
+  private static func bound(_ field: ProtobufReader.Field) throws(GRPCStatus) -> Bytes {
+    Array(try field.bytes().prefix(SizeLimits.boundBytes + 1))[...]
   }
 
   /// Accepts both the packed and the unpacked encoding, as protobuf requires.
@@ -82,19 +86,19 @@ struct WatchResponse {
   var compacted: Revision?
   var reason = ""
   var isFragment = false
-  var events: [(revision: Revision, event: KeyEvent)] = []
-  /// Already encoded events, which are written before `events`.
+  var revisions: [RevisionEvents] = []
+  /// Already encoded events, which are written before `revisions`.
   var encodedEvents: [[UInt8]] = []
 
   /// Encodes events as the `events` field of a response.
-  static func encoded(_ events: [(revision: Revision, event: KeyEvent)]) -> [UInt8] {
-    var writer = ProtobufWriter(capacity: events.reduce(0) { $0 + $1.event.size + 128 })
-    for (revision, event) in events { writer.write(11, event, at: revision) }
+  static func encoded(_ revision: RevisionEvents) -> [UInt8] {
+    var writer = ProtobufWriter(capacity: revision.fieldsSize)
+    writer.write(11, revision)
     return writer.bytes
   }
 
   var message: ProtobufWriter {
-    var writer = ProtobufWriter(capacity: events.reduce(128) { $0 + $1.event.size + 128 })
+    var writer = ProtobufWriter(capacity: revisions.reduce(64) { $0 + $1.fieldsSize })
     writer.write(header)
     writer.write(2, id)
     writer.write(3, isCreated)
@@ -103,7 +107,7 @@ struct WatchResponse {
     writer.write(6, reason)
     writer.write(7, isFragment)
     for fields in encodedEvents { writer.splice(fields) }
-    for (revision, event) in events { writer.write(11, event, at: revision) }
+    for revision in revisions { writer.write(11, revision) }
     return writer
   }
 }
