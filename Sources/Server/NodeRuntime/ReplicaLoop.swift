@@ -40,6 +40,8 @@ where Files: Sendable {
   package weak var delegate: (any ReplicaLoopDelegate)?
   /// Called after each step has updated the port's status, before its responses are delivered.
   package var onStatusUpdate: () -> Void = {}
+  /// Called before each step, which defers watch events if it returns true.
+  package var hasEventBacklog: () -> Bool = { false }
   /// Called when users or roles change, before the step's responses are delivered.
   package var onPermissionsChange: (AuthTable) -> Void = { _ in }
   /// Called with each step's applied entries if backups are enabled.
@@ -106,6 +108,7 @@ where Files: Sendable {
     inputs = []
     inputs.reserveCapacity(arrived.count)
     let startTime = BootClock.now()
+    replica.throttleWatches(hasEventBacklog())
     let effects = replica.step(arrived, at: startTime, wallClock: BootClock.logTime())
     replica.publish(to: port)
     onStatusUpdate()

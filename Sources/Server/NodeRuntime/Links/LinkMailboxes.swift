@@ -33,6 +33,7 @@ package struct LinkMailboxes: Sendable {
 
   let requests: LoopMailbox<Request>
   let responses: LoopMailbox<Response>
+  let events = WatchEventBacklog()
   let node: NodeID
 
   init(node: NodeID) throws {

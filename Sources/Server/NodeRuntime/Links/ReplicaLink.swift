@@ -10,6 +10,7 @@ package final class ReplicaLink: ClientCallPort {
   private let port: ReplicaPort
   private let responses: LoopMailbox<LinkMailboxes.Response>
   private let requests: BatchingSender<LinkMailboxes.Request>
+  private let events: WatchEventBacklog
   private var channel: (any Channel)?
   /// The completions of `perform`. They stay here, so that no other thread releases them.
   private var completions: [UInt64: (any Sendable) -> Void] = [:]
@@ -20,6 +21,7 @@ package final class ReplicaLink: ClientCallPort {
     self.loop = loop
     port = ReplicaPort(node: mailboxes.node)
     responses = mailboxes.responses
+    events = mailboxes.events
     requests = BatchingSender(to: mailboxes.requests, on: loop)
     port.send = { [requests] in requests.send(.input($0)) }
   }
@@ -80,7 +82,9 @@ package final class ReplicaLink: ClientCallPort {
       case .status(let status):
         port.update(status.header, leader: status.leader, isReplayingLog: status.isReplayingLog)
       case .reply(let reply): port.receive(reply)
-      case .notification(let notification): port.receive(notification)
+      case .notification(let notification):
+        events.remove(notification.body)
+        port.receive(notification)
       case .result(let value, let tag): completions.removeValue(forKey: tag)?(value)
       case .task(let task): task()
       }

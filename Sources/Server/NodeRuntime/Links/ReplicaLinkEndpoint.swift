@@ -67,6 +67,7 @@ final class ReplicaLinkEndpoint: ClientReplyReceiver {
 
     func receive(_ update: WatchUpdate) {
       if case .end = update { endpoint.subscriptions[tag] = nil }
+      endpoint.mailboxes.events.add(update)
       endpoint.send(.notification(WatchNotification(tag: tag, body: update)))
     }
   }

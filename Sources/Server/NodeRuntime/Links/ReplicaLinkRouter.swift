@@ -22,6 +22,11 @@ package final class ReplicaLinkRouter {
 
   package func mailboxes(ofLink index: Int) -> LinkMailboxes { endpoints[index].mailboxes }
 
+  /// Whether the I/O threads must catch up before the replica sends more watch events.
+  package func hasEventBacklog() -> Bool {
+    endpoints.reduce(0) { $0 + $1.mailboxes.events.bytes } >= WatchEventBacklog.limit
+  }
+
   package func open() -> EventLoopFuture<Void> {
     publishStatus()
     return .andAllSucceed(endpoints.map { $0.open(on: loop) }, on: loop)

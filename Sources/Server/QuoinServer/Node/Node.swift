@@ -138,6 +138,7 @@ final class Node: RunningNode {
     gateway.services = requests
     gateway.processMetrics = configuration.processMetrics
     replica.onStatusUpdate = workers.router.publishStatus
+    replica.hasEventBacklog = workers.router.hasEventBacklog
     replica.onPermissionsChange = authentication.update
     gateway.directory = disk.files.root
     address.submit = { [weak replica] in replica?.enqueue($0) }
