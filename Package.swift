@@ -378,7 +378,7 @@ let testTargets: [Target] = [
       "ClientProtocol", "RaftCore", "NetworkTypes", "VirtualIP", "GuardProtocol", "Replica",
       "HTTPAPI", "QuoinServer", "Certificates", "KeyValueClient", "NodeConfig", "NodeRuntime",
       "ClusterBootstrap", "AddressHosting", "AddressRuntime",
-    ], external: nio + log),
+    ], external: nio + log + embedded),
   tests(
     "Tests/ConformanceTests", ["Certificates", "EtcdAPI", "HTTPAPI", "JSONText", "QuoinServer"],
     external: http2 + tls + concurrency + log + [.product(name: "NIOHTTP1", package: "swift-nio")]),

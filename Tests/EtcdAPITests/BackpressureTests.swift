@@ -100,7 +100,7 @@ struct BackpressureTests {
 
   @Test("a sort by value runs off the event loop, even for few keys")
   func sortByValue() throws {
-    var request = ProtobufWriter(encoded: Self.range("k100", "k102"))
+    var request = ProtobufWriter(encoded: Self.range("k100", "k105"))
     request.write(6, Int64(RangeRequest.SortTarget.value.rawValue))
     grpc.port.offloaded = []
     _ = try grpc.call("/etcdserverpb.KV/Range", request.bytes)

@@ -145,7 +145,7 @@ extension ProtobufWriter {
     write(1, Int64(comparison.relation))
     write(2, Int64(comparison.target))
     write(3, comparison.span.key)
-    for (field, number) in comparison.numbers { write(field, number) }
+    if let (field, number) = comparison.number { write(field, number) }
     write(64, comparison.span.end)
   }
 }

@@ -58,17 +58,25 @@ final class FakeNode: ClientCallPort, HTTPNodeDelegate {
   var healthQueries: [Completion<NodeHealth>]?
 
   func fetchHealth(_ completion: @escaping Completion<NodeHealth>) {
-    if healthQueries == nil { completion(.success(condition)) } else { healthQueries?.append(completion) }
+    if healthQueries == nil {
+      completion(.success(condition))
+    } else {
+      healthQueries?.append(completion)
+    }
   }
 
-  func fetchVIPReport(_ completion: @escaping Completion<VIPReport>) { completion(.success(vipReport)) }
+  func fetchVIPReport(_ completion: @escaping Completion<VIPReport>) {
+    completion(.success(vipReport))
+  }
 
   func announceAddress(_ completion: @escaping Completion<VIPReport>) {
     announcements += 1
     fetchVIPReport(completion)
   }
 
-  func fetchEpochs(_ completion: @escaping Completion<RecoveryEpochReport?>) { completion(.success(epochReport)) }
+  func fetchEpochs(_ completion: @escaping Completion<RecoveryEpochReport?>) {
+    completion(.success(epochReport))
+  }
 
   var epochReport: RecoveryEpochReport?
   private(set) var dismissed: [ClusterID] = []

@@ -571,11 +571,11 @@ extension Replica {
   }
 
   /// Whether this node is the healthy holder of a service address, or of the group that has it.
-  package func isServing(_ address: IPAddress) -> Bool {
-    services.isServing(address)
-      || state.store.services.entries.contains {
-        $1.service.options.group.contains(address) && services.isServing($0)
-      }
+  package func isServing(_ address: IPAddress) -> Bool { servedServiceAddresses.contains(address) }
+
+  package var servedServiceAddresses: [IPAddress] {
+    services.held.filter(services.isServing)
+      .flatMap { state.store.services.entries[$0]?.service.addresses ?? [$0] }
   }
 
   /// The condition of each service address. Nil except on the leader.

@@ -60,7 +60,9 @@ struct EtcdCallContext {
 
   /// Runs one of `node`'s fetch methods, and then `body` unless the call has ended. A failure ends
   /// the call.
-  func fetch<Value>(_ method: (@escaping Completion<Value>) -> Void, _ body: @escaping (Value) -> Void) {
+  func fetch<Value>(
+    _ method: (@escaping Completion<Value>) -> Void, _ body: @escaping (Value) -> Void
+  ) {
     method { result in
       guard !request.isEnded else { return }
       switch result {

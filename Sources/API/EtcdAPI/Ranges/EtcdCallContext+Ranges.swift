@@ -18,7 +18,8 @@ extension EtcdCallContext {
   }
 
   /// The second step of a range read.
-  func readFromView(_ range: RangeRequest, keys: KeyRange, _ completion: @escaping RangeCompletion) {
+  func readFromView(_ range: RangeRequest, keys: KeyRange, _ completion: @escaping RangeCompletion)
+  {
     let job = RangeReadJob(request: range)
     func finish(_ result: Result<RangeReadResult, GRPCStatus>, at revision: Revision) {
       var header = header
@@ -78,7 +79,8 @@ extension EtcdCallContext {
   }
 
   private func select(
-    _ jobs: [RangeReadJob], reading scope: AccessControlledView.ReadScope, in currentView: StoreView,
+    _ jobs: [RangeReadJob], reading scope: AccessControlledView.ReadScope,
+    in currentView: StoreView,
     _ completion: @escaping (Result<[RangeReadResult], GRPCStatus>) -> Void
   ) {
     let limit = server.transactionResponseBytes

@@ -19,8 +19,8 @@ enum ClusterService {
         return completion(.failure(reply.body.status))
       }
       context.fetch(context.node.fetchSummary) { summary in
-completion(.success(response(view.membership.members.values, of: view, summary, context)))
-}
+        completion(.success(response(view.membership.members.values, of: view, summary, context)))
+      }
     }
   }
 
@@ -42,15 +42,15 @@ completion(.success(response(view.membership.members.values, of: view, summary, 
     }
     readMembership(context, completion) { view in
       if let status = rejection(view) { return completion(.failure(status)) }
-context.fetch(context.node.fetchSummary) { summary in
-      guard id == context.node.header.node, summary.holdsVirtualAddress else {
-        return submit(summary)
+      context.fetch(context.node.fetchSummary) { summary in
+        guard id == context.node.header.node, summary.holdsVirtualAddress else {
+          return submit(summary)
+        }
+        context.request.yieldLeadership(before: .remove(id)) { result in
+          guard case .failure(let error) = result else { return submit(summary) }
+          completion(.failure(GRPCStatus(error)))
+        }
       }
-      context.request.yieldLeadership(before: .remove(id)) { result in
-        guard case .failure(let error) = result else { return submit(summary) }
-        completion(.failure(GRPCStatus(error)))
-      }
-}
     }
   }
 
@@ -190,7 +190,8 @@ context.fetch(context.node.fetchSummary) { summary in
   }
 
   private static func response(
-    _ members: [Member], of view: MembershipView, _ summary: EtcdNodeSummary, _ context: EtcdCallContext
+    _ members: [Member], of view: MembershipView, _ summary: EtcdNodeSummary,
+    _ context: EtcdCallContext
   ) -> [UInt8] {
     var writer = ProtobufWriter(capacity: 256)
     var header = context.header

@@ -52,9 +52,11 @@ enum HealthService {
     let request = try Request(message)
     func report(after last: ServingStatus?) {
       request.fetchState(context) { state in
-      let next = { context.request.schedule(after: Limits.healthInterval) { report(after: state) } }
-      if state == last { next() } else { context.output.send(state.message, onSent: next) }
-}
+        let next = {
+          context.request.schedule(after: Limits.healthInterval) { report(after: state) }
+        }
+        if state == last { next() } else { context.output.send(state.message, onSent: next) }
+      }
     }
     report(after: nil)
   }

@@ -13,7 +13,8 @@ enum MaintenanceService {
     context.fetch(context.node.fetchStatus) { completion(.success(statusResponse($0, context))) }
   }
 
-  private static func statusResponse(_ node: EtcdNodeStatus, _ context: EtcdCallContext) -> [UInt8] {
+  private static func statusResponse(_ node: EtcdNodeStatus, _ context: EtcdCallContext) -> [UInt8]
+  {
     let (status, memory) = node
     // Report memory use as the database size, because memory is the resource with a quota. It must
     // be nonzero, because some clients divide by it.
@@ -66,7 +67,9 @@ enum MaintenanceService {
       )
     }
     guard request.action == AlarmRequest.list, request.alarm <= AlarmRequest.noSpace else {
-      return context.fetch(context.node.fetchSummary) { _ in completion(.success(context.response())) }
+      return context.fetch(context.node.fetchSummary) { _ in
+        completion(.success(context.response()))
+      }
     }
     func respond(_ leader: NodeStatus?) {
       let response = context.response { writer in

@@ -62,7 +62,8 @@ struct ProtobufWriter: Sendable {
   /// Writes a nested message, even if it is empty.
   /// - Parameter expectedLength: Determines the space reserved for the length prefix. If the real
   ///   length needs a prefix of another size, the message is moved.
-  mutating func write(_ field: Int, expectedLength: Int = 0, _ body: (inout ProtobufWriter) -> Void) {
+  mutating func write(_ field: Int, expectedLength: Int = 0, _ body: (inout ProtobufWriter) -> Void)
+  {
     append(UInt64(field) << 3 | 2)
     let start = bytes.count
     append(UInt64(expectedLength))

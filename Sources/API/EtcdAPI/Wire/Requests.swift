@@ -110,9 +110,8 @@ struct CompareRequest: RequestMessage {
   var relation = 0
   var target = 0
   var span = KeySpan()
-  /// The comparison's integer operands, keyed by protobuf field number. Only the operand that
-  /// corresponds to `target` is used; it defaults to 0 if absent.
-  var numbers: [Int: Int64] = [:]
+  /// The integer in the `target_union` oneof, with its protobuf field number.
+  var number: (field: Int, value: Int64)?
   var value: Bytes = []
 
   mutating func decodeField(_ field: ProtobufReader.Field) throws(GRPCStatus) {
@@ -120,7 +119,7 @@ struct CompareRequest: RequestMessage {
     case 1: relation = try field.enumValue()
     case 2: target = try field.enumValue()
     case 3: span.key = try field.bytes()
-    case 4, 5, 6, 8: numbers[field.number] = try field.int64()
+    case 4, 5, 6, 8: number = (field.number, try field.int64())
     case 7: value = try field.bytes()
     case 64: span.end = try field.bytes()
     case _: break

@@ -61,7 +61,8 @@ final class Route: Sendable {
   private init(
     _ method: RequestMethod, _ path: String, _ summary: String, _ parameters: [QueryParameter],
     _ body: BodyKind,
-    conditions: Bool = false, submitsToNode: Bool = false, _ access: RequiredRole, _ handler: Handler
+    conditions: Bool = false, submitsToNode: Bool = false, _ access: RequiredRole,
+    _ handler: Handler
   ) {
     self.access = access
     self.submitsToNode = submitsToNode
@@ -81,7 +82,8 @@ final class Route: Sendable {
     action makeAction: @escaping @Sendable (Request, Limits) throws(ClientError) -> Action
   ) {
     self.init(
-      method, path, summary, parameters + [.timeout], body, conditions: conditions, submitsToNode: true, access,
+      method, path, summary, parameters + [.timeout], body, conditions: conditions,
+      submitsToNode: true, access,
       .node(makeAction))
   }
 

@@ -17,7 +17,9 @@ final class NodeQueryResponder<Value: Sendable>: StreamingResponseSource {
 
   let endsOnHalfClose = false
 
-  init(_ request: Request, on server: HTTPServer, fetch: @escaping Fetch, render: @escaping Renderer) {
+  init(
+    _ request: Request, on server: HTTPServer, fetch: @escaping Fetch, render: @escaping Renderer
+  ) {
     self.request = request
     self.server = server
     self.fetch = fetch

@@ -68,18 +68,25 @@ final class NodeProxy: HTTPNodeDelegate, EtcdNodeDelegate {
     addresses.request { result in completion(result.map { $0.map(isHolder) }) }
   }
 
-  func fetchVIPReport(_ completion: @escaping Completion<VIPReport>) { vipReport.request(completion) }
+  func fetchVIPReport(_ completion: @escaping Completion<VIPReport>) {
+    vipReport.request(completion)
+  }
 
-  func fetchVIPHistory(_ completion: @escaping Completion<VIPClaimHistory>) { vipHistory.request(completion) }
+  func fetchVIPHistory(_ completion: @escaping Completion<VIPClaimHistory>) {
+    vipHistory.request(completion)
+  }
 
-  func fetchEpochs(_ completion: @escaping Completion<RecoveryEpochReport?>) { epochs.request(completion) }
+  func fetchEpochs(_ completion: @escaping Completion<RecoveryEpochReport?>) {
+    epochs.request(completion)
+  }
 
   func fetchMetrics(_ completion: @escaping Completion<NodeMetrics>) { metrics.request(completion) }
 
   func announceAddress(_ completion: @escaping Completion<VIPReport>) {
     announcement.request { result in
       // The announcement may still be made after a timeout.
-      completion(result.mapError { ClientError($0.code, $0.message, outcome: .unknown, retryable: true) })
+      completion(
+        result.mapError { ClientError($0.code, $0.message, outcome: .unknown, retryable: true) })
     }
   }
 
@@ -93,7 +100,9 @@ final class NodeProxy: HTTPNodeDelegate, EtcdNodeDelegate {
 
   // MARK: etcd API
 
-  func fetchSummary(_ completion: @escaping Completion<EtcdNodeSummary>) { summary.request(completion) }
+  func fetchSummary(_ completion: @escaping Completion<EtcdNodeSummary>) {
+    summary.request(completion)
+  }
 
   func fetchStatus(_ completion: @escaping Completion<EtcdNodeStatus>) {
     health.request { result in
@@ -101,9 +110,13 @@ final class NodeProxy: HTTPNodeDelegate, EtcdNodeDelegate {
     }
   }
 
-  func fetchView(_ completion: @escaping Completion<AccessControlledView>) { view.request(completion) }
+  func fetchView(_ completion: @escaping Completion<AccessControlledView>) {
+    view.request(completion)
+  }
 
-  func fetchSnapshot(_ completion: @escaping Completion<EtcdSnapshot?>) { snapshot.request(completion) }
+  func fetchSnapshot(_ completion: @escaping Completion<EtcdSnapshot?>) {
+    snapshot.request(completion)
+  }
 
   func didSendSnapshot() { link.execute { [source] in source.value.didSendSnapshot() } }
 
@@ -128,11 +141,15 @@ final class NodeProxy: HTTPNodeDelegate, EtcdNodeDelegate {
 
   private typealias QuerySelector<Value> = @Sendable (NodeQueries) -> QueryCoalescer<Value>
 
-  private func query<Value: Sendable>(_ select: @escaping QuerySelector<Value>) -> QueryCoalescer<Value> {
+  private func query<Value: Sendable>(_ select: @escaping QuerySelector<Value>) -> QueryCoalescer<
+    Value
+  > {
     QueryCoalescer(on: link.loop, timeout: Self.timeout, fetch: remoteFetch(select))
   }
 
-  private func viewQuery<Value: Sendable>(_ select: @escaping QuerySelector<Value>) -> QueryCoalescer<Value> {
+  private func viewQuery<Value: Sendable>(_ select: @escaping QuerySelector<Value>)
+    -> QueryCoalescer<Value>
+  {
     let fetch = remoteFetch(select)
     return QueryCoalescer(on: link.loop, timeout: Self.viewTimeout) { [link] completion in
       fetch { result in

@@ -24,7 +24,8 @@ final class NodeQueries {
     $0.announceAddress()
     return $0.vipReport
   }
-  private(set) lazy var metrics = asynchronousQuery(budget: QueryCPUBudget(), NodeMetricsSample.collect)
+  private(set) lazy var metrics = asynchronousQuery(
+    budget: QueryCPUBudget(), NodeMetricsSample.collect)
 
   init(_ source: any NodeStateSource, on loop: any EventLoop) {
     self.source = source
@@ -38,7 +39,8 @@ final class NodeQueries {
   }
 
   private func asynchronousQuery<Value>(
-    budget: QueryCPUBudget?, _ read: @escaping (any NodeStateSource, @escaping (Value) -> Void) -> Void
+    budget: QueryCPUBudget?,
+    _ read: @escaping (any NodeStateSource, @escaping (Value) -> Void) -> Void
   ) -> QueryCoalescer<Value> {
     QueryCoalescer(on: loop, budget: budget) { [weak source] completion in
       guard let source, source.isAvailable else { return completion(.failure(.interrupted)) }

@@ -29,7 +29,8 @@ protocol NodeStateSource: AnyObject {
 
   func announceAddress()
   func dismissEpoch(_ epoch: ClusterID, _ completion: @escaping (ClientError?) -> Void)
-  func readSnapshot(_ request: SnapshotReadRequest, _ completion: @escaping (SnapshotFileChunk?) -> Void)
+  func readSnapshot(
+    _ request: SnapshotReadRequest, _ completion: @escaping (SnapshotFileChunk?) -> Void)
   func didSendSnapshot()
 }
 

@@ -42,7 +42,8 @@ final class QueryCoalescer<Value> {
     guard !isBusy, !next.isEmpty else { return }
     isBusy = true
     guard let deadline = budget?.nextStart, deadline > loop.now else { return startFetch() }
-    loop.assumeIsolated().scheduleTask(deadline: deadline) { [weak self] in self?.startFetch() ?? () }
+    loop.assumeIsolated().scheduleTask(deadline: deadline) { [weak self] in self?.startFetch() ?? ()
+    }
   }
 
   private func startFetch() {
