@@ -71,7 +71,8 @@ struct ConflictTests {
   @Test("a lease comparison sees a key that was attached meanwhile", arguments: ["", "l"])
   func leaseComparison(end: String) throws {
     client.port.apply(.lease(.grant(id: LeaseID(9), timeToLive: 60_000)))
-    let isBelow = CompareRequest(relation: 2, target: 4, span: span("k", end), number: (8, 5))
+    let isBelow = CompareRequest(
+      relation: 2, target: 4, span: span("k", end), operands: SIMD8(repeating: 5))
     let result = try run(.transaction(if: [isBelow], []), conflicts: 1) {
       client.port.apply(.put(Put(key: bytes("k"), value: [], lease: LeaseID(9))))
     }

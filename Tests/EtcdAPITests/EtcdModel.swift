@@ -79,7 +79,7 @@ struct EtcdModel {
   private func holds(_ comparison: CompareRequest) -> Bool {
     let found = Self.items(comparison.span, in: history[history.count - 1])
     let missing = Item(key: [], value: [], create: 0, mod: 0, version: 0, lease: 0)
-    let operand = comparison.number?.value ?? 0
+    let operand = comparison.operands[comparison.target]
     return (found.isEmpty ? [missing] : found).allSatisfy { item in
       let stored = [item.version, item.create, item.mod, 0, item.lease][comparison.target]
       let results = [stored == operand, stored > operand, stored < operand, stored != operand]

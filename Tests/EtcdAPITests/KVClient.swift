@@ -145,7 +145,9 @@ extension ProtobufWriter {
     write(1, Int64(comparison.relation))
     write(2, Int64(comparison.target))
     write(3, comparison.span.key)
-    if let (field, number) = comparison.number { write(field, number) }
+    for field in [4, 5, 6, 8] where field == comparison.target + 4 {
+      write(field, comparison.operands[field - 4])
+    }
     write(64, comparison.span.end)
   }
 }

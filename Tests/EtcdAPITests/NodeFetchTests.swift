@@ -20,7 +20,7 @@ struct NodeFetchTests {
   func oneCrossing() throws {
     let get = TxnRequest.Step.range(RangeRequest(span: span("a")))
     let put = TxnRequest.Step.put(PutRequest(key: bytes("a"), value: value("w", size: 10_000)))
-    let isUnchanged = CompareRequest(target: 2, span: span("a"), number: (6, 2))
+    let isUnchanged = CompareRequest(target: 2, span: span("a"), operands: SIMD8(repeating: 2))
     let update = TxnRequest.Step.transaction(if: [isUnchanged], [put], else: [get])
     let steps: [TxnRequest.Step] = [
       get, .transaction([get]), update, update, put,

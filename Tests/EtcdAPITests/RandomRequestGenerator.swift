@@ -102,6 +102,6 @@ struct RandomRequestGenerator {
     let operands = target == 4 ? Self.leases + [-5, 7] : [0, 1, 2, revision - 4, revision]
     return CompareRequest(
       relation: below(4), target: target, span: keys(maxCount: 2).0,
-      number: (target + 4, pick(operands + [-1, -2, .min, .max])))
+      operands: SIMD8(repeating: pick(operands + [-1, -2, .min, .max])))
   }
 }

@@ -55,7 +55,7 @@ extension CompareRequest {
   }
 
   /// The integer operand for the comparison's target, or 0 if the client sent none.
-  private var operand: Int64 { number.flatMap { $0.field == target + 4 ? $0.value : nil } ?? 0 }
+  private var operand: Int64 { operands[target] }
 }
 
 extension Comparison {

@@ -110,8 +110,8 @@ struct CompareRequest: RequestMessage {
   var relation = 0
   var target = 0
   var span = KeySpan()
-  /// The integer in the `target_union` oneof, with its protobuf field number.
-  var number: (field: Int, value: Int64)?
+  /// The integer operands, indexed by target and stored inline. A JSON client may send several.
+  var operands = SIMD8<Int64>()
   var value: Bytes = []
 
   mutating func decodeField(_ field: ProtobufReader.Field) throws(GRPCStatus) {
@@ -119,7 +119,7 @@ struct CompareRequest: RequestMessage {
     case 1: relation = try field.enumValue()
     case 2: target = try field.enumValue()
     case 3: span.key = try field.bytes()
-    case 4, 5, 6, 8: number = (field.number, try field.int64())
+    case 4, 5, 6, 8: operands[field.number - 4] = try field.int64()
     case 7: value = try field.bytes()
     case 64: span.end = try field.bytes()
     case _: break

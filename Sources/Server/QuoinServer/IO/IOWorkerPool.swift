@@ -21,7 +21,8 @@ final class IOWorkerPool {
     member: IOWorker.MemberResources?, on loops: NodeEventLoops, log: Logger
   ) throws {
     loop = loops.replica
-    router = try ReplicaLinkRouter(links: loops.io.count, to: port, on: loop)
+    router = try ReplicaLinkRouter(
+      links: loops.io.count, to: ClusterStatusBatcher(port, on: loop), on: loop)
     workers = loops.io.map { .makeEmptyBox(eventLoop: $0) }
     var limits = HTTPAPI.Limits()
     limits.connections = min(
