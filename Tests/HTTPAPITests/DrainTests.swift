@@ -23,7 +23,6 @@ final class DrainTests {
 
   private static func makeVirtual(_ http: EmbeddedHTTPConnection) {
     (http.listener.isVirtual, http.listener.isStandby) = (true, true)
-    http.server.virtualListeners.append(http.listener)
   }
 
   private func connect() throws -> EmbeddedHTTPConnection {
@@ -39,7 +38,7 @@ final class DrainTests {
   }
 
   private func drain(for milliseconds: Int64 = 5) {
-    track(http.server.drain(.virtualAddress), for: milliseconds)
+    track(http.listeners.drain(.virtualAddress), for: milliseconds)
   }
 
   private func isKeptAlive(_ http: EmbeddedHTTPConnection) throws -> Bool {
@@ -51,7 +50,7 @@ final class DrainTests {
   func endsKeepAlive() throws {
     let own = try connect()
     #expect(try isKeptAlive(http))
-    track(http.server.endKeepAlive(.virtualAddress), for: 500)
+    track(http.listeners.endKeepAlive(.virtualAddress), for: 500)
     #expect(http.isOpen && !isComplete)
     #expect(try !isKeptAlive(http))
     http.advance(.milliseconds(5))
@@ -64,7 +63,7 @@ final class DrainTests {
   func longIdle() throws {
     #expect(try isKeptAlive(http))
     http.advance(ticks: Limits().longIdleTicks)
-    track(http.server.endKeepAlive(.virtualAddress))
+    track(http.listeners.endKeepAlive(.virtualAddress))
     #expect(isComplete && !http.isOpen)
   }
 
@@ -72,7 +71,7 @@ final class DrainTests {
   func awaitsPasswordHash() throws {
     var finishHash: Completion<Void>?
     http.server.services.verify(with: NoUsers(), { finishHash = $0 }, completion: { _ in })
-    track(http.server.endKeepAlive(.virtualAddress))
+    track(http.listeners.endKeepAlive(.virtualAddress))
     #expect(try !isKeptAlive(http))
     http.advance(.milliseconds(300))
     #expect(!isComplete)
@@ -81,10 +80,23 @@ final class DrainTests {
     #expect(isComplete)
   }
 
+  @Test("the wait for a queued TLS handshake is not charged to the client")
+  func queuedHandshake() throws {
+    http.server.security = BackloggedTLS()
+    let client = try connect()
+    Self.makeVirtual(client)
+    try client.send([TLSDetector.handshakeRecordType])
+    drain(for: 990)
+    #expect(client.isOpen && !isComplete)
+    http.advance(.milliseconds(15))
+    #expect(!client.isOpen && isComplete)
+  }
+
   @Test("resuming completes the phase and restores keep-alive")
   func resumes() throws {
     drain()
-    _ = http.server.resumeVirtualAddress()
+    _ = http.listeners.resumeVirtualAddress()
+    http.run()
     #expect(isComplete)
     http.advance(.seconds(2))
     #expect(try isKeptAlive(http))
@@ -125,11 +137,11 @@ final class DrainTests {
 
   @Test("one event-loop iteration closes a bounded number of connections")
   func batches() throws {
-    let others = try (0..<2 * Limits.drainBatch).map { _ in try connect() }
+    let others = try (0..<2 * Limits.closeBatch).map { _ in try connect() }
     others.forEach(Self.makeVirtual)
     http.advance(ticks: Limits().longIdleTicks)
     drain(for: 0)
-    #expect(others.count { !$0.isOpen } == Limits.drainBatch)
+    #expect(others.count { !$0.isOpen } == Limits.closeBatch)
     http.advance(.milliseconds(5))
     #expect(isComplete && http.server.connectionCount == 0)
   }
@@ -216,6 +228,17 @@ final class DrainTests {
     #expect(try http.response().status == status)
     #expect(try queue(after: seconds) == before)
   }
+}
+
+private final class BackloggedTLS: ClientTLSProvider {
+  let allowsPlaintext = true
+  let requiresClientCertificate = false
+
+  func makeTLSHandler(named _: String) -> any ChannelHandler { ReadCounter() }
+  func queuedInput(on _: any Channel) -> QueuedTLSInput? { .clientHello }
+  func callerName(on _: any Channel) -> String? { nil }
+  func redeemJoinToken(_: String, _: (Result<NodeEnrollment, ClientError>) -> Void) {}
+  func updateCA(_: String, signature: String, _: (ClientError?) -> Void) {}
 }
 
 private final class NoUsers: Authenticator {

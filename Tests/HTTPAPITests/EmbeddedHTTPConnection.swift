@@ -13,6 +13,7 @@ final class EmbeddedHTTPConnection {
   let node: FakeNode
   let server: HTTPServer
   let listener = Listener()
+  lazy var listeners = ClientListeners(serving: server)
   let channel: EmbeddedChannel
   let reads = ReadCounter()
   let writeBlocker = WriteBlockingHandler()
@@ -23,21 +24,29 @@ final class EmbeddedHTTPConnection {
     _ names: AllowedHosts = AllowedHosts()
   ) throws {
     let loop = EmbeddedEventLoop()
-    try self.init(node, HTTPServer(on: loop, port: node, limits: limits, names: names), loop)
+    let group = HTTPServerGroup(limits: limits)
+    try self.init(node, HTTPServer(on: loop, port: node, group: group, names: names), loop)
   }
 
-  private init(_ node: FakeNode, _ server: HTTPServer, _ loop: EmbeddedEventLoop) throws {
+  private init(
+    _ node: FakeNode, _ server: HTTPServer, _ loop: EmbeddedEventLoop, isLocal: Bool = false
+  ) throws {
     (self.node, self.server, self.loop) = (node, server, loop)
     server.listeners.append(listener)
     channel = EmbeddedChannel(loop: loop)
     try channel.pipeline.syncOperations.addHandlers(writeBlocker, reads)
-    try server.adopt(channel, by: listener)
+    try server.adopt(channel, by: listener, isLocal: isLocal)
     channel.connect(to: try SocketAddress(ipAddress: "127.0.0.1", port: 1), promise: nil)
   }
 
   /// Opens another connection to the same server.
-  func openAnother() throws -> EmbeddedHTTPConnection {
-    try EmbeddedHTTPConnection(node, server, loop)
+  func openAnother(isLocal: Bool = false) throws -> EmbeddedHTTPConnection {
+    try EmbeddedHTTPConnection(node, server, loop, isLocal: isLocal)
+  }
+
+  /// Opens a connection to a new server of the same node.
+  func openOnAnotherServer() throws -> EmbeddedHTTPConnection {
+    try EmbeddedHTTPConnection(node, HTTPServer(on: loop, port: node, group: server.group), loop)
   }
 
   deinit { _ = try? channel.finish(acceptAlreadyClosed: true) }

@@ -163,7 +163,7 @@ struct ListeningTests {
     }
     try await server.drain()
     // The early clients count too: the fence may drop their resets, so they must be tickled.
-    #expect(watcher.opened.count == 4 && watcher.closed == watcher.opened)
+    #expect(watcher.opened.count == 4 && Set(watcher.closed) == Set(watcher.opened))
   }
 
   @Test("an address that this host does not have can be listened on in advance")
@@ -217,7 +217,7 @@ struct ListeningTests {
     let get = "GET /v1/kv/a?raw HTTP/1.1\r\nHost: localhost\r\n\r\n"
     // The responses exceed both socket buffers, so the server must buffer the rest or disconnect.
     client.send(String(repeating: get, count: 40))
-    while try await server.connectionCount > 0 { await Task.yield() }
+    try await server.waitForDisconnects(1)
     let (bytes, result) = client.receiveAll()
     #expect(bytes.count < 40 << 20)
     #expect(result == .reset)

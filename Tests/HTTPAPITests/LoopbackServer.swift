@@ -7,78 +7,113 @@ import Synchronization
 
 @testable import HTTPAPI
 
-/// A server on a real loopback socket. By default its fake node replies immediately.
+/// Servers behind a real loopback socket, with a thread for each role. By default their fake nodes
+/// reply immediately.
 final class LoopbackServer: Sendable {
-  private let loop: any EventLoop
-  private let server: NIOLoopBound<HTTPServer>
-  private let node: NIOLoopBound<FakeNode>
+  private static let sharedThreads = MultiThreadedEventLoopGroup(numberOfThreads: 3)
 
-  init(_ limits: Limits = Limits(), response: ClientReply.Body? = .put(41)) async throws {
-    loop = MultiThreadedEventLoopGroup.singleton.next()
-    let loop = loop
-    (server, node) = try await loop.submit {
-      let node = FakeNode()
-      node.response = response
-      let server = HTTPServer(on: loop, port: node, limits: limits)
-      server.start()
-      return (NIOLoopBound(server, eventLoop: loop), NIOLoopBound(node, eventLoop: loop))
+  let group: HTTPServerGroup
+  let servers: [NIOLoopBound<HTTPServer>]
+  let listeners: NIOLoopBound<ClientListeners>
+  /// The first server's node.
+  private let node: NIOLoopBound<FakeNode>
+  private var loop: any EventLoop { node.eventLoop }
+
+  /// - Parameter threads: The replica's loop, the accept loop, and one loop for each server.
+  init(
+    _ limits: Limits = Limits(), response: ClientReply.Body? = .put(41),
+    threads: MultiThreadedEventLoopGroup = sharedThreads,
+    warn: @escaping @Sendable (String) -> Void = { _ in }
+  ) async throws {
+    let (loops, group) = (Array(threads.makeIterator()), HTTPServerGroup(limits: limits))
+    var workers: [(NIOLoopBound<HTTPServer>, NIOLoopBound<FakeNode>)] = []
+    for loop in loops.dropFirst(2) {
+      let worker = loop.submit {
+        let node = FakeNode()
+        node.response = response
+        let server = HTTPServer(on: loop, port: node, group: group)
+        return (NIOLoopBound(server, eventLoop: loop), NIOLoopBound(node, eventLoop: loop))
+      }
+      workers.append(try await worker.get())
+    }
+    let servers = workers.map(\.0)
+    (self.group, self.servers, node) = (group, servers, workers[0].1)
+    listeners = try await loops[0].submit {
+      let listeners = ClientListeners(on: loops[0], acceptor: loops[1], group: group, warn: warn)
+      listeners.attach(servers)
+      listeners.start()
+      return NIOLoopBound(listeners, eventLoop: loops[0])
     }.get()
   }
 
   func listen() async throws -> SocketAddress {
-    let server = server
-    let any = try SocketAddress(ipAddress: "127.0.0.1", port: 0)
-    return try await loop.flatSubmit { server.value.listen(on: any) }.get()
+    try await run { $0.listen(on: try SocketAddress(ipAddress: "127.0.0.1", port: 0)) }.get()
   }
 
   func openVirtualAddress(_ address: SocketAddress) async throws {
-    let server = server
-    try await loop.flatSubmit { server.value.openVirtualAddress(address) }.get()
+    try await run { $0.openVirtualAddress(address) }.get()
   }
 
-  func closeVirtualAddress() async throws {
-    let server = server
-    try await loop.submit { server.value.closeVirtualAddress() }.get()
-  }
+  func closeVirtualAddress() async throws { try await run { $0.closeVirtualAddress() }.get() }
 
   /// Opens and closes the VIP listener within one event-loop iteration.
   func openAndCloseVirtualAddress(_ address: SocketAddress) async throws {
-    let server = server
-    try await loop.flatSubmit {
-      let opened = server.value.openVirtualAddress(address)
-      server.value.closeVirtualAddress()
-      return opened
+    try await run { listeners in
+      let opened = listeners.openVirtualAddress(address)
+      return listeners.closeVirtualAddress().flatMap { opened }
     }.get()
   }
 
   /// Listens in advance on an address that this host need not have.
   func standBy(on address: SocketAddress, watcher: RecordingConnectionWatcher? = nil) async throws {
-    let server = server
-    try await loop.flatSubmit {
-      server.value.vipConnectionObserver = watcher
-      return server.value.standBy(on: [address])
+    try await run { listeners in
+      listeners.vipConnectionObserver = watcher
+      return listeners.standBy(on: [address])
     }.get()
   }
 
-  func admitToVirtualAddress() async throws {
-    let server = server
-    try await loop.submit { server.value.admitToVirtualAddress() }.get()
-  }
+  func admitToVirtualAddress() async throws { try await run { $0.admitToVirtualAddress() } }
 
   func resetVirtualAddress() async throws {
-    let server = server
-    try await loop.submit { server.value.resetVirtualAddress() }.get()
+    try await run { $0.resetVirtualAddress(within: .seconds(60)) }.get()
   }
 
-  func run<Value: Sendable>(_ body: @escaping @Sendable (HTTPServer) throws -> Value) async throws
-    -> Value
+  /// Serves a VIP on a free port, and returns its socket.
+  func hold(_ host: String = "127.0.0.1", isStandby: Bool = true) async throws -> ListeningSocket {
+    let any = try SocketAddress(ipAddress: host, port: 0)
+    if isStandby {
+      try await standBy(on: any)
+      try await admitToVirtualAddress()
+    } else {
+      try await openVirtualAddress(any)
+    }
+    return try await run { $0.virtualSockets[0] }
+  }
+
+  /// - Parameter awaitsServers: Whether to wait until the servers have received what `body` sent.
+  func run<Value: Sendable>(
+    awaitsServers: Bool = true, _ body: @escaping @Sendable (ClientListeners) throws -> Value
+  ) async throws -> Value {
+    let value = try await listeners.eventLoop.submit { try body(self.listeners.value) }.get()
+    if awaitsServers { _ = try await collect(\.connectionCount) }
+    return value
+  }
+
+  func collect<Value: Sendable>(_ body: @escaping @Sendable (HTTPServer) -> Value) async throws
+    -> [Value]
   {
-    try await loop.submit { [server] in try body(server.value) }.get()
+    let values = servers.map { server in server.eventLoop.submit { body(server.value) } }
+    return try await EventLoopFuture.whenAllSucceed(values, on: loop).get()
   }
 
-  func drain() async throws {
-    let server = server
-    try await loop.flatSubmit { server.value.drain(within: .milliseconds(50)) }.get()
+  func drain() async throws { try await run { $0.drain(within: .milliseconds(50)) }.get() }
+
+  func waitForDisconnects(_ count: Int) async throws {
+    while try await collect({ Int($0.metrics.connectionsAccepted) - $0.connectionCount })
+      .reduce(0, +) < count
+    {
+      await Task.yield()
+    }
   }
 
   /// Waits for `count` calls, then replies in reverse order within one event-loop iteration.
@@ -94,19 +129,11 @@ final class LoopbackServer: Sendable {
 
   /// The number of active snapshot downloads, and the bytes buffered for requests and responses.
   var load: (downloads: Int, heldBytes: Int) {
-    get async throws {
-      let server = server
-      return try await loop.submit {
-        (server.value.metrics.downloads, server.value.metrics.bufferedBytes)
-      }.get()
-    }
+    get async throws { try await collect { ($0.metrics.downloads, $0.metrics.bufferedBytes) }[0] }
   }
 
   var connectionCount: Int {
-    get async throws {
-      let server = server
-      return try await loop.submit { server.value.connectionCount }.get()
-    }
+    get async throws { try await collect(\.connectionCount).reduce(0, +) }
   }
 }
 

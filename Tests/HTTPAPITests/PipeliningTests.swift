@@ -125,7 +125,7 @@ struct PipeliningTests {
     let http = try EmbeddedHTTPConnection(FakeNode(), limits)
     try http.request("PUT", "/v1/kv/a", body: [1])
     #expect(try http.responses().isEmpty)
-    _ = http.server.drain(within: .seconds(1))
+    _ = http.listeners.drain(within: .seconds(1))
     #expect(try http.response().status == 429)
   }
 
@@ -233,7 +233,7 @@ struct PipeliningTests {
   @Test("a connection above the limit gets 503")
   func connectionLimit() throws {
     var limits = Limits()
-    limits.connections = 0
+    (limits.connections, limits.reservedConnections) = (0, 0)
     let http = try EmbeddedHTTPConnection(FakeNode(), limits)
     #expect(try http.writes().isEmpty, "an answer to no request looks like a mistake")
     try http.request("PUT", "/v1/kv/a", body: [1])
@@ -246,12 +246,12 @@ struct PipeliningTests {
   @Test("an idle connection above the limit is closed after a short timeout")
   func idleRejectedConnection() throws {
     var limits = Limits()
-    limits.connections = 0
+    (limits.connections, limits.reservedConnections) = (0, 0)
     let http = try EmbeddedHTTPConnection(FakeNode(), limits)
     http.advance(.seconds(1))
     #expect(http.isOpen)
     http.advance(.seconds(1))
-    #expect(!http.isOpen && http.server.metrics.lingeringConnections == 0)
+    #expect(!http.isOpen && http.server.group.count(of: .rejected) == 0)
     limits.lingeringConnections = 0
     #expect(throws: ChannelError.self) { _ = try EmbeddedHTTPConnection(FakeNode(), limits) }
   }
@@ -260,12 +260,12 @@ struct PipeliningTests {
   func draining() throws {
     let idle = try EmbeddedHTTPConnection()
     try idle.request("GET", "/livez")
-    _ = idle.server.drain(within: .seconds(1))
+    _ = idle.listeners.drain(within: .seconds(1))
     idle.run()
     #expect(!idle.isOpen)
     let busy = try EmbeddedHTTPConnection()
     try busy.request("PUT", "/v1/kv/a", body: [1])
-    let drained = busy.server.drain(within: .seconds(1))
+    let drained = busy.listeners.drain(within: .seconds(1))
     var isDrained = false
     drained.assumeIsolated().whenComplete { _ in isDrained = true }
     busy.run()

@@ -21,14 +21,7 @@ struct SocketDrainTests {
   }
 
   private func hold(_ host: String, isStandby: Bool = true) async throws -> SocketAddress {
-    let any = try SocketAddress(ipAddress: host, port: 0)
-    if isStandby {
-      try await server.standBy(on: any)
-      try await server.admitToVirtualAddress()
-    } else {
-      try await server.openVirtualAddress(any)
-    }
-    return try #require(try await server.run { $0.virtualListeners.first?.address })
+    try await server.hold(host, isStandby: isStandby).address
   }
 
   private func expectFinalResponse(_ client: borrowing LoopbackClient) throws {
@@ -60,8 +53,10 @@ struct SocketDrainTests {
     let address = try await hold(host, isStandby: isStandby)
     // The kernel then keeps a connection half open until its first data arrives.
     try await server.run {
-      let option = NIOBSDSocket.Option(rawValue: TCP_DEFER_ACCEPT)
-      try $0.virtualListeners.first?.channel?.syncOptions?.setOption(.tcpOption(option), value: 60)
+      $0.virtualSockets.first?.withSocket { socket in
+        var seconds: Int32 = 60
+        setsockopt(socket.descriptor, Int32(IPPROTO_TCP), TCP_DEFER_ACCEPT, &seconds, 4)
+      }
     }
     #expect(HalfOpenConnections.exist(at: address) == false)
     let client = try LoopbackClient(address)

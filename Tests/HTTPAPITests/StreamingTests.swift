@@ -167,7 +167,8 @@ struct StreamingTests {
     try http.stream(source)
     source.begin("one\n")
     _ = try http.writes()
-    _ = http.server.drain(within: .seconds(1))
+    _ = http.listeners.drain(within: .seconds(1))
+    http.run()
     #expect(try text(http) == "0\r\n\r\n")
     #expect(source.stopCount == 1 && !http.isOpen)
   }

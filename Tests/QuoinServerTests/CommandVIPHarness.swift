@@ -45,7 +45,8 @@ final class CommandVIPHarness: Sendable {
       log.logLevel = .critical
       let driver = CommandVIPDriver(
         binding, program: program,
-        server: HTTPServer(on: loop, port: try UninitializedNodeResponder.forTesting()),
+        listeners: ClientListeners(
+          serving: HTTPServer(on: loop, port: try UninitializedNodeResponder.forTesting())),
         on: loop,
         log: log)
       return NIOLoopBound(driver, eventLoop: loop)

@@ -42,7 +42,8 @@ final class InterfaceVIPHarness: Sendable {
       var log = Logger(label: "test")
       log.logLevel = .critical
       let driver = InterfaceVIPDriver(
-        hello, guardSocket: path, times: .lan, server: HTTPServer(on: loop, port: port),
+        hello, guardSocket: path, times: .lan,
+        listeners: ClientListeners(serving: HTTPServer(on: loop, port: port)),
         on: loop, log: log)
       return NIOLoopBound(driver, eventLoop: loop)
     }.get()

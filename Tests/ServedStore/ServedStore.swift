@@ -23,16 +23,16 @@ package final class ServedStore: Sendable {
 
   package let port: UInt16
   private let loop: any EventLoop
-  private let server: NIOLoopBound<HTTPServer>
+  private let listeners: NIOLoopBound<ClientListeners>
   private let node: NIOLoopBound<InMemoryNode>
 
   private init(
-    _ port: Int, _ loop: any EventLoop, _ server: NIOLoopBound<HTTPServer>,
+    _ port: Int, _ loop: any EventLoop, _ listeners: NIOLoopBound<ClientListeners>,
     _ node: NIOLoopBound<InMemoryNode>
   ) {
     self.port = UInt16(clamping: port)
     self.loop = loop
-    self.server = server
+    self.listeners = listeners
     self.node = node
   }
 
@@ -41,15 +41,15 @@ package final class ServedStore: Sendable {
     outcome: @escaping @Sendable (Int) -> ScriptedOutcome = { _ in .delivered }
   ) async throws -> ServedStore {
     let loop = MultiThreadedEventLoopGroup.singleton.next()
-    let (server, node) = try await loop.submit {
+    let (listeners, node) = try await loop.submit {
       let node = InMemoryNode(outcome)
-      let server = HTTPServer(on: loop, port: node)
-      server.start()
-      return (NIOLoopBound(server, eventLoop: loop), NIOLoopBound(node, eventLoop: loop))
+      let listeners = ClientListeners(serving: HTTPServer(on: loop, port: node))
+      listeners.start()
+      return (NIOLoopBound(listeners, eventLoop: loop), NIOLoopBound(node, eventLoop: loop))
     }.get()
     let bindAddress = try SocketAddress(ipAddress: "127.0.0.1", port: 0)
-    let address = try await loop.flatSubmit { server.value.listen(on: bindAddress) }.get()
-    return ServedStore(address.port ?? 0, loop, server, node)
+    let address = try await loop.flatSubmit { listeners.value.listen(on: bindAddress) }.get()
+    return ServedStore(address.port ?? 0, loop, listeners, node)
   }
 
   /// The number of requests that reached the node.

@@ -113,9 +113,6 @@ package struct Limits: Hashable, Sendable {
   static let adoptionBatch = 16
   /// The delay between two batches, in which the event loop serves its sockets.
   static let batchInterval = TimeAmount.microseconds(200)
-  /// The longest chain of tasks that closing a connection starts: its flush, the removal of its
-  /// handlers, and the cancellation of its requests.
-  static let batchTaskDepth = 4
   /// Connections accepted per iteration of the accept loop, which must stay responsive to a close.
   static let acceptBatch: UInt = 64
   /// All clients reconnect at once after a failover, and a dropped SYN costs a second. The kernel

@@ -3,11 +3,11 @@ internal import Synchronization
 
 /// Connections above the connection limit, which serve only probes and a local `kvctl status`.
 extension ClientConnection {
-  private static let probeRoutes: Set = [
+  static let probeRoutes: Set = [
     "GET /livez", "GET /livez/{check}", "GET /readyz", "GET /readyz/{check}", "GET /health",
     "GET /metrics", "GET /v1/cluster/health",
   ]
-  private static let statusRoutes: Set = [
+  static let statusRoutes: Set = [
     "POST /v1/login", "GET /v1/status", "GET /v1/cluster", "GET /v1/cluster/id",
     "GET /v1/cluster/limits", "GET /v1/addresses",
   ]

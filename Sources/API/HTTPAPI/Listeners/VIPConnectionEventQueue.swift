@@ -1,3 +1,4 @@
+internal import LoopEnvironment
 internal import NIOCore
 internal import Synchronization
 
@@ -53,10 +54,9 @@ final class VIPConnectionEventQueue: Sendable {
     if isFirst { scheduleDelivery() }
   }
 
-  /// The timer starts after the observer's deferred work, so that the loop polls between batches.
   private func scheduleDelivery() {
     let loop = target.eventLoop
-    loop.execute { loop.scheduleTask(in: Limits.flowEventInterval) { self.deliver() } }
+    loop.execute { loop.scheduleAfterPoll(in: Limits.flowEventInterval) { self.deliver() } }
   }
 
   private func deliver() {

@@ -1,3 +1,4 @@
+internal import LoopEnvironment
 internal import NIOCore
 
 /// Runs the next batch of a long job after the event loop has served its sockets.
@@ -15,16 +16,8 @@ final class BatchScheduler {
   func schedule(after delay: TimeAmount = Limits.batchInterval, _ batch: @escaping () -> Void) {
     batches.append(batch)
     guard batches.count == 1 else { return }
-    startTimer(half: .nanoseconds(delay.nanoseconds / 2), afterTasks: Limits.batchTaskDepth)
-  }
-
-  /// A timer set at once would expire during the tasks that the last batch has deferred.
-  private func startTimer(half: TimeAmount, afterTasks depth: Int) {
-    let loop = loop.assumeIsolated()
-    guard depth == 0 else {
-      return loop.execute { self.startTimer(half: half, afterTasks: depth - 1) }
-    }
-    loop.scheduleTask(in: half) { _ = loop.scheduleTask(in: half) { self.run() } }
+    let half = TimeAmount.nanoseconds(delay.nanoseconds / 2)
+    loop.scheduleAfterPoll(in: half) { self.loop.scheduleAfterPoll(in: half, self.run) }
   }
 
   private func run() {
