@@ -102,21 +102,6 @@ struct LockAcquisitionTests {
     #expect(error.code == .leaseNotFound && error.retryable)
   }
 
-  @Test("a semaphore waiter wakes when any holder releases", arguments: 0..<3)
-  func anyHolder(leaving: Int) throws {
-    var cluster = FakeCluster()
-    var requests = (0..<4).map { _ in request(3) }
-    let steps = requests.indices.map { cluster.run(&requests[$0]) }
-    guard case .wait(.awaitChange(let query, let after)) = steps[3] else {
-      Issue.record("\(steps[3])")
-      return
-    }
-    _ = cluster.execute(try #require(requests[leaving].withdrawal))
-    let changes = try cluster.store.changes(
-      after: WatchPosition(after), WatchQuery(range: query.range))
-    #expect(changes.revisions.count == 1)
-  }
-
   @Test("withdrawal removes the queue entry unless the client has retried on another node")
   func idempotentRetry() throws {
     for hasRetried in [false, true] {
@@ -138,6 +123,6 @@ struct LockAcquisitionTests {
       _ = cluster.execute(.write(Command(.put(put)).encoded()[...]))
     }
     var lock = request()
-    #expect(cluster.run(&lock) == .failed(.queueTooLong))
+    if case .locate = cluster.run(&lock) {} else { Issue.record("it decides from a partial queue") }
   }
 }

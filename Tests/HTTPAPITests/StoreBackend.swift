@@ -25,13 +25,16 @@ struct StoreBackend {
     http.run()
   }
 
-  /// Sends the current state to every subscription that waits for a key to change.
+  /// Sends every open watch all of its events so far.
   mutating func notifyWaiters(_ http: EmbeddedHTTPConnection) {
     for subscription in http.node.subscriptions
     where subscription.demand > 0 && !subscription.isCancelled {
-      guard case .awaitChange(let query, _) = subscription.call.request else { continue }
-      subscription.emit(
-        .reply(ClientReply(stamp: http.node.header, body: serve(.read(query, .stale)))))
+      guard case .watch(let query) = subscription.call.request, let from = query.from,
+        let page = try? store.changes(after: WatchPosition(Revision(from.number - 1)), query),
+        !page.revisions.isEmpty
+      else { continue }
+      let reply = ClientReply(stamp: http.node.header, body: .changes(page.revisions))
+      subscription.emit(.reply(reply))
     }
     serve(http)
   }

@@ -16,8 +16,19 @@ enum Limits {
   static let tokensRevokedAtOnce = 1000
   /// Delay before retrying a call that failed because the cluster has no leader.
   static let retryDelay = TimeSpan.milliseconds(100)
-  /// A lock waiter rereads the queue at least this often, to detect that its own key was deleted.
-  static let queueCheckInterval = TimeSpan.seconds(10)
+  /// How many keys of a lock's queue a request reads itself. A longer queue is looked up in the
+  /// copy that its waiters share.
+  static let shortQueueKeys: UInt32 = 16
+  /// The size of a lock's queue: one page of a range read.
+  static let queueKeys = 65_536
+  static let queueBytes = 4 << 20
+  /// The size in pages at which the watch of a queue ends. The second page is room for rejected
+  /// requests, whose keys stay until they are withdrawn.
+  static let watchedQueuePages = 2
+  /// The timeout of a call that is made for several lock waiters. Long enough for an election.
+  static let sharedCallTimeout = TimeSpan.seconds(5)
+  /// Maximum number of lock waiters' leases in one log entry, which keeps it quick to apply.
+  static let leasesRenewedAtOnce = 500
   /// Maximum interval between lease renewals for lock waiters and web sessions: one day.
   static let renewalMilliseconds: UInt64 = 86_400_000
   /// How long a disconnected client has to retry its request and keep its position in the lock
@@ -33,6 +44,6 @@ enum Limits {
   static let cleanupTimeout = TimeSpan.seconds(600)
   /// Maximum number of web sessions deleted in one transaction. Each session has up to three keys.
   static let sessionsEndedAtOnce: UInt32 = 200
-  /// Maximum number of web sessions whose renewal time a node tracks (about 2 MB).
+  /// Maximum number of web sessions whose renewal time an I/O thread tracks (about 2 MB).
   static let sessionRenewals = 100_000
 }

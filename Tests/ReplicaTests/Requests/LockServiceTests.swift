@@ -25,12 +25,12 @@ struct LockServiceTests {
 
   private func existing(_ id: UInt64) -> LockAcquisition.Lease { .existing(cluster.grant(id)) }
 
-  @Test("a waiter has one subscription however often the leader proclaims, and none afterwards")
-  func oneSubscription() {
+  @Test("a waiter has two watches however often the leader proclaims, and none afterwards")
+  func watchCount() {
     #expect(acquire("a", existing(1)).value != nil)
     let waiter = acquire("a", existing(2))
     for round in 0..<10 { cluster.apply(.put("a/1", "\(round)", lease: LeaseID(1))) }
-    #expect(waiter.result == nil && cluster.replicas[cluster.follower].replica.watchCount == 1)
+    #expect(waiter.result == nil && cluster.replicas[cluster.follower].replica.watchCount == 2)
     cluster.apply(.lease(.revoke(LeaseID(1))))
     #expect(waiter.value?.key == Bytes("a/2".utf8))
     #expect(cluster.openResourceCount == 0)

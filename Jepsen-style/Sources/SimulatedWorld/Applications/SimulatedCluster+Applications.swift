@@ -129,9 +129,11 @@ extension SimulatedCluster {
     case .lock(let name, let timeToLive, let wait, let key):
       let lease = LockAcquisition.Lease.new(
         context.services.newLeaseID(), timeToLive: timeToLive, idempotencyKey: key)
+      var acquisition = LockAcquisition(LockQueue(name, scope: .direct), lease: lease)
+      // Simulated queues are short, so half of the clients treat two keys as a long queue.
+      if index.isMultiple(of: 2) { acquisition.readLimit = 1 }
       LockWaiter.acquire(
-        LockAcquisition(LockQueue(name, scope: .direct), lease: lease),
-        .init(wait: wait, outageTolerance: .seconds(2)), in: context,
+        acquisition, .init(wait: wait, outageTolerance: .seconds(2)), in: context,
         completion { $0.checkLockResult($1, by: index) })
     case .unlock(let lock): context.write(.release(lock), WriteOptions(), completion { _, _ in })
     case .observe(let name, let waitsForLeader):

@@ -112,6 +112,7 @@ extension SimulatedCluster {
     let lease = LockAcquisition.Lease.new(
       newLeaseID(), timeToLive: timeToLive(), idempotencyKey: nil)
     var request = LockAcquisition(LockQueue(name, scope: .direct), lease: lease)
+    request.readLimit = nil
     guard case .submit(let first) = request.start() else { return nextLeaseOperation(index) }
     clients[index].coordination.request = request
     return .lock(first)
@@ -134,7 +135,12 @@ extension SimulatedCluster {
     var step: LockAcquisition.NextAction?
     step = clients[index].coordination.request?.handle(reply.body)
     switch step {
-    case .submit(let request), .wait(let request): clients[index].coordination.next = request
+    case .submit(let request): clients[index].coordination.next = request
+    case .wait(let entry, let revision):
+      clients[index].coordination.next = predecessor(of: entry, in: reply.body).map {
+        .awaitChange(RangeQuery(range: .key($0.key), content: .keysOnly), after: revision)
+      }
+    case .locate: throw SimulationViolation("locks: client \(index) reads only part of a queue")
     case .granted(let grant):
       if let first = oracle.responseChecker.store.otherHolder(
         of: LockGuard(name: grant.name, token: grant.token))
@@ -150,6 +156,18 @@ extension SimulatedCluster {
         index, error.outcome == .unknown ? .unknown : .failed, nil, inLog: true)
     }
     try completeOperation(index, .ok, nil)
+  }
+
+  /// These clients wait for the preceding key, as etcd's do, which exercises long polls.
+  private func predecessor(of entry: KeyValue, in response: ClientReply.Body) -> KeyValue? {
+    var page = try? response.page()
+    if case .transaction(let result)? = try? response.result().outcome,
+      case .range(let last)? = result.steps.last
+    {
+      page = last
+    }
+    return page?.items.filter { $0.createRevision < entry.createRevision }
+      .max { $0.createRevision < $1.createRevision }
   }
 
   private func checkAwaited(

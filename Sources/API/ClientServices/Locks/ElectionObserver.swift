@@ -22,7 +22,8 @@ package final class ElectionObserver {
 
   private let context: RequestContext
   private let options: WatchSubscription.Options
-  private var queue: LockQueue
+  private let queue: LockQueue
+  private var candidates: LockQueueIndex
   private var watch: WatchSubscription?
   private var reported: LeaderChange?
 
@@ -31,6 +32,7 @@ package final class ElectionObserver {
   package init(_ queue: LockQueue, _ options: WatchSubscription.Options, in context: RequestContext)
   {
     self.queue = queue
+    candidates = LockQueueIndex(queue)
     self.options = options
     self.context = context
   }
@@ -45,11 +47,15 @@ package final class ElectionObserver {
       case .end(let error): consumer(.ended(error))
       case .reply(let reply):
         guard case .changes(let revisions) = reply.body else { return next(consumer) }
-        let changes = revisions.compactMap { revision in
-          queue.apply(revision.events)
+        var changes: [LeaderChange] = []
+        for revision in revisions {
+          do throws(ClientError) { try candidates.apply(revision.events) } catch {
+            watch.cancel()
+            return consumer(.ended(error))
+          }
           // A large revision arrives in several parts. Determine the leader only after the last
           // part, when the candidate queue is consistent.
-          return revision.isPart ? nil : change(at: revision.revision)
+          if !revision.isPart, let change = change(at: revision.revision) { changes.append(change) }
         }
         if changes.isEmpty { next(consumer) } else { consumer(.changes(changes)) }
       }
@@ -60,7 +66,7 @@ package final class ElectionObserver {
     context.submit(.read(queue.query, .linearizable)) { [self] reply in
       do throws(ClientError) {
         let page = try reply.body.page()
-        queue = try queue.load(page)
+        candidates = try LockQueueIndex(queue, page)
         let query = WatchQuery(range: queue.query.range, from: page.readRevision.next)
         watch = WatchSubscription(.watch(query), options, minIndex: reply.stamp.index, in: context)
         guard let change = change(at: page.readRevision) else { return next(consumer) }
@@ -75,7 +81,7 @@ package final class ElectionObserver {
   }
 
   private func change(at revision: Revision) -> LeaderChange? {
-    let change = LeaderChange(leader: queue.entries.first, revision: revision)
+    let change = LeaderChange(leader: candidates.first, revision: revision)
     guard reported == nil || change.leader != reported?.leader else { return nil }
     reported = change
     return change

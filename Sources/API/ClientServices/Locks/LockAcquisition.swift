@@ -5,7 +5,7 @@ package import ClientProtocol
 /// call, it returns the next call to make.
 ///
 /// A client puts its key into the `LockQueue`, and holds the lock once that key is among the
-/// `slots` oldest. Until then it waits for a preceding key to change. Every call is safe to retry.
+/// `slots` oldest. Every call is safe to retry, and reads a bounded number of keys.
 package struct LockAcquisition: Sendable {
   /// The lease that the client's key is attached to.
   package enum Lease: Hashable, Sendable {
@@ -19,8 +19,11 @@ package struct LockAcquisition: Sendable {
   /// The next action in acquiring a lock.
   package enum NextAction: Hashable, Sendable {
     case submit(ClientRequest)
-    /// Open this watch and wait for its first event, keeping the client's lease alive meanwhile.
-    case wait(ClientRequest)
+    /// The queue is long. Look the client's entry up in a copy that includes its last write.
+    case locate(KeyValue)
+    /// Wait until the client's entry may hold the lock, or is deleted after the given revision.
+    /// Keep its lease alive meanwhile.
+    case wait(KeyValue, after: Revision)
     case granted(Grant)
     case failed(ClientError)
   }
@@ -36,18 +39,25 @@ package struct LockAcquisition: Sendable {
     package let timeToLive: UInt64
   }
 
-  private enum Stage { case granting, enqueuing, waiting, reading, renewing }
+  private enum Stage {
+    case granting, enqueuing, waiting, reading, readingOwnKey, locating, renewing
+  }
 
-  private var queue: LockQueue
+  let queue: LockQueue
+  /// How many keys of the queue one call reads, or nil for a whole page.
+  package var readLimit: UInt32? = Limits.shortQueueKeys
   private let value: Bytes?
   private let slots: Int
   let leaseSource: Lease
   private var stage = Stage.granting
   /// Nil until the lease is known to exist.
-  private var lease: LeaseID?
+  private(set) var lease: LeaseID?
   /// The revision at which this request wrote its key.
   private var writeRevision: Revision?
-  private var ownEntry: KeyValue?
+  private(set) var ownEntry: KeyValue?
+  /// The revision of the latest linearizable read of `ownEntry`.
+  private var readRevision = Revision(0)
+  private var hasPosition = false
   /// Whether writing the client's queue key failed permanently (denied or too large). The lease can
   /// then be revoked, because a retry would fail too.
   private var isRejected = false
@@ -89,6 +99,19 @@ package struct LockAcquisition: Sendable {
     }
   }
 
+  /// Returns the step after `locate`. The copy may be older than the read that found the client's
+  /// key: new keys join at the end, so a holder remains one for as long as its key exists.
+  mutating func handle(_ index: LockQueueIndex) -> NextAction {
+    guard hasPosition || !index.isTooLong else { return .failed(.queueTooLong) }
+    do throws(ClientError) { return try evaluate(index) } catch { return .failed(error) }
+  }
+
+  /// Keeps `lockedError` from naming a key that was deleted during the wait.
+  mutating func updateBlockingKey(from index: LockQueueIndex) {
+    guard let ownEntry, let position = index.position(of: ownEntry.key) else { return }
+    blockingKey = position.blockingKey
+  }
+
   /// The request that renews the lease. Nil if the lease has not been granted yet, or if the client
   /// supplied its own lease.
   var renewal: ClientRequest? {
@@ -100,7 +123,7 @@ package struct LockAcquisition: Sendable {
   /// It does not delete a key that has been rewritten since, because the client may have retried on
   /// another node and hold the lock by now.
   package var withdrawal: ClientRequest? {
-    guard let lease else { return nil }
+    guard let lease, !mayAlreadyHoldLock else { return nil }
     let unchanged: Comparison.Target
     switch (leaseSource, writeRevision) {
     case (.new, _) where isRejected, (.new(_, _, nil), _): return Self.write(.lease(.revoke(lease)))
@@ -139,6 +162,11 @@ package struct LockAcquisition: Sendable {
   /// Whether the client's key was in the queue before this request.
   var isReentry: Bool { ownEntry.map { $0.version > 1 } ?? false }
 
+  /// Whether it is still unknown if the client holds the lock through an earlier request.
+  var mayAlreadyHoldLock: Bool {
+    if case .existing = leaseSource { isReentry && !hasPosition } else { false }
+  }
+
   /// The error returned when the client's wait time has elapsed.
   var lockedError: ClientError {
     let reason = blockingKey.map {
@@ -164,19 +192,28 @@ package struct LockAcquisition: Sendable {
     case .enqueuing:
       let result = try response.result()
       guard case .transaction(let transaction) = result.outcome,
+        case .range(let own)? = transaction.steps.dropLast().last,
         case .range(let page)? = transaction.steps.last
       else { throw .unexpectedReply }
       if case .put? = transaction.steps.first { writeRevision = result.revision }
-      return try evaluate(page, at: result.revision)
-    case .waiting:
+      readRevision = result.revision
+      return try page.more ? locate(own) : evaluate(LockQueueIndex(queue, page))
+    case .waiting, .locating:
       if case .failed(let error) = response, !error.isOutage, error.code != .compacted {
         throw error
       }
       stage = .reading
-      return .submit(.read(queue.query, .linearizable))
+      return .submit(.read(queueQuery, .linearizable))
     case .reading:
       let page = try response.page()
-      return try evaluate(page, at: page.readRevision)
+      readRevision = page.readRevision
+      guard page.more, let lease else { return try evaluate(LockQueueIndex(queue, page)) }
+      stage = .readingOwnKey
+      return .submit(.read(keyQuery(of: lease), .linearizable))
+    case .readingOwnKey:
+      let own = try response.page()
+      readRevision = own.readRevision
+      return try locate(own)
     case .renewing:
       guard case .renewed(let ttls) = try response.result().outcome else { throw .unexpectedReply }
       guard let timeToLive = ttls.first, timeToLive > 0 else { throw .positionLost }
@@ -188,14 +225,22 @@ package struct LockAcquisition: Sendable {
     queue.name + "/\(String(lease.number, radix: 16))".utf8
   }
 
+  /// Covers the whole prefix even if the queue is long, so that the permission for it is checked.
+  private var queueQuery: RangeQuery { RangeQuery(range: queue.query.range, limit: readLimit) }
+
+  private func keyQuery(of lease: LeaseID) -> RangeQuery {
+    RangeQuery(range: .key(key(of: lease)), content: .keysOnly)
+  }
+
   private mutating func enqueue(with lease: LeaseID) -> NextAction {
     (self.lease, stage) = (lease, .enqueuing)
     let put = Put(key: key(of: lease), value: value ?? [], lease: lease)
-    let steps: [Transaction.Step] = [.put(put), .range(queue.query)]
+    let reads: [Transaction.Step] = [.range(keyQuery(of: lease)), .range(queueQuery)]
+    let steps = [.put(put)] + reads
     let hasValue = Comparison(range: .key(put.key), relation: .greater, target: .value([]))
     let operation = Command.Operation.transaction(
       value == nil
-        ? Transaction(compare: [hasValue], success: [.range(queue.query)], failure: steps)
+        ? Transaction(compare: [hasValue], success: reads, failure: steps)
         : Transaction(compare: [], success: steps, failure: []))
     do throws(ClientError) { try operation.checkSizes() } catch {
       isRejected = true
@@ -204,46 +249,37 @@ package struct LockAcquisition: Sendable {
     return .submit(Self.write(operation))
   }
 
-  private mutating func evaluate(
-    _ page: RangeResult, at revision: Revision
-  ) throws(ClientError) -> NextAction {
-    let current = try queue.load(page)
-    let entries = current.entries
-    guard let key = lease.map(key), let position = entries.firstIndex(where: { $0.key == key })
-    else { throw .positionLost }
-    // Copy the key's bytes. All items of a range result share one buffer, and keeping a slice would
-    // retain that whole buffer while the client waits.
-    blockingKey = entries[..<position].first { $0.lease == nil }.map { Array($0.key)[...] }
-    ownEntry = KeyValue(
-      key: key, value: [], createRevision: entries[position].createRevision, modRevision: revision,
-      version: entries[position].version, lease: lease)
-    guard current.slots == slots else {
+  private mutating func locate(_ own: RangeResult) throws(ClientError) -> NextAction {
+    guard let entry = own.items.first else { throw .positionLost }
+    (ownEntry, stage) = (entry, .locating)
+    return .locate(entry)
+  }
+
+  private mutating func evaluate(_ index: LockQueueIndex) throws(ClientError) -> NextAction {
+    guard let key = lease.map(key), let position = index.position(of: key) else {
+      throw .positionLost
+    }
+    (ownEntry, blockingKey, hasPosition) = (position.entry, position.blockingKey, true)
+    guard position.slots == slots else {
       guard blockingKey == nil else { throw lockedError }
       throw ClientError(
         .locked,
         """
-        the lock has \(current.slots) slots, not \(slots); all clients of a semaphore must \
+        the lock has \(position.slots) slots, not \(slots); all clients of a semaphore must \
         request the same number of slots
         """,
         outcome: .notApplied,
         retryable: false)
     }
-    guard position >= slots else {
+    if position.isHolder {
       // The lock is acquired. Renew the lease first, so that the new holder gets a full TTL
       // regardless of how long it waited.
       guard let renewal else { return try grant(timeToLive: 0) }
       stage = .renewing
       return .submit(renewal)
     }
-    // The lock allows `slots` concurrent holders, so watch that many keys directly ahead of this
-    // client in the queue. The client cannot acquire the lock until one of them is deleted, and any
-    // of them may be deleted first.
-    let keys = entries[position - slots..<position].map { Array($0.key)[...] }
-      .sorted { $0.lexicographicallyPrecedes($1) }
-    let range: KeyRange =
-      slots == 1 ? .key(keys[0]) : KeyRange(start: keys[0], end: .before(keys[slots - 1] + [0]))
     stage = .waiting
-    return .wait(.awaitChange(RangeQuery(range: range, content: .keysOnly), after: revision))
+    return .wait(position.entry, after: readRevision)
   }
 
   private func grant(timeToLive: UInt64) throws(ClientError) -> NextAction {

@@ -7,7 +7,7 @@ package import ClientProtocol
 /// layout, so a lock provides mutual exclusion between etcd clients and native clients.
 package struct LockQueue: Hashable, Sendable {
   /// Selects which keys under the prefix `NAME/` count as entries of the lock's queue.
-  package enum EntryKeyFilter: Hashable, Sendable {
+  package enum EntryKeyFilter: Comparable, Hashable, Sendable {
     /// Only keys without a further slash, so locks `a` and `a/b` are independent. Supports
     /// semaphores.
     case direct
@@ -31,8 +31,10 @@ package struct LockQueue: Hashable, Sendable {
   package var query: RangeQuery { RangeQuery(range: layout.places) }
 
   /// The maximum number of concurrent holders.
-  package var slots: Int {
-    guard scope == .direct, let first = entries.first else { return 1 }
+  package var slots: Int { slots(first: entries.first) }
+
+  func slots(first: KeyValue?) -> Int {
+    guard scope == .direct, let first else { return 1 }
     return LockGuard.slots(first.value)
   }
 
@@ -43,23 +45,12 @@ package struct LockQueue: Hashable, Sendable {
   package func load(_ page: RangeResult) throws(ClientError) -> LockQueue {
     guard !page.more else { throw .queueTooLong }
     var queue = self
-    queue.replaceEntries(with: page.items)
+    queue.entries = page.items.filter { includes($0.key) }
+      .sorted { $0.createRevision < $1.createRevision }
     return queue
   }
 
-  mutating func apply(_ events: [KeyEvent]) {
-    var items = entries
-    for event in events {
-      items.removeAll { $0.key == event.key }
-      if case .put(let item) = event.kind { items.append(item) }
-    }
-    replaceEntries(with: items)
-  }
-
-  private mutating func replaceEntries(with items: [KeyValue]) {
-    entries = items.filter { scope == .prefix || layout.isPlace($0.key) }
-      .sorted { $0.createRevision < $1.createRevision }
-  }
+  func includes(_ key: Bytes) -> Bool { scope == .prefix || layout.isPlace(key) }
 }
 
 extension ClientError {

@@ -1,3 +1,4 @@
+internal import BinaryCodec
 internal import ClientProtocol
 package import Determinism
 
@@ -27,6 +28,9 @@ package final class LockWaiter {
   /// an in-flight call determines which key or lease must be cleaned up.
   private let calls: RequestContext
   private var completion: Completion<LockAcquisition.Grant>?
+  /// The queue's monitor, and the context that keeps it running.
+  private var shared: (monitor: LockQueueMonitor, use: RequestContext)?
+  private var lookupFailingSince: Instant?
   private var isCallPending = false
   private var isWaiting = false
   private var hasWaited = false
@@ -56,7 +60,8 @@ package final class LockWaiter {
   private func run(_ step: LockAcquisition.NextAction) {
     switch step {
     case .submit(let call): submit(call, failingSince: nil)
-    case .wait(let change): wait(for: change)
+    case .locate(let entry): locate(entry)
+    case .wait(let entry, let revision): wait(as: entry, after: revision)
     case .granted(let grant): finish(.success(grant))
     case .failed(let error): finish(.failure(error))
     }
@@ -67,22 +72,63 @@ package final class LockWaiter {
     calls.submit(call) { [self] reply in
       isCallPending = false
       guard !scope.isEnded else { return withdraw(after: acquisition.handle(reply.body)) }
-      let since = failingSince ?? scope.now
-      if case .failed(let error) = reply.body, error.isOutage,
-        options.outageTolerance.map({ scope.now.since(since) < $0 }) ?? true
-      {
-        return scope.schedule(after: Limits.retryDelay) { self.submit(call, failingSince: since) }
-      }
-      // Retry an overload error instead of giving up the queue position. Brief overload is expected
-      // after an outage, when all lock waiters reread their queues at once.
-      if case .failed(let error) = reply.body, error.code == .overloaded, acquisition.isQueued {
-        return scope.scheduleRetry { self.submit(call, failingSince: nil) }
-      }
-      run(acquisition.handle(reply.body))
+      handle(reply.body, failingSince: failingSince) { self.submit(call, failingSince: $0) }
     }
   }
 
-  private func wait(for change: ClientRequest) {
+  private func handle(
+    _ response: ClientReply.Body, failingSince: Instant?, retry: @escaping (Instant?) -> Void
+  ) {
+    let since = failingSince ?? scope.now
+    if case .failed(let error) = response, error.isOutage {
+      guard options.outageTolerance.map({ scope.now.since(since) < $0 }) ?? true else {
+        return finish(.failure(error))
+      }
+      return scope.schedule(after: Limits.retryDelay) { retry(since) }
+    }
+    // Retry an overload error instead of giving up the queue position. Brief overload is expected
+    // after an outage, when all lock waiters check their keys at once.
+    if case .failed(let error) = response, error.code == .overloaded, acquisition.isQueued {
+      return scope.scheduleRetry { retry(nil) }
+    }
+    run(acquisition.handle(response))
+  }
+
+  private func monitor(in owner: RequestContext) -> LockQueueMonitor {
+    if let shared, shared.monitor.failure == nil { return shared.monitor }
+    shared?.use.end()
+    let use = owner.child()
+    let monitor = LockQueueMonitor.shared(acquisition.queue, for: use)
+    shared = (monitor, use)
+    return monitor
+  }
+
+  private func locate(_ entry: KeyValue) {
+    // The lookup outlives the request if its result decides whether to withdraw.
+    isCallPending = acquisition.mayAlreadyHoldLock
+    let owner = isCallPending ? calls : scope
+    let (monitor, lookup) = (monitor(in: owner), owner.child())
+    let resume: LockQueueMonitor.Listener = { [self] error in
+      lookup.end()
+      isCallPending = false
+      guard let error else {
+        let step = acquisition.handle(monitor.index)
+        lookupFailingSince = nil
+        guard scope.isEnded else { return run(step) }
+        return acquisition.mayAlreadyHoldLock ? calls.end() : withdraw(after: step)
+      }
+      guard !scope.isEnded else { return retryWithdrawal(of: entry, after: error) }
+      handle(.failed(error), failingSince: lookupFailingSince) { [self] since in
+        // Start again from the caller's own reads, because its permissions may have changed.
+        lookupFailingSince = since
+        run(acquisition.handle(.progress(entry.modRevision)))
+      }
+    }
+    lookup.schedule(after: calls.timeout) { resume(.deadlineExceeded) }
+    monitor.awaitWrite(of: entry, in: lookup, resume)
+  }
+
+  private func wait(as entry: KeyValue, after revision: Revision) {
     guard options.wait?.nanoseconds != 0, !isWaitOver else {
       return finish(.failure(acquisition.lockedError))
     }
@@ -94,15 +140,27 @@ package final class LockWaiter {
     guard request.interruption == nil else { return suspend() }
     if !hasWaited { startTimers() }
     isWaiting = true
-    let options = WatchSubscription.Options(duration: Limits.queueCheckInterval)
-    WatchSubscription(change, options, in: scope).next { [self] update in
+    let (monitor, waiting) = (monitor(in: scope), scope.child())
+    let wake: LockQueueMonitor.Listener = { [self] error in
+      waiting.end()
       isWaiting = false
+      guard let error else { return run(acquisition.handle(.progress(revision))) }
+      scope.schedule(after: Limits.retryDelay) { [self] in run(acquisition.handle(.failed(error))) }
+    }
+    // This watch is the caller's own, so it also ends when the caller's permission is revoked.
+    let deletion = WatchQuery(range: .key(entry.key), from: revision.next, wantsPuts: false)
+    Self.awaitEvent(of: WatchSubscription(.watch(deletion), .init(), in: waiting), wake)
+    monitor.awaitTurn(of: entry, in: waiting, wake)
+  }
+
+  private static func awaitEvent(
+    of watch: WatchSubscription, _ listener: @escaping LockQueueMonitor.Listener
+  ) {
+    watch.next { update in
       switch update {
-      case .reply(let reply): run(acquisition.handle(reply.body))
-      case .end(let error):
-        scope.schedule(after: Limits.retryDelay) { [self] in
-          run(acquisition.handle(error.map { .failed($0) } ?? .progress(scope.header.revision)))
-        }
+      case .end(let error): listener(error ?? .deadlineExceeded)
+      case .reply(let reply):
+        if case .changes = reply.body { listener(nil) } else { awaitEvent(of: watch, listener) }
       }
     }
   }
@@ -115,20 +173,17 @@ package final class LockWaiter {
       isWaitOver = true
       // Time out now only if no call is in flight. An in-flight call may show that the client has
       // just acquired the lock.
-      if isWaiting { finish(.failure(acquisition.lockedError)) }
+      guard isWaiting else { return }
+      if let shared { acquisition.updateBlockingKey(from: shared.monitor.index) }
+      finish(.failure(acquisition.lockedError))
     }
   }
 
   private func scheduleRenewal() {
-    guard let renewal = acquisition.renewal,
-      case .new(_, let timeToLive, _) = acquisition.leaseSource
+    guard let lease = acquisition.lease, case .new(_, let timeToLive, _) = acquisition.leaseSource
     else { return }
-    scope.schedule(after: .milliseconds(min(timeToLive / 3, Limits.renewalMilliseconds))) {
-      [self] in
-      // Ignore the result: an expired lease is detected by the next read of the queue.
-      scope.submit(renewal) { _ in }
-      scheduleRenewal()
-    }
+    let interval = TimeSpan.milliseconds(min(timeToLive / 3, Limits.renewalMilliseconds))
+    LeaseRenewalGroup.keepAlive(lease, every: interval, in: scope)
   }
 
   private func finish(_ result: Result<LockAcquisition.Grant, ClientError>) {
@@ -161,6 +216,9 @@ package final class LockWaiter {
   /// - Parameter step: The step resulting from the call that was in flight when the client
   ///   disconnected.
   private func withdraw(after step: LockAcquisition.NextAction?) {
+    if acquisition.mayAlreadyHoldLock, let entry = acquisition.ownEntry {
+      return locate(entry)
+    }
     switch (acquisition.leaseSource, step) {
     // Keep the queue key: the client already held the lock before this request and still relies on
     // it.
@@ -168,6 +226,14 @@ package final class LockWaiter {
     case (.new(_, _, _?), _): withdraw(delay: Limits.reconnectGrace)
     case (.new, _), (.existing, _): withdraw(delay: nil)
     }
+  }
+
+  private func retryWithdrawal(of entry: KeyValue, after error: ClientError) {
+    calls.limitDuration(to: Limits.cleanupTimeout)
+    guard error.isOutage || [.overloaded, .compacted].contains(error.code),
+      calls.now < calls.deadline
+    else { return calls.end() }
+    calls.scheduleRetry { self.locate(entry) }
   }
 
   private func withdraw(delay: TimeSpan?) {

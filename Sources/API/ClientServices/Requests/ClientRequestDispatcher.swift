@@ -7,6 +7,8 @@ package import RaftTypes
 /// authentication, validation and auditing.
 ///
 /// Not thread-safe: all calls and callbacks run on the thread that runs `environment`'s timers.
+/// A node has one dispatcher per thread, and the counts cover only that thread. A request must be
+/// authenticated and submitted by the same dispatcher.
 package final class ClientRequestDispatcher {
   let port: any ClientCallPort
   let environment: any TimeAndRandomSource
@@ -28,6 +30,8 @@ package final class ClientRequestDispatcher {
   /// Whether a credential has been ignored, because authentication seemed to be disabled.
   var hasIgnoredCredential = false
   var sessionRenewals = SessionRenewalTracker()
+  var lockQueues = OrderedRegistry<LockQueueMonitor.ID, LockQueueMonitor>()
+  var renewalGroups = OrderedRegistry<LeaseRenewalGroup.ID, LeaseRenewalGroup>()
 
   package init(port: any ClientCallPort, environment: any TimeAndRandomSource) {
     self.port = port

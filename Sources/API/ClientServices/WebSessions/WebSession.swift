@@ -64,7 +64,8 @@ package struct WebSession: Sendable {
   }
 }
 
-/// Tracks when this node last renewed each web session, so that most page views need no write.
+/// Tracks when a dispatcher last renewed each web session, so that most page views need no write.
+/// Not knowing of a renewal by another thread or node only causes an early one.
 ///
 /// A session's lease lasts 9/8 of the session's TTL. An access renews the lease only if TTL/8 has
 /// elapsed since the last renewal. At least one full TTL therefore remains after every access.
