@@ -17,11 +17,16 @@ private final class AuthenticatorHarness: @unchecked Sendable {
   var store = Store()
   var time: UInt64 = 1_000_000
 
-  init() {
+  let cache: CredentialCache
+
+  deinit { cache.stop() }
+
+  init(cache: CredentialCache = CredentialCache()) {
+    self.cache = cache
     loop = MultiThreadedEventLoopGroup.singleton.next()
     let clock = ManualClock()
     self.clock = clock
-    authenticator = UserAuthenticator(on: loop, strength: (1, 1)) { clock.time }
+    authenticator = UserAuthenticator(on: loop, cache: cache, strength: (1, 1)) { clock.time }
     apply(.level(.newest))
   }
 
@@ -170,5 +175,37 @@ struct UserAuthenticatorTests {
     let harness = try await makeHarness()
     #expect(try await harness.identify(.certificate("ann")) == .user("ann", password: 0))
     await #expect(throws: ClientError.self) { try await harness.identify(.certificate("bob")) }
+  }
+
+  @Test("a login on one thread serves the others until the password changes")
+  func sharedCache() async throws {
+    let harness = try await makeHarness()
+    let other = AuthenticatorHarness(cache: harness.cache)
+    other.store = harness.store
+    try await other.change(.addRole("unused"))
+    let token = try await harness.logIn("ann", "secret")
+    let hashes = harness.cache.hashes.hashCount
+    #expect(try await other.logIn("ann", "secret") == token)
+    #expect(harness.cache.hashes.hashCount == hashes)
+    try await other.change(.setPassword("ann", try await harness.record("other")))
+    await #expect(throws: ClientError.self) { try await other.identify(Self.basic) }
+  }
+
+  @Test("logins that share a hash complete in batches")
+  func batches() async throws {
+    let harness = try await makeHarness()
+    let firstBatch = harness.loop.makePromise(of: Int.self)
+    harness.loop.execute {
+      var count = 0
+      for _ in 0..<1000 {
+        harness.authenticator.identify(
+          Self.basic, isStillNeeded: { true },
+          { _ in
+            count += 1
+            if count == 1 { harness.loop.assumeIsolated().execute { firstBatch.succeed(count) } }
+          })
+      }
+    }
+    #expect(try await firstBatch.futureResult.get() == Credentials.Limits.loginBatch)
   }
 }

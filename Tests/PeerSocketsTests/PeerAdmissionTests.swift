@@ -106,18 +106,15 @@ struct PeerAdmissionTests {
     try await node.close()
   }
 
-  @Test("pending handshakes are limited, and members connect once slots are free")
+  @Test("pending handshakes are limited, and silent connections do not keep a member out")
   func handshakeLimit() async throws {
     let (node, port) = try await listener()
     var pending: [RawPeer] = []
     for _ in 0..<64 { pending.append(try await RawPeer(to: port)) }
-    // The listener accepts in order, so the next connection finds the limit reached.
-    let late = try await RawPeer(to: port)
-    #expect(try await late.responseAfterClose() == nil)
-    for raw in pending { try await raw.channel.close() }
     let member = try await TestPeerNode(2)
     try await member.setPeers(members([1: port, 2: 1]))
     try await member.waitForEvents { $0.connected == [NodeID(1)] }
+    #expect(try await pending[0].responseAfterClose() == nil)
     try await member.close()
     try await node.close()
   }

@@ -5,6 +5,7 @@ import NIOCore
 import PeerProtocol
 import PeerSockets
 import RaftTypes
+import Synchronization
 import TestTraits
 import Testing
 
@@ -112,5 +113,28 @@ struct PeerTLSTests {
       }
       Glibc.close(guardSocket)
     }
+  }
+
+  @Test("stalled handshakes of another host make room for a member's, which go first")
+  func otherHosts() async throws {
+    let security = try TestPeerTLS(1)
+    let node = try await TestPeerNode(1, security: security)
+    let port = try await node.listen()
+    try await node.setPeers(members([1: port, 2: 1]))
+    let slowMember = try await RawPeer(to: port)
+    var others: [RawPeer] = []
+    for index in 0..<64 {
+      others.append(try await RawPeer(to: port, from: "127.0.0.2"))
+      try await others[index].send([22, 3, 1])
+      while security.accepted.withLock({ $0.count }) <= index { await Task.yield() }
+    }
+    try await others[0].closeFuture.get()
+    let member = try await TestPeerNode(2, security: TestPeerTLS(2))
+    try await member.setPeers(members([1: port, 2: 1]))
+    try await member.waitForEvents { $0.connected == [NodeID(1)] }
+    let accepted = security.accepted.withLock { $0 }
+    #expect(slowMember.channel.isActive && accepted.firstIndex(of: true) == 64)
+    try await member.close()
+    try await node.close()
   }
 }

@@ -14,11 +14,12 @@ struct RawPeer: Sendable {
   var closeFuture: EventLoopFuture<Void> { channel.closeFuture }
 
   /// Connects to `port` of 127.0.0.1; reads nothing by itself when `reading` is false.
-  init(to port: Int, reading: Bool = true) async throws {
+  init(to port: Int, from host: String = "127.0.0.1", reading: Bool = true) async throws {
     let loop = MultiThreadedEventLoopGroup.singleton.next()
     let inbox = NIOLoopBoundBox.makeBoxSendingValue([UInt8](), eventLoop: loop)
     self.inbox = inbox
     channel = try await ClientBootstrap(group: loop)
+      .bind(to: SocketAddress(ipAddress: host, port: 0))
       .channelOption(.autoRead, value: reading)
       .channelInitializer { channel in
         channel.eventLoop.makeCompletedFuture {

@@ -1,13 +1,18 @@
 import Certificates
 import Foundation
 import NIOCore
+import NIOPosix
 import PeerSockets
 import RaftTypes
+import Synchronization
+import Testing
 
 /// Peer TLS with node certificates issued by a shared test CA.
 final class TestPeerTLS: PeerSecurity, Sendable {
   let allowsPlaintext: Bool
   private let certificates: NodeCertificates
+  /// For each accepted TLS connection, whether it came from a member's host.
+  let accepted = Mutex<[Bool]>([])
 
   static let ca = Result { try CertificateAuthority(at: Date()) }
 
@@ -34,7 +39,13 @@ final class TestPeerTLS: PeerSecurity, Sendable {
     node == 1 ? nil : try TestPeerTLS(node, allowsPlain: true)
   }
 
-  func makeServerHandler() throws -> any ChannelHandler { try certificates.makePeerServerHandler() }
+  func makeServerHandler(isFromMemberHost: Bool) throws -> any ChannelHandler {
+    accepted.withLock { $0.append(isFromMemberHost) }
+    let loop = try #require(MultiThreadedEventLoopGroup.currentEventLoop)
+    return try certificates.makePeerServerHandler(
+      scheduler: HandshakeScheduler(on: loop, policy: .fixedShare), isPreferred: isFromMemberHost)
+  }
+
   func makeClientHandler() throws -> any ChannelHandler { try certificates.makePeerClientHandler() }
   func sign(_ bytes: [UInt8]) -> [UInt8]? { certificates.sign(bytes) }
 
