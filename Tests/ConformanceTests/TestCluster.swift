@@ -27,7 +27,7 @@ final class TestCluster: Sendable {
     self.isSecure = isSecure
     try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
     // With the timeouts of `wan`, a busy machine rarely causes an election.
-    var settings = ["profile": "wan", "vip.guard": directory + "/vipguard.sock"]
+    var settings = ["profile": "wan", "io.threads": "3", "vip.guard": directory + "/vipguard.sock"]
     if isSecure { settings["audit.file"] = directory + "/audit.log" }
     let embedded = try await EmbeddedCluster.start(
       directory: directory + "/cluster", nodes: 3, rootPassword: isSecure ? Self.rootPassword : nil,

@@ -5,6 +5,10 @@
 # The products are copied into the checkout, where another checkout's build cannot change them.
 # shellcheck disable=SC2154 # common.sh sets root
 
+# For BoringSSL, the only C++. Checking its memory accesses would make logins time out. Its atomics
+# stay instrumented, or ThreadSanitizer would report the objects that its reference counts protect.
+tsan_cxx_flags=(-O1 -fno-sanitize-thread-memory-access -fno-sanitize-thread-func-entry-exit)
+
 # Selects the build variant and sets `programs` to its output directory.
 select_build() {
   build_variant=$1
@@ -18,7 +22,12 @@ select_build() {
     unoptimized) build_flags+=(--configuration debug) ;;
     asan) build_flags+=(--configuration release --sanitize address) ;;
     tsan) build_flags+=(--configuration release --sanitize thread) ;;
+    quick-tsan) build_flags+=(--configuration debug --sanitize thread --disable-index-store) ;;
   esac
+  if [[ $build_variant == *tsan ]]; then
+    local flag
+    for flag in "${tsan_cxx_flags[@]}"; do build_flags+=(-Xcxx "$flag"); done
+  fi
   build_flags+=(-debug-info-format "${debug_info:-none}")
 }
 select_build release
@@ -95,8 +104,12 @@ precompiled_header() {
   for package in swift-crypto swift-nio-ssl; do
     grep --quiet 'cxxLanguageStandard: .cxx17' "$scratch/checkouts/$package/Package.swift" || return
   done
-  [[ -z ${CC:-} && $build_variant != ?san ]] || return
-  [[ $build_variant == unoptimized ]] || options+=(-O2)
+  [[ -z ${CC:-} && $build_variant != asan ]] || return
+  case $build_variant in
+    unoptimized) ;;
+    *tsan) options+=(-fsanitize=thread "${tsan_cxx_flags[@]}") ;;
+    *) options+=(-O2) ;;
+  esac
   # Rebuild the precompiled header if it is missing or a system upgrade has invalidated it.
   if ! "$clang" "${options[@]}" -include-pch "$header.pch" -fsyntax-only -x c++ /dev/null 2>/dev/null
   then
@@ -123,7 +136,7 @@ swift_build() {
 # Copies products into the checkout. Uses a rename, because the old binaries may be running.
 copy_out() {
   local file configuration=release
-  [[ $build_variant != unoptimized ]] || configuration=debug
+  [[ ${build_flags[*]} != *"--configuration debug"* ]] || configuration=debug
   for file in "$@"; do
     cp --reflink=auto "$scratch/$configuration/$file" "$programs/.$file.new"
     mv "$programs/.$file.new" "$programs/$file"
@@ -158,7 +171,8 @@ mark_built() {
 
 link_programs() {
   touch "$programs/.began"
-  if has_static_runtime; then local -x QUOIN_STATIC_RUNTIME=1; fi
+  # tsan_mutex.c can only wrap the functions of a shared runtime.
+  if [[ $build_variant != *tsan ]] && has_static_runtime; then local -x QUOIN_STATIC_RUNTIME=1; fi
   QUOIN_EXECUTABLES=$* swift_build
   copy_out "$@"
   mark_built "$programs/.began" "$@"

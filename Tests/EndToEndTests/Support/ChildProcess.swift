@@ -18,7 +18,7 @@ final class ChildProcess: Sendable {
   private let termination = Mutex<Termination?>(nil)
 
   /// Starts `program` with its standard streams redirected to files. It inherits the environment,
-  /// except for `QUOIN_` variables.
+  /// except for `QUOIN_` variables other than `QUOIN_IO_THREADS`.
   init(
     _ program: String, _ arguments: [String], input: String = "/dev/null", output: String,
     errors: String
@@ -89,7 +89,7 @@ final class ChildProcess: Sendable {
     var next = environ
     while let variable = next.pointee {
       let text = String(cString: variable)
-      if !text.hasPrefix("QUOIN_") { variables.append(text) }
+      if !text.hasPrefix("QUOIN_") || text.hasPrefix("QUOIN_IO_THREADS=") { variables.append(text) }
       next += 1
     }
     return variables

@@ -17,7 +17,7 @@ package final class ChildProcess: Sendable {
   /// - Parameters:
   ///   - group: The process group to join, or 0 for a new one.
   ///   - variables: Additional environment variables. The child also inherits this process's
-  ///     environment, except for `QUOIN_*` variables.
+  ///     environment, except for `QUOIN_*` variables other than `QUOIN_IO_THREADS`.
   package init(
     _ arguments: [String], log: String, input: Int32? = nil, group: pid_t = 0,
     variables: [String] = []
@@ -112,7 +112,7 @@ package final class ChildProcess: Sendable {
     var next = environ
     while let variable = next.pointee {
       let text = String(cString: variable)
-      if !text.hasPrefix("QUOIN_") { variables.append(text) }
+      if !text.hasPrefix("QUOIN_") || text.hasPrefix("QUOIN_IO_THREADS=") { variables.append(text) }
       next += 1
     }
     return variables
