@@ -16,6 +16,11 @@ enum Limits {
   /// Maximum total number of comparisons and operations in a transaction, including nested
   /// transactions. This is the most that one log entry can hold.
   static let commandSteps = 1024
+  /// Maximum number of peer URLs in a member request. A Quoin member has one.
+  static let peerURLs = 64
+  /// Maximum number of messages in the body of a JSON gateway request. A 4 MiB body holds fewer
+  /// watch creations than this.
+  static let gatewayMessages = 200_000
   /// Maximum size of a request after the existing values have been filled in for its `ignore_value`
   /// puts. It equals the body limit of the `/v1` API. If the configured request size is larger,
   /// that size applies instead.

@@ -47,25 +47,33 @@ package final class JSONGatewayCall {
     let call: ActiveRPC
     do throws(GRPCStatus) { call = try open(self) } catch { return end(error) }
     if !isFinished { self.call = call }
-    do throws(JSONError) {
-      for document in try Self.documents(in: body) {
-        var json = JSONScanner(document)
+    do {
+      // A unary call is rejected at its second message. A stream acts on each message at once, so
+      // the whole body is checked first.
+      let count = method.isUnary ? 2 : try Self.countDocuments(in: body)
+      var json = JSONScanner(body)
+      if json.isAtEnd() { call.receive([]) }
+      for _ in 0..<count where !isFinished && !json.isAtEnd() {
         call.receive(try method.request.message(from: &json)[...])
       }
     } catch {
-      end(GRPCStatus(.invalidArgument, "\(error)"))
+      end(error as? GRPCStatus ?? GRPCStatus(.invalidArgument, "\(error)"))
       return call.stop()
     }
     call.inputEnded()
   }
 
-  private static func documents(in body: Bytes) throws(JSONError) -> [Bytes] {
-    var (json, documents) = (JSONScanner(body), [Bytes]())
-    let isSpace = { (byte: UInt8) in [0x20, 0x09, 0x0a, 0x0d].contains(byte) }
-    while !body.dropFirst(json.offset).allSatisfy(isSpace) {
-      documents.append(try json.skipValue())
+  private static func countDocuments(in body: Bytes) throws -> Int {
+    var (json, count) = (JSONScanner(body), 0)
+    while !json.isAtEnd() {
+      guard count < Limits.gatewayMessages else {
+        throw GRPCStatus(
+          .invalidArgument, "the body has more than \(count) messages; send several requests")
+      }
+      try json.skipValue()
+      count += 1
     }
-    return documents.isEmpty ? [Array("{}".utf8)[...]] : documents
+    return count
   }
 
   /// Requests the next chunk. `completion` is called exactly once, unless `stop` is called first.

@@ -3,14 +3,15 @@ internal import JSONText
 
 extension ProtobufMessageSchema {
   /// Converts a JSON document to a protobuf message, ignoring unknown fields.
-  func message(from json: inout JSONScanner) throws(JSONError) -> [UInt8] {
-    var writer = ProtobufWriter()
-    try read(&json, into: &writer)
-    return writer.bytes
+  /// - Throws: A `JSONError`, or a `GRPCStatus` if the document's lists are too long.
+  func message(from json: inout JSONScanner) throws -> [UInt8] {
+    var remaining = Limits.commandSteps
+    return try message(from: &json, &remaining)
   }
 
-  private func read(_ json: inout JSONScanner, into writer: inout ProtobufWriter) throws(JSONError)
-  {
+  /// - Parameter remaining: How many more list elements the document may have, at any depth.
+  fileprivate func message(from json: inout JSONScanner, _ remaining: inout Int) throws -> [UInt8] {
+    var writer = ProtobufWriter()
     try json.beginObject()
     while let name = try json.nextMember() {
       guard let field = self[name] else {
@@ -19,19 +20,36 @@ extension ProtobufMessageSchema {
       }
       if try json.readNull() { continue }
       guard field.isRepeated else {
-        try field.read(&json, into: &writer)
+        try field.read(&json, into: &writer, &remaining)
         continue
       }
       try json.beginArray()
-      while try json.nextElement() { try field.read(&json, into: &writer) }
+      while try json.nextElement() {
+        if let rejection = field.tooManyElements {
+          guard remaining > 0 else { throw rejection }
+          remaining -= 1
+        }
+        try field.read(&json, into: &writer, &remaining)
+      }
     }
+    return writer.bytes
   }
 }
 
 extension ProtobufMessageSchema.Field {
+  /// Requests have three kinds of lists: a transaction's, peer URLs and watch filters. Filters are
+  /// decoded into flags, so their number needs no limit.
+  fileprivate var tooManyElements: GRPCStatus? {
+    switch kind {
+    case .message: .tooManySteps
+    case .string: .badMemberURLs
+    case .bytes, .int64, .uint64, .uint32, .bool, .enumeration: nil
+    }
+  }
+
   fileprivate func read(
-    _ json: inout JSONScanner, into writer: inout ProtobufWriter
-  ) throws(JSONError) {
+    _ json: inout JSONScanner, into writer: inout ProtobufWriter, _ remaining: inout Int
+  ) throws {
     switch kind {
     case .bytes: writer.writeElement(number, try json.readAnyBase64())
     case .string: writer.writeElement(number, try json.readBytes())
@@ -44,11 +62,11 @@ extension ProtobufMessageSchema.Field {
       }
       let (offset, name) = (json.offset, try json.readString())
       guard let index = names.firstIndex(where: { "\($0)" == name }) else {
-        throw .expected("a valid value for '\(self.name)'", at: offset)
+        throw JSONError.expected("a valid value for '\(self.name)'", at: offset)
       }
       writer.writeElement(number, UInt64(index))
     case .message(let schema):
-      writer.writeElement(number, try schema().message(from: &json)[...])
+      writer.writeElement(number, try schema().message(from: &json, &remaining)[...])
     }
   }
 }

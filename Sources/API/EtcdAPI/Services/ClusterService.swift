@@ -215,7 +215,7 @@ private struct MemberAddRequest: RequestMessage {
   var peerURLs: [String] = []
 
   mutating func decodeField(_ field: ProtobufReader.Field) throws(GRPCStatus) {
-    if field.number == 1 { peerURLs.append(try field.text()) }
+    if field.number == 1 { try field.appendPeerURL(to: &peerURLs) }
   }
 }
 
@@ -226,8 +226,15 @@ private struct MemberUpdateRequest: RequestMessage {
   mutating func decodeField(_ field: ProtobufReader.Field) throws(GRPCStatus) {
     switch field.number {
     case 1: id = try field.uint64()
-    case 2: peerURLs.append(try field.text())
+    case 2: try field.appendPeerURL(to: &peerURLs)
     case _: break
     }
+  }
+}
+
+extension ProtobufReader.Field {
+  fileprivate func appendPeerURL(to urls: inout [String]) throws(GRPCStatus) {
+    guard urls.count < Limits.peerURLs else { throw .badMemberURLs }
+    urls.append(try text())
   }
 }

@@ -141,20 +141,24 @@ struct TxnRequest: RequestMessage {
   var failure: [Step] = []
   /// The nesting depth; 1 for the outermost transaction.
   private var depth = 1
+  /// How many more comparisons and operations the outermost transaction may have.
+  private var remainingSteps = Limits.commandSteps
 
   init() {}
 
   /// A transaction of one operation.
   init(_ step: Step) { success = [step] }
 
-  private init(_ message: Bytes, depth: Int) throws(GRPCStatus) {
+  private init(_ message: Bytes, depth: Int, remainingSteps: Int) throws(GRPCStatus) {
     guard depth <= Limits.nesting else { throw .tooManySteps }
-    self.depth = depth
+    (self.depth, self.remainingSteps) = (depth, remainingSteps)
     var reader = ProtobufReader(message)
     while let field = try reader.next() { try decodeField(field) }
   }
 
   mutating func decodeField(_ field: ProtobufReader.Field) throws(GRPCStatus) {
+    if field.number <= 3 { remainingSteps -= 1 }
+    guard remainingSteps >= 0 else { throw .tooManySteps }
     switch field.number {
     case 1: compare.append(try CompareRequest(try field.bytes()))
     case 2: success.append(try readStep(try field.bytes()))
@@ -163,7 +167,7 @@ struct TxnRequest: RequestMessage {
     }
   }
 
-  private func readStep(_ message: Bytes) throws(GRPCStatus) -> Step {
+  private mutating func readStep(_ message: Bytes) throws(GRPCStatus) -> Step {
     var step = Step.none
     var reader = ProtobufReader(message)
     while let field = try reader.next() {
@@ -171,10 +175,13 @@ struct TxnRequest: RequestMessage {
       case 1: step = .range(try RangeRequest(try field.bytes()))
       case 2: step = .put(try PutRequest(try field.bytes()))
       case 3: step = .delete(try DeleteRangeRequest(try field.bytes()))
-      case 4: step = .transaction(try TxnRequest(try field.bytes(), depth: depth + 1))
+      case 4:
+        step = .transaction(
+          try TxnRequest(try field.bytes(), depth: depth + 1, remainingSteps: remainingSteps))
       case _: break
       }
     }
+    if case .transaction(let nested) = step { remainingSteps = nested.remainingSteps }
     return step
   }
 }
