@@ -9,7 +9,7 @@ internal import RaftTypes
 /// Builds this node's status, and the cluster's from the reports of all members.
 struct ClusterStatusCollector: Sendable {
   private struct PendingRequest: Sendable {
-    let deadline: Instant
+    let sequence: UInt64
     var reports: SortedMap<NodeID, NodeStatusReport>
   }
 
@@ -17,15 +17,28 @@ struct ClusterStatusCollector: Sendable {
   /// Why this node's backups fail.
   var backupError: String?
   var host: (details: NodeProcessInfo, warnings: [String])?
-  private var pending = SortedMap<RequestID, PendingRequest>()
+  private var pending = ChunkedMap<RequestID, PendingRequest>()
+  /// The pending requests by sequence number. All have the same timeout, so they expire in order.
+  private var deadlines = ChunkedMap<UInt64, (requestID: RequestID, time: Instant)>()
+  private var lastSequence: UInt64 = 0
 
   var nextDeadline: Instant {
-    pending.isEmpty
-      ? .distantFuture : pending.values.reduce(.distantFuture) { min($0, $1.deadline) }
+    var first = Instant.distantFuture
+    deadlines.visit { _, deadline in
+      first = deadline.time
+      return false
+    }
+    return first
   }
 
   func expired(at now: Instant) -> [RequestID] {
-    pending.filter { now >= $0.1.deadline }.map(\.0)
+    var expired: [RequestID] = []
+    deadlines.visit { _, deadline in
+      guard now >= deadline.time else { return false }
+      expired.append(deadline.requestID)
+      return true
+    }
+    return expired
   }
 
   /// Sends a status request to every other member.
@@ -33,9 +46,10 @@ struct ClusterStatusCollector: Sendable {
   mutating func begin(
     _ requestID: RequestID, id: UInt64, _ own: NodeStatusReport, _ node: inout ReplicaState
   ) -> Bool {
+    lastSequence += 1
+    deadlines[lastSequence] = (requestID, node.now + node.settings.statusTimeout)
     pending[requestID] = PendingRequest(
-      deadline: node.now + node.settings.statusTimeout,
-      reports: SortedMap([(node.settings.id, own)]))
+      sequence: lastSequence, reports: SortedMap([(node.settings.id, own)]))
     let query =
       node.store.level > FeatureLevel(3)
       ? NodeStatusReport.queryWithBackups : NodeStatusReport.query
@@ -61,7 +75,9 @@ struct ClusterStatusCollector: Sendable {
   mutating func finish(
     _ requestID: RequestID, _ own: NodeStatus, outdatedNodes: [NodeID], _ node: inout ReplicaState
   ) -> ClusterStatus? {
-    guard let reports = pending.remove(requestID)?.reports else { return nil }
+    guard let request = pending.remove(requestID) else { return nil }
+    deadlines.remove(request.sequence)
+    let reports = request.reports
     let members = node.core.membership?.members ?? SortedMap()
     var nodes = members.values.map { member in
       var status = reports[member.id]?.status ?? Self.unreachable(member)

@@ -32,8 +32,7 @@ struct ClientRequestCoordinator: Sendable {
   private var nextRetry = Instant.distantFuture
   private var forwarder: RequestForwarder
   private var filter = ForwardedWriteFilter()
-  /// Reads that wait until an index is applied.
-  private(set) var waitingReads: [ConfirmedRead] = []
+  private(set) var waitingReads = WaitingReads()
   /// Long reads in progress on another thread.
   private var scans = 0
   /// Calls that `ForcedPinCoordinator` has yet to take over.
@@ -270,8 +269,9 @@ struct ClientRequestCoordinator: Sendable {
     guard node.core.stateIsSound else { return fail(read.ticket, .corruptState, &node) }
     let index = max(read.index, calls.minIndex(of: read.ticket) ?? .zero)
     guard index <= node.store.appliedIndex else {
+      guard calls.stage(of: read.ticket) != nil else { return }
       calls.move(read.ticket, to: .ready(index))
-      return waitingReads.append(ConfirmedRead(ticket: read.ticket, index: index))
+      return waitingReads.insert(read.ticket, awaiting: index)
     }
     serve(read.ticket, &node)
   }
@@ -279,17 +279,16 @@ struct ClientRequestCoordinator: Sendable {
   mutating func serveWaitingReads(_ node: inout ReplicaState) {
     guard !waitingReads.isEmpty else { return }
     let applied = node.store.appliedIndex
-    let due = waitingReads.filter { $0.index <= applied }
-    waitingReads.removeAll { $0.index <= applied }
-    for read in due { serve(read.ticket, &node) }
+    for requestID in waitingReads.removeAll(awaiting: .zero...applied) { serve(requestID, &node) }
   }
 
   /// Fails the reads that wait for an index after `index`.
   mutating func failWaitingReads(
     after index: LogIndex = .zero, _ error: ClientError, _ node: inout ReplicaState
   ) {
-    for read in waitingReads where read.index > index { fail(read.ticket, error, &node) }
-    waitingReads.removeAll { $0.index > index }
+    for requestID in waitingReads.removeAll(awaiting: index.next...LogIndex(.max)) {
+      fail(requestID, error, &node)
+    }
   }
 
   private mutating func serve(_ requestID: RequestID, _ node: inout ReplicaState) {
@@ -352,8 +351,8 @@ struct ClientRequestCoordinator: Sendable {
     guard let leader = node.core.leader, leader != node.settings.id else {
       return enqueue(requestID, &node)
     }
-    calls.move(requestID, to: .forwarded(leader))
-    forwarder.forward(requestID, call.call, to: leader, &node)
+    let attempt = forwarder.forward(requestID, call.call, to: leader, &node)
+    calls.markForwarded(requestID, to: leader, attempt: attempt)
   }
 
   mutating func receiveForwarded(
@@ -421,9 +420,11 @@ struct ClientRequestCoordinator: Sendable {
   mutating func cancelOwnCalls(newLeader leader: NodeID) -> Bool {
     let count = calls.count
     for (requestID, call) in calls.all where call.origin == .selfIssued {
-      if case .forwarded(let peer) = call.stage, peer != leader { _ = calls.remove(requestID) }
+      if case .forwarded(let peer) = call.stage, peer != leader {
+        _ = calls.remove(requestID)
+        forwarder.cancel(call.attempt)
+      }
     }
-    forwarder.removeEndedCalls(calls)
     return calls.count < count
   }
 
@@ -507,16 +508,10 @@ struct ClientRequestCoordinator: Sendable {
   // MARK: Completion
 
   mutating func handleDeadlines(_ node: inout ReplicaState) {
-    let expired = calls.expired(at: node.now)
-    for requestID in expired {
+    for requestID in calls.expired(at: node.now) {
       guard let call = calls[requestID] else { continue }
       fail(
         requestID, .timeout(of: call, electionTimeout: node.settings.consensus.electionMost), &node)
-    }
-    if !expired.isEmpty {
-      // Drop expired reads, because the index they wait for may never be applied.
-      waitingReads.removeAll { calls.stage(of: $0.ticket) == nil }
-      forwarder.removeEndedCalls(calls)
     }
     if !waitingReads.isEmpty, node.isRemoved {
       // A removed member receives no more entries.
@@ -555,6 +550,8 @@ struct ClientRequestCoordinator: Sendable {
   mutating func finish(_ requestID: RequestID, _ body: ClientReply.Body, _ node: inout ReplicaState)
   {
     guard let call = calls.remove(requestID) else { return }
+    if case .ready(let index) = call.stage { waitingReads.remove(requestID, awaiting: index) }
+    if case .forwarded = call.stage { forwarder.cancel(call.attempt) }
     if case .failed = body, call.isWrite { failedWrites += 1 }
     deliver(call.adjustedForResend(body), to: call.origin, &node)
   }

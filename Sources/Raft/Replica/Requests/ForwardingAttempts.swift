@@ -31,10 +31,13 @@ struct ForwardingAttempts: Sendable {
   private var attempts: [Attempt] = []
   /// The index of the first open attempt.
   private var head = 0
+  /// No tracked attempt before this index is open. Without it, one slow untracked call would make
+  /// every applied entry pass all closed attempts after that call.
+  private var trackedHead = 0
   private var openCount = 0
   private(set) var trackedCount = 0
 
-  var oldest: Attempt? { head < attempts.count ? attempts[head] : nil }
+  private var oldest: Attempt? { head < attempts.count ? attempts[head] : nil }
 
   mutating func append(_ attempt: Attempt) {
     attempts.append(attempt)
@@ -54,13 +57,23 @@ struct ForwardingAttempts: Sendable {
     compact()
   }
 
-  /// Removes and returns the matching attempts. The search ends at the first that is out of range.
-  mutating func removeAll(
-    while isInRange: (Attempt) -> Bool = { _ in true }, where predicate: (Attempt) -> Bool
-  ) -> [Attempt] {
+  /// Removes and returns the tracked attempts before the first attempt that is not decided.
+  mutating func removeTracked(while isDecided: (Attempt) -> Bool) -> [Attempt] {
+    var removed: [Attempt] = []
+    while trackedHead < attempts.count, isDecided(attempts[trackedHead]) {
+      if attempts[trackedHead].isOpen, attempts[trackedHead].isTracked {
+        removed.append(attempts[trackedHead])
+        close(at: trackedHead)
+      }
+      trackedHead += 1
+    }
+    compact()
+    return removed
+  }
+
+  mutating func removeAll(where predicate: (Attempt) -> Bool) -> [Attempt] {
     var removed: [Attempt] = []
     for index in head..<attempts.count {
-      guard isInRange(attempts[index]) else { break }
       guard attempts[index].isOpen, predicate(attempts[index]) else { continue }
       removed.append(attempts[index])
       close(at: index)
@@ -99,7 +112,7 @@ struct ForwardingAttempts: Sendable {
   private mutating func compact() {
     if attempts.count > 2 * openCount + Limits.closedAttempts {
       attempts.removeAll { !$0.isOpen }
-      head = 0
+      (head, trackedHead) = (0, 0)
     }
     while head < attempts.count, !attempts[head].isOpen { head += 1 }
   }

@@ -46,6 +46,8 @@ struct InFlightCall: Sendable {
   var stage: ProcessingStage
   /// Whether the call was resent, so an earlier attempt may have been applied.
   var isResent = false
+  /// The sequence number of the call's latest forwarding attempt.
+  var attempt: UInt64 = 0
   /// A transaction that cannot write. It is served like a read.
   var readOnly: ReadOnlyTransaction?
 

@@ -31,6 +31,13 @@ struct InFlightCallTable: Sendable {
     calls.update(requestID) { $0?.stage = stage }
   }
 
+  mutating func markForwarded(_ requestID: RequestID, to leader: NodeID, attempt: UInt64) {
+    calls.update(requestID) {
+      $0?.stage = .forwarded(leader)
+      $0?.attempt = attempt
+    }
+  }
+
   mutating func markResent(_ requestID: RequestID) {
     calls.update(requestID) { $0?.isResent = true }
   }

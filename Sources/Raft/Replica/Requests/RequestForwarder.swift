@@ -44,9 +44,10 @@ struct RequestForwarder: Sendable {
 
   // MARK: Sending
 
+  /// - Returns: The sequence number of the attempt.
   mutating func forward(
     _ requestID: RequestID, _ call: ClientCall, to leader: NodeID, _ node: inout ReplicaState
-  ) {
+  ) -> UInt64 {
     let tracking = send(call, to: leader, &node)
     attempts.append(
       Attempt(
@@ -55,6 +56,7 @@ struct RequestForwarder: Sendable {
     if barrierCheck.time == .distantFuture {
       scheduleBarrier(at: node.now + node.settings.consensus.electionMost)
     }
+    return lastSequence
   }
 
   private mutating func send(_ call: ClientCall, to leader: NodeID, _ node: inout ReplicaState)
@@ -171,8 +173,7 @@ struct RequestForwarder: Sendable {
     }
     let term = entry.term
     func isDecided(_ attempt: Attempt) -> Bool { attempt.term < term || attempt.sequence <= own }
-    guard let oldest = attempts.oldest, isDecided(oldest) else { return [] }
-    return attempts.removeAll(while: isDecided, where: \.isTracked).map { attempt in
+    return attempts.removeTracked(while: isDecided).map { attempt in
       if attempt.sequence == own, let result {
         return .respond(attempt.requestID, ClientReply(stamp: node.header, body: .written(result)))
       }
@@ -217,10 +218,8 @@ struct RequestForwarder: Sendable {
     }
   }
 
-  /// Forgets the attempts of calls that timed out or were canceled.
-  mutating func removeEndedCalls(_ calls: InFlightCallTable) {
-    _ = attempts.removeAll(where: { calls.stage(of: $0.requestID) == nil })
-  }
+  /// Forgets the attempt of a call that timed out or was canceled.
+  mutating func cancel(_ sequence: UInt64) { attempts.remove(sequence) }
 }
 
 extension ClientError {
