@@ -4,7 +4,7 @@ extension SampleGenerator {
   mutating func stateQuery() -> StateQuery {
     pick([
       .lease(lease(), keysAfter: bytes()), .leases(after: lease()),
-      .operation(bytes(), sentAgo: number()),
+      .operation(bytes(), sentAgo: number()), .auth(user: "ann"), .auth(role: "web"),
       .keys(array(upTo: 4) { $0.bytes() }),
     ])
   }

@@ -34,7 +34,8 @@ struct EntryApplyBudgetTests {
     Command(.lease(.revoke(LeaseID(1)))), Command(.lease(.pass(clock: 9000, ended: [LeaseID(1)]))),
     Command(.delete(Delete(range: keys, wantsPrevious: true))),
     Command(
-      .put(Put(key: bytes("x"), value: [])), lock: LockGuard(name: bytes("l"), token: Revision(3))),
+      .put(Put(key: bytes("x"), value: [])),
+      lock: LockGuard(name: bytes("l"), token: Revision(9000))),
     transaction([Comparison(range: keys, relation: .equal, target: .version(1))]),
     transaction([], [.range(past)]), transaction([], [.range(RangeQuery(range: keys))]),
   ]
@@ -81,7 +82,9 @@ struct EntryApplyBudgetTests {
   @Test("from level 4, ranges at old revisions count against a transaction's limit")
   func pastRanges() {
     let command = Self.transaction([], Array(repeating: .range(Self.past), count: 1000))
-    var (old, new) = (store(keys: 3001, level: FeatureLevel(3)), store(keys: 3001))
+    var (old, new) = (
+      store(keys: 3001, level: FeatureLevel(3)), store(keys: 3001, level: FeatureLevel(4))
+    )
     let revision = new.revision
     #expect(new.apply(command.operation).outcome == .refused(.comparesTooMuch(limit: 3_000_000)))
     #expect(new.revision == revision)

@@ -48,7 +48,7 @@ struct RangeDeletionTests {
     }
     #expect(deleted == 1000 && result.revision == before.next && store.revision == before.next)
     #expect(previous.map(\.value) == (0..<1000).map { bytes("\($0)") })
-    #expect(store.contents.deletions.deletions.count == 1)
+    #expect(store.contents.deletions.count == 1)
     #expect(try count(store, "") == 2 && count(store, "", at: before.number) == 1002)
     #expect(delete(&store, "a/").outcome == .deleted(count: 0, previous: []))
     #expect(store.revision == before.next)
@@ -77,7 +77,7 @@ struct RangeDeletionTests {
     let now = try #require(try store.get("a/10007"))
     #expect(now.version == 1 && now.value == bytes("life 3"))
     #expect(try store.get("a/10007", at: 10)?.value == bytes("7"))
-    let ends = store.contents.deletions.deletions.map(\.revision)
+    let ends = store.contents.deletions.map(\.revision)
     #expect(
       try ends.map { try store.get("a/10007", at: $0 - 1)?.value } == [
         bytes("7"), bytes("life 1"), bytes("life 2"),

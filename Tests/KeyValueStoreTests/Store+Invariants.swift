@@ -6,9 +6,9 @@ extension Store {
   /// Checks the store's incrementally maintained counters and hashes against its records.
   func checkInvariants() -> Bool {
     let (live, history) = (contents.live.all, contents.superseded)
-    let deleted = contents.deletions.deletions.flatMap { $0.keys.all }
+    let deleted = contents.deletions.flatMap { $0.keys.all }
     return contents.live.checkInvariants() && contents.tombstones.checkInvariants()
-      && contents.deletions.deletions.allSatisfy { $0.keys.count > 0 && $0.keys.checkInvariants() }
+      && contents.deletions.allSatisfy { $0.keys.count > 0 && $0.keys.checkInvariants() }
       && contents.deletions.stats.records == deleted.count
       && contents.deletions.stats.bytes == deleted.reduce(0) { $0 + $1.byteCount }
       && live.allSatisfy { !$0.isTombstone } && contents.tombstones.all.allSatisfy(\.isTombstone)
@@ -23,7 +23,7 @@ extension StoreView {
   /// All tombstones and superseded key versions.
   var superseded: [VersionRecord] {
     tombstones.all
-      + (live.all + tombstones.all + deletions.deletions.flatMap { $0.keys.all }).flatMap {
+      + (live.all + tombstones.all + deletions.flatMap { $0.keys.all }).flatMap {
         newest in
         Array(
           sequence(state: newest) { record in
@@ -56,7 +56,7 @@ extension KeyValueBTree {
   private static func isAccurate(_ tally: SubtreeStats, of records: [VersionRecord]) -> Bool {
     let all = records.reduce(into: SubtreeStats()) { $0 += $1.stats }
     return (tally.records, tally.bytes) == (all.records, all.bytes)
-      && tally.maxRevision >= all.maxRevision
+      && tally.maxRevision >= all.maxRevision && tally.minCreateRevision <= all.minCreateRevision
   }
 
   private static func check(_ node: BTreeNode, low: SeparatorKey?, high: SeparatorKey?) -> Bool {

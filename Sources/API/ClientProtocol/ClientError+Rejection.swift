@@ -22,8 +22,9 @@ extension ClientError {
       case .comparesTooMuch(let limit):
         (
           .tooLarge,
-          "the comparisons and reads of old revisions would scan more than \(limit) keys; "
-            + "use smaller ranges, or compare mod_revision against a known revision with 'less'"
+          "the comparisons and reads of old revisions could scan more than \(limit) keys or "
+            + "versions (a large compared value counts as several); use fewer or smaller ranges, "
+            + "read old revisions outside the transaction, or compare mod_revision with 'less'"
         )
       case .leaseNotFound(let lease):
         (.leaseNotFound, "the lease \(lease.number) does not exist; grant one first")

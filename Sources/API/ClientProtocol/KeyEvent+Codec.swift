@@ -52,11 +52,14 @@ extension [RevisionEvents] {
 
   init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     self = []
-    for _ in 0..<(try reader.readUInt32()) {
+    var budget = Limits.pageItems
+    for _ in 0..<(try reader.readCount(limit: Limits.pageItems)) {
       let revision = Revision(try reader.readUInt64())
       let isPart = try reader.readBool()
       var events: [KeyEvent] = []
-      for _ in 0..<(try reader.readUInt32()) { events.append(try KeyEvent(from: &reader)) }
+      let count = try reader.readCount(limit: budget)
+      budget -= count
+      for _ in 0..<count { events.append(try KeyEvent(from: &reader)) }
       append(RevisionEvents(revision: revision, events: events, isPart: isPart))
     }
   }

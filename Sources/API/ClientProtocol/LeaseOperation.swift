@@ -99,7 +99,7 @@ extension LeaseView {
     let timeToLive = try reader.readUInt64()
     let remaining = try reader.readUInt64()
     var keys: [Bytes] = []
-    for _ in 0..<(try reader.readUInt32()) {
+    for _ in 0..<(try reader.readCount(limit: Limits.pageItems)) {
       keys.append(try reader.readSized(limit: Limits.bytes))
     }
     self.init(id: id, timeToLive: timeToLive, left: remaining, keys: keys)

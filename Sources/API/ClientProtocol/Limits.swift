@@ -43,6 +43,13 @@ enum Limits {
   static let secret = 64
   /// Maximum number of user and role changes in a command.
   static let authChanges = 1000
+  /// Maximum list lengths in an `AuthView`, equal to what the store admits.
+  static let users = 10_000
+  static let roles = 1000
+  static let rolesPerUser = 100
+  static let permissionsPerRole = 1000
+  /// Maximum number of watch events or keys of a lease in a reply. The store's pages are smaller.
+  static let pageItems = 65_536
   /// Maximum number of nodes in a status response; larger than any real cluster.
   static let nodes = 256
   /// Maximum number of addresses grouped with a primary service address. The vipguard helper

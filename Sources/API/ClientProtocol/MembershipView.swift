@@ -56,7 +56,7 @@ extension MembershipView: BinaryCoded {
       NodeID(try inner.readUInt64())
     }
     last = LogIndex(try reader.readUInt64())
-    let count = try reader.readCount(limit: reader.remaining / 16)
+    let count = try reader.readCount(limit: Limits.nodes)
     var matches = SortedMap<NodeID, LogIndex>()
     for _ in 0..<count {
       let node = NodeID(try reader.readUInt64())

@@ -13,11 +13,22 @@ public struct RangeQuery: Hashable, Sendable {
     case countOnly = 2
   }
 
+  /// Which keys of the range a read returns.
+  package enum Selection: Hashable, Sendable {
+    case all
+    /// The current key with the lowest create revision, and the first in key order among equals.
+    case oldest
+    /// Like `oldest`, but ignores keys that have a slash after the range's prefix.
+    case oldestDirectChild
+  }
+
   public var range: KeyRange
   /// The revision to read, or nil for the latest.
   public var revision: Revision?
   public var order: Order
   public var content: Content
+  /// Only for plain reads of the latest revision. Not encoded, because reads are never forwarded.
+  package var selection = Selection.all
   /// Whether the store declines the read if it needs a scan or exceeds `maxBytes`. The result then
   /// has `more` set and no items. For callers that can read a view instead; not encoded.
   package var isShortOnly = false

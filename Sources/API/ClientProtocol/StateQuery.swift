@@ -17,6 +17,8 @@ public enum StateQuery: Hashable, Sendable {
   case writing(of: Revision)
   /// All users, roles and permissions.
   case rights
+  /// Like `rights`, but lists at most the named user and the named role.
+  case auth(user: String? = nil, role: String? = nil)
 }
 
 /// The result of a `StateQuery`.
@@ -54,11 +56,13 @@ extension StateQuery {
     static let revision: UInt8 = 5
     static let writeTime: UInt8 = 6
     static let permissions: UInt8 = 7
+    static let auth: UInt8 = 8
   }
 
   var encodedSize: Int {
     switch self {
     case .leases, .revision, .writing, .rights: 9
+    case .auth(let user, let role): 11 + (user?.utf8.count ?? 0) + (role?.utf8.count ?? 0)
     case .lease(_, let key): 13 + key.count
     case .operation(let name, _): 13 + name.count
     case .keys(let keys): keys.reduce(5) { $0 + 4 + $1.count }
@@ -89,6 +93,9 @@ extension StateQuery {
       writer.write(WireTag.writeTime)
       writer.write(revision.number)
     case .rights: writer.write(WireTag.permissions)
+    case .auth(let user, let role):
+      writer.write(WireTag.auth)
+      for name in [user, role] { writer.write(optional: name) { $0.write(text: $1) } }
     }
   }
 
@@ -113,6 +120,10 @@ extension StateQuery {
     case WireTag.revision: self = .revision(at: LogTime(milliseconds: try reader.readUInt64()))
     case WireTag.writeTime: self = .writing(of: Revision(try reader.readUInt64()))
     case WireTag.permissions: self = .rights
+    case WireTag.auth:
+      let user = try reader.readBool() ? try reader.readText(limit: Limits.userName) : nil
+      let role = try reader.readBool() ? try reader.readText(limit: Limits.userName) : nil
+      self = .auth(user: user, role: role)
     default: throw .unknown("question", value: UInt64(code))
     }
   }

@@ -18,7 +18,8 @@ public enum StoreRejection: Error, Hashable, Sendable {
   case tooManySessions(limit: UInt64)
   /// The requested previous values exceed `limit` bytes. Retry without them.
   case answerTooLong(limit: UInt64)
-  /// The transaction's comparisons would scan more than `limit` keys.
+  /// The transaction's comparisons and reads of old revisions could scan more than `limit` keys or
+  /// versions. A large compared value counts as several keys.
   case comparesTooMuch(limit: UInt64)
   /// The lease does not exist.
   case leaseNotFound(LeaseID)

@@ -9,6 +9,11 @@ enum Limits {
   /// The maximum number of versions of one key that a read may traverse without moving to a
   /// background thread. Traversing them takes about 10 µs if every version is a cache miss.
   static let inlineReadVersions = 128
+  /// The maximum number of trees, two plus one per range deletion, that an inline read searches.
+  static let inlineReadTrees = 8
+  /// The maximum number of keys that an inline search for a range's oldest key visits. It needs
+  /// three leaves unless it must skip the keys of nested locks.
+  static let inlineSearchKeys = 1024
   /// The maximum total size in bytes of the keys and values in one page of a range read. All range
   /// reads in a transaction share this limit. It only needs to be twice the API's default maximum
   /// value size.
@@ -28,6 +33,13 @@ enum Limits {
   /// about 50 ns and blocks all other writes. In a store with more keys than this, the limit rises
   /// to the number of stored keys.
   static let comparedKeys = 3_000_000
+  /// The maximum number of newer versions that one transaction's reads of old revisions may pass,
+  /// from feature level 5. Each can be a cache miss. The limit rises like `comparedKeys`.
+  static let traversedVersions = 1_000_000
+  /// The number of compared value bytes that take about as long as visiting a key.
+  static let comparedBytesPerKey = 512
+  /// The keys charged for searching a tree or for finding a changed key: one full leaf.
+  static let keysPerSearch = 64
   /// The base number of compacted key versions freed per applied log entry. Two more are freed for
   /// each version that the entry adds, so the backlog drains under any load. The number is low
   /// because freeing a version takes 1 to 2 µs. For example, freeing 14 versions per entry at
@@ -39,8 +51,7 @@ enum Limits {
   /// The upper limit on the extra key versions that one log entry frees under
   /// `collectedPerMillisecond`. Freeing this many takes 1 to 2 ms.
   static let collectionBatch: UInt64 = 1000
-  /// The maximum number of open client sessions. The session table is copy-on-write, and at this
-  /// size each copy is 0.6 MB.
+  /// The maximum number of open client sessions. All are checked for expiry once a second.
   static let sessions = 10_000
   /// The maximum number of virtual IP claims (records of a leader taking over the address) in a
   /// snapshot. It equals the number that `VIPClaimHistory` keeps.
@@ -95,8 +106,7 @@ enum Limits {
   /// The maximum service addresses and drained nodes per cluster. See docs/guides/ADDRESSES.md.
   static let services = 256
   static let drainedNodes = 256
-  /// The maximum users and roles. Every auth change rehashes the whole table, which takes about 2
-  /// ms at these limits.
+  /// The maximum users and roles. Below feature level 5, every auth change rehashes them all.
   static let users = 10_000
   static let roles = 1000
   static let rolesPerUser = 100
@@ -124,8 +134,8 @@ enum Limits {
   static let copiesPerItem = 8
   static let oldVersionsPerItem = 4
   static let bytesPerItem = 4096
-  /// The `EntryApplyBudget` cost of a change to users or roles.
-  static let authChangeWork = 1000
+  /// The `EntryApplyBudget` cost of one change to a user or role, without the role's members.
+  static let authChangeWork = 50
   /// The maximum estimated cost, in `EntryApplyBudget` items, of a read-only transaction that runs
   /// inline instead of on a background thread. Equals about 0.4 ms.
   static let inlineTransactionWork = 200

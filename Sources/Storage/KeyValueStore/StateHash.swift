@@ -1,3 +1,5 @@
+internal import BinaryCodec
+
 /// A platform-independent 64-bit hash of state, using folded 128-bit products as in wyhash. It
 /// detects errors but is not cryptographic: an attacker who chooses the keys could construct a
 /// collision.
@@ -5,6 +7,15 @@ struct StateHash {
   private(set) var value: UInt64
 
   init(seed: UInt64) { value = seed }
+
+  /// The hash of the bytes that `encode` writes.
+  static func of(seed: UInt64, _ encode: (inout ByteWriter) -> Void) -> UInt64 {
+    var writer = ByteWriter()
+    encode(&writer)
+    var hash = StateHash(seed: seed)
+    writer.bytes.withUnsafeBytes { hash.combine($0) }
+    return hash.value
+  }
 
   @inline(__always)
   mutating func combine(_ number: UInt64) {

@@ -88,7 +88,7 @@ public struct Store: Sendable {
       contents.addresses.claim(claim, in: entry.term, at: entry.logTime)
     case .level(let level):
       advance(to: entry.index, time: entry.logTime)
-      contents.level = max(contents.level, level)
+      contents.raiseLevel(to: level)
       if contents.level >= IdempotencyTable.uniqueKeysLevel {
         contents.idempotency.removeDuplicates()
       }

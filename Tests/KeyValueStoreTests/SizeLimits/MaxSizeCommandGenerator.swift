@@ -69,7 +69,7 @@ struct MaxSizeCommandGenerator {
         command.key = IdempotencyKey(name: operationName(), fingerprint: random.next())
         operationNumber += 1
       }
-      if let session = store.contents.sessions.sessions.values.first, random.chance(1, in: 2) {
+      if let session = store.contents.sessions.sessions.map({ $1 }).first, random.chance(1, in: 2) {
         let sequence = store.appliedIndex.number + UInt64(offset)
         command.stamp = SessionSequence(session: session.id, sequence: sequence)
       }
@@ -88,7 +88,7 @@ struct MaxSizeCommandGenerator {
   private mutating func operations(_ kind: CommandKind, _ store: Store) -> [Command.Operation] {
     let lease = LeaseID(pick([1, 1 << 63, .max]))
     let grant = Command.Operation.lease(.grant(id: lease, timeToLive: pick([0, .max])))
-    let session = store.contents.sessions.sessions.keys.last ?? 0
+    let session = store.contents.sessions.sessions.map { $1.id }.last ?? 0
     let (number, node) = (pick([1, 2] as [UInt8]), NodeID(pick([1, .max])))
     let address = Self.address(number)
     let define = Command.Operation.service(.define(Self.service(number)))

@@ -7,7 +7,7 @@ public struct AuthView: Hashable, Sendable {
   public var isEnabled: Bool
   /// A counter that increases with each change to users or roles.
   public var changes: UInt64
-  /// Whether the view includes all users and roles.
+  /// Whether the caller may see all users and roles.
   public var isWhole: Bool
   public var users: [UserView]
   public var roles: [RoleView]
@@ -76,20 +76,20 @@ extension AuthView {
     changes = try reader.readUInt64()
     isWhole = try reader.readBool()
     users = []
-    for _ in 0..<(try reader.readCount(limit: reader.remaining)) {
+    for _ in 0..<(try reader.readCount(limit: Limits.users)) {
       let name = try reader.readText(limit: Limits.userName)
       let password = try reader.readUInt64()
       var roles: [String] = []
-      for _ in 0..<(try reader.readCount(limit: reader.remaining)) {
+      for _ in 0..<(try reader.readCount(limit: Limits.rolesPerUser)) {
         roles.append(try reader.readText(limit: Limits.userName))
       }
       users.append(UserView(name: name, password: password, roles: roles))
     }
     roles = []
-    for _ in 0..<(try reader.readCount(limit: reader.remaining)) {
+    for _ in 0..<(try reader.readCount(limit: Limits.roles)) {
       let name = try reader.readText(limit: Limits.userName)
       var permissions: [Permission] = []
-      for _ in 0..<(try reader.readCount(limit: reader.remaining)) {
+      for _ in 0..<(try reader.readCount(limit: Limits.permissionsPerRole)) {
         permissions.append(try Permission(from: &reader))
       }
       roles.append(RoleView(name: name, permissions: permissions))

@@ -23,7 +23,7 @@ enum AuthService {
   static func status(
     _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
-    context.readPermissions(completion) { view, writer throws(GRPCStatus) in
+    context.readPermissions(.auth(), completion) { view, writer throws(GRPCStatus) in
       writer.write(2, view.isEnabled)
       writer.write(3, view.changes)
     }
@@ -65,7 +65,7 @@ enum AuthService {
     _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
     let name = try AuthRequest(message).name
-    context.readPermissions(completion) { view, writer throws(GRPCStatus) in
+    context.readPermissions(.auth(user: name), completion) { view, writer throws(GRPCStatus) in
       guard let user = view.users.first(where: { $0.name == name }) else {
         throw view.isWhole ? .noSuchUser : context.deny("UserGet")
       }
@@ -76,7 +76,7 @@ enum AuthService {
   static func users(
     _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
-    context.readPermissions(completion) { view, writer throws(GRPCStatus) in
+    context.readPermissions(.rights, completion) { view, writer throws(GRPCStatus) in
       for user in view.users { writer.writeElement(2, Array(user.name.utf8)[...]) }
     }
   }
@@ -85,7 +85,7 @@ enum AuthService {
     _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
     let name = try AuthRequest(message).name
-    context.readPermissions(completion) { view, writer throws(GRPCStatus) in
+    context.readPermissions(.auth(role: name), completion) { view, writer throws(GRPCStatus) in
       guard let role = view.roles.first(where: { $0.name == name }) else {
         throw view.isWhole ? .noSuchRole : context.deny("RoleGet")
       }
@@ -98,7 +98,7 @@ enum AuthService {
   static func roles(
     _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
-    context.readPermissions(completion) { view, writer throws(GRPCStatus) in
+    context.readPermissions(.rights, completion) { view, writer throws(GRPCStatus) in
       for role in view.roles { writer.writeElement(2, Array(role.name.utf8)[...]) }
     }
   }
@@ -125,10 +125,10 @@ extension EtcdCallContext {
   }
 
   fileprivate func readPermissions(
-    _ completion: @escaping UnaryCall.ResponseHandler,
+    _ query: StateQuery, _ completion: @escaping UnaryCall.ResponseHandler,
     _ write: @escaping (AuthView, inout ProtobufWriter) throws(GRPCStatus) -> Void
   ) {
-    submit(.examine(.rights, .linearizable)) { reply in
+    submit(.examine(query, .linearizable)) { reply in
       guard case .found(.rights(let view)) = reply.body else {
         return completion(.failure(reply.body.status))
       }

@@ -12,7 +12,7 @@ enum AuthRoutes {
       ) { request, _ throws(ClientError) in
         let name = request.caller?.name
         return .submit(
-          .examine(.rights, .linearizable),
+          .examine(.auth(), .linearizable),
           .permissions { response, view in
             response.json.beginObject()
             response.json.member("enabled", view.isEnabled)

@@ -22,6 +22,8 @@ extension Store {
         return .failed(ClientError(error))
       }
     case .rights: return .found(.rights(rights(for: caller)))
+    case .auth(let user, let role):
+      return .found(.rights(authView(for: caller, user: user, role: role)))
     case .revision(let time): return .found(.moment(moment(at: time)))
     case .writing(let revision): return .found(.moment(moment(of: revision)))
     }

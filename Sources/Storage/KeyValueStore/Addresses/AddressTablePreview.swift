@@ -29,7 +29,7 @@ package struct AddressTablePreview: Sendable {
   /// the rest of the store.
   package mutating func apply(_ entry: Entry) {
     contents.appliedIndex = entry.index
-    if case .level(let level) = entry.payload { contents.level = max(contents.level, level) }
+    if case .level(let level) = entry.payload { contents.raiseLevel(to: level) }
     guard case .command(let bytes) = entry.payload, !Command.isPlainPut(bytes),
       let command = try? Command(decoding: bytes), command.level <= level
     else { return }

@@ -14,13 +14,24 @@ public struct ServiceAddressTable: Sendable {
   public private(set) var drained: [NodeID] = []
   /// A hash of the whole table. Cached, because it is read more often than the table changes.
   public private(set) var stateHash: UInt64 = 0
+  /// Whether `FeatureLevel.boundedWork` is active.
+  var isIncremental = false { didSet { rehash() } }
 
   init() { rehash() }
 
   mutating func apply(
     _ operation: ServiceAddressOperation, at index: LogIndex, time: LogTime
   ) -> CommandResult.Outcome {
-    defer { rehash() }
+    let item = operation.changedAddress
+    let others = stateHash &- hash(of: item)
+    let outcome = execute(operation, at: index, time: time)
+    if isIncremental { stateHash = others &+ hash(of: item) } else { rehash() }
+    return outcome
+  }
+
+  private mutating func execute(
+    _ operation: ServiceAddressOperation, at index: LogIndex, time: LogTime
+  ) -> CommandResult.Outcome {
     switch operation {
     case .define(let service): return define(service, retiringAt: nil)
     case .redefine(let service, let expected):
@@ -37,7 +48,7 @@ public struct ServiceAddressTable: Sendable {
       guard entries[address]?.service.version ?? expected == expected else {
         return .refused(.serviceOutdated)
       }
-      return apply(.remove(address), at: index, time: time)
+      return execute(.remove(address), at: index, time: time)
     case .remove(let address):
       guard let entry = entries[address] else { return .refused(.serviceNotFound) }
       if let rejection = entry.pinRejection { return .refused(rejection) }
@@ -161,11 +172,32 @@ public struct ServiceAddressTable: Sendable {
   }
 
   mutating func rehash() {
-    var writer = ByteWriter()
-    forEachItem { $0(&writer) }
-    var hash = StateHash(seed: 32)
-    writer.bytes.withUnsafeBytes { hash.combine($0) }
-    stateHash = hash.value
+    stateHash =
+      isIncremental
+      ? entries.keys.reduce(hash(of: nil)) { $0 &+ hash(of: $1) }
+      : StateHash.of(seed: 32) { writer in forEachItem { $0(&writer) } }
+  }
+
+  /// The hash of an address's entry, or of the drained nodes if `address` is nil.
+  private func hash(of address: IPAddress?) -> UInt64 {
+    guard let address else {
+      return StateHash.of(seed: 33) { for node in drained { $0.write(node.number) } }
+    }
+    return entries[address].map { entry in StateHash.of(seed: 32) { entry.write(to: &$0) } } ?? 0
+  }
+}
+
+extension ServiceAddressOperation {
+  /// The only address whose entry the operation can change.
+  fileprivate var changedAddress: IPAddress? {
+    switch self {
+    case .define(let service), .redefine(let service, _): service.address
+    case .confirm(let address, _), .removeVersion(let address, _), .remove(let address),
+      .move(let address, _), .recall(let address, _), .pass(let address, _, _),
+      .pin(let address, _):
+      address
+    case .drain: nil
+    }
   }
 }
 

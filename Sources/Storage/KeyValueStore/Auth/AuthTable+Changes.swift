@@ -20,6 +20,27 @@ extension AuthTable {
     return .rightsChanged
   }
 
+  /// Estimates the cost of `apply` in `EntryApplyBudget` items.
+  func work(of requested: [AuthChange]) -> Int {
+    var work = requested.count * Limits.authChangeWork
+    if !isIncremental {
+      work += users.count
+      roles.visitAll {
+        work += ($1.permissions.count + (members[$0]?.count ?? 0)) / Limits.copiesPerItem
+      }
+    }
+    for change in requested {
+      switch change {
+      case .removeRole(let role): work += members[role]?.count ?? 0
+      case .permit(let role, _), .forbid(let role, _):
+        work += (roles[role]?.permissions.count ?? 0) / Limits.copiesPerItem
+        if !isIncremental { work += members[role]?.count ?? 0 }
+      case .enable, .disable, .addUser, .setPassword, .removeUser, .grant, .revoke, .addRole: break
+      }
+    }
+    return work
+  }
+
   private mutating func apply(_ change: AuthChange, _ uniqueID: UInt64) throws(AuthChangeError) {
     switch change {
     case .enable: isEnabled = true
@@ -28,16 +49,18 @@ extension AuthTable {
       guard AuthChange.isName(name) else { throw .badName }
       guard users[name] == nil else { throw .userExists }
       guard users.count < Limits.users else { throw .tooMany }
-      users[name] = User(
+      let user = User(
         password: password.map(Self.copy), passwordVersion: password == nil ? 0 : uniqueID,
         authVersion: uniqueID)
+      setUser(name, to: user)
     case .setPassword(let name, let password):
       try update(name, uniqueID) {
         $0.password = password.map(Self.copy)
         $0.passwordVersion = password == nil ? 0 : uniqueID
       }
     case .removeUser(let name):
-      guard users.remove(name) != nil else { throw .noSuchUser }
+      guard users[name] != nil else { throw .noSuchUser }
+      setUser(name, to: nil)
     case .grant(let role, let name):
       guard users[name] != nil else { throw .noSuchUser }
       guard roles[role] != nil || role == AuthChange.root else { throw .noSuchRole }
@@ -65,30 +88,23 @@ extension AuthTable {
       guard AuthChange.isName(name) else { throw .badName }
       guard roles[name] == nil else { throw .roleExists }
       guard roles.count < Limits.roles else { throw .tooMany }
-      roles[name] = Role()
+      setRole(name, to: AuthRole())
     case .removeRole(let name):
       guard name != AuthChange.root || !isEnabled else { throw .rootIsNeeded }
-      guard roles.remove(name) != nil else { throw .noSuchRole }
-      bumpAuthVersions(name, uniqueID)
-      users.updateAll { _, user in user.roles.removeAll { $0 == name } }
+      guard roles[name] != nil else { throw .noSuchRole }
+      setRole(name, to: nil)
+      try updateMembers(of: name, uniqueID) { $0.roles.removeAll { $0 == name } }
     case .permit(let name, let permission):
       guard var role = roles[name] else { throw .noSuchRole }
       guard !KeySpan(permission.range).isEmpty else { throw .emptyRange }
-      let copy = Permission(permission.access, on: Self.copy(permission.range))
-      var permissions = role.permissions.filter { $0.range != permission.range }
-      guard permissions.count < Limits.permissionsPerRole else { throw .tooMany }
-      permissions.append(copy)
-      permissions.sort { KeySpan($0.range).precedes(KeySpan($1.range)) }
-      role.set(permissions)
-      roles[name] = role
-      bumpAuthVersions(name, uniqueID)
+      _ = role.remove(permission.range)
+      guard role.permissions.count < Limits.permissionsPerRole else { throw .tooMany }
+      role.insert(Permission(permission.access, on: Self.copy(permission.range)))
+      try replaceRole(name, with: role, uniqueID)
     case .forbid(let name, let range):
       guard var role = roles[name] else { throw .noSuchRole }
-      let remaining = role.permissions.filter { $0.range != range }
-      guard remaining.count < role.permissions.count else { throw .permissionNotGranted }
-      role.set(remaining)
-      roles[name] = role
-      bumpAuthVersions(name, uniqueID)
+      guard role.remove(range) else { throw .permissionNotGranted }
+      try replaceRole(name, with: role, uniqueID)
     case .enable, .disable, .addUser, .setPassword, .removeUser, .grant, .revoke: break
     }
   }
@@ -96,19 +112,29 @@ extension AuthTable {
   private mutating func update(
     _ name: String, _ uniqueID: UInt64, _ change: (inout User) -> Void
   ) throws(AuthChangeError) {
-    let isKnown = users.update(name) { user in
-      change(&user)
-      user.authVersion = uniqueID
-      return true
-    }
-    guard isKnown == true else { throw .noSuchUser }
+    guard var user = users[name] else { throw .noSuchUser }
+    change(&user)
+    user.authVersion = uniqueID
+    setUser(name, to: user)
   }
 
-  /// Updates the auth version of every user with this role, which invalidates their tokens.
-  private mutating func bumpAuthVersions(_ role: String, _ uniqueID: UInt64) {
-    users.updateAll { _, user in
-      if user.roles.contains(role) { user.authVersion = uniqueID }
+  private mutating func updateMembers(
+    of role: String, _ uniqueID: UInt64, _ change: (inout User) -> Void
+  ) throws(AuthChangeError) {
+    for name in members[role]?.map({ name, _ in name }) ?? [] { try update(name, uniqueID, change) }
+  }
+
+  /// Stores a role whose permissions changed, and invalidates the tokens of its members.
+  private mutating func replaceRole(
+    _ name: String, with role: AuthRole, _ uniqueID: UInt64
+  ) throws(AuthChangeError) {
+    var role = role
+    if isIncremental {
+      role.authVersion = uniqueID
+    } else {
+      try updateMembers(of: name, uniqueID) { _ in }
     }
+    setRole(name, to: role)
   }
 
   /// While authentication is enabled, the root user must keep its password and role, to prevent a
@@ -134,13 +160,5 @@ extension AuthTable {
     let end: KeyRange.End =
       if case .before(let bound) = range.end { .before(Array(bound)[...]) } else { range.end }
     return KeyRange(start: Array(range.start)[...], end: end)
-  }
-}
-
-extension KeySpan {
-  fileprivate func precedes(_ other: KeySpan) -> Bool {
-    guard low == other.low else { return low.lexicographicallyPrecedes(other.low) }
-    guard let high else { return false }
-    return other.high.map { high.lexicographicallyPrecedes($0) } ?? true
   }
 }

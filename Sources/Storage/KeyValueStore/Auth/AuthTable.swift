@@ -9,21 +9,19 @@ public struct AuthTable: Sendable {
     var password: PasswordRecord?
     /// Changes whenever the password is set. Zero if the user has no password.
     var passwordVersion: UInt64 = 0
-    /// Changes whenever the user's password, roles or permissions change.
+    /// Changes whenever the user's password or roles change. Below feature level 5, it also
+    /// changes with the permissions of those roles.
     var authVersion: UInt64 = 0
     /// The user's role names, sorted.
     var roles: [String] = []
-  }
 
-  struct Role: Sendable {
-    private(set) var permissions: [Permission] = []
-    private(set) var read = KeyRangeSet([])
-    private(set) var write = KeyRangeSet([])
-
-    mutating func set(_ permissions: [Permission]) {
-      self.permissions = permissions
-      read = KeyRangeSet(permissions.filter(\.access.reads).map(\.range))
-      write = KeyRangeSet(permissions.filter(\.access.writes).map(\.range))
+    func write(named name: String, to writer: inout ByteWriter) {
+      writer.write(text: name)
+      writer.write(optional: password) { $1.write(to: &$0) }
+      writer.write(passwordVersion)
+      writer.write(authVersion)
+      writer.write(UInt32(roles.count))
+      for role in roles { writer.write(text: role) }
     }
   }
 
@@ -31,26 +29,71 @@ public struct AuthTable: Sendable {
   public internal(set) var isEnabled = false
   /// A counter incremented by each auth command.
   public internal(set) var changes: UInt64 = 0
-  var users = SortedMap<String, User>()
-  var roles = SortedMap<String, Role>()
+  // Other threads always hold copies of the table, so a change must copy only the chunks it edits.
+  private(set) var users = ChunkedMap<String, User>()
+  private(set) var roles = ChunkedMap<String, AuthRole>()
+  /// The users of each role that has any. Derived from `users`.
+  private(set) var members = ChunkedMap<String, ChunkedMap<String, Void>>()
+  /// Sum of the hashes of all users and roles.
+  private var itemHash: UInt64 = 0
+  /// Whether `FeatureLevel.boundedWork` is active.
+  var isIncremental = false { didSet { rehash() } }
   /// A hash of the whole table. It is cached because it is read more often than the table changes.
   public private(set) var stateHash: UInt64 = 0
 
   init() { rehash() }
 
   mutating func rehash() {
-    var writer = ByteWriter()
-    forEachItem { $0(&writer) }
-    var hash = StateHash(seed: 12)
-    writer.bytes.withUnsafeBytes { hash.combine($0) }
-    stateHash = hash.value
+    stateHash = StateHash.of(seed: 12) { writer in
+      guard isIncremental else { return forEachItem { $0(&writer) } }
+      writer.write(isEnabled)
+      writer.write(changes)
+      writer.write(itemHash)
+    }
+  }
+
+  /// Adds or replaces a user, or removes it if `user` is nil.
+  mutating func setUser(_ name: String, to user: User?) {
+    func hash(_ user: User?) -> UInt64 {
+      user.map { user in StateHash.of(seed: 13) { user.write(named: name, to: &$0) } } ?? 0
+    }
+    let old = users[name]
+    itemHash &+= hash(user) &- hash(old)
+    users[name] = user
+    let (before, after) = (old?.roles ?? [], user?.roles ?? [])
+    guard before != after else { return }
+    func has(_ sorted: [String], _ role: String) -> Bool {
+      sorted.dropFirst(sorted.prefixCount { $0 < role }).first == role
+    }
+    for role in before where !has(after, role) {
+      members.update(role) { $0[name] = nil }
+      if members[role]?.isEmpty == true { members.remove(role) }
+    }
+    for role in after where !has(before, role) {
+      if members[role] == nil { members[role] = ChunkedMap() }
+      members.update(role) { $0[name] = () }
+    }
+  }
+
+  /// Adds or replaces a role, or removes it if `role` is nil.
+  mutating func setRole(_ name: String, to role: AuthRole?) {
+    func hash(_ role: AuthRole?) -> UInt64 {
+      guard let role else { return 0 }
+      return StateHash.of(seed: 14) {
+        $0.write(text: name)
+        $0.write(role.permissionHash)
+        $0.write(role.authVersion)
+      }
+    }
+    itemHash &+= hash(role) &- hash(roles[name])
+    roles[name] = role
   }
 
   /// The data needed to authenticate `user`, or nil if there is no such user.
   public func entry(of user: String) -> Entry? {
-    users[user].map {
-      Entry(password: $0.password, number: $0.passwordVersion, changed: $0.authVersion)
-    }
+    guard let user = users[user] else { return nil }
+    let changed = user.roles.reduce(user.authVersion) { max($0, roles[$1]?.authVersion ?? 0) }
+    return Entry(password: user.password, number: user.passwordVersion, changed: changed)
   }
 
   /// A user's stored credentials and their versions.
@@ -77,17 +120,33 @@ public struct AuthTable: Sendable {
   /// The users and roles visible to `caller`. Root users and the cluster's internal requests see
   /// everything. Any other user sees only their own account and roles.
   func view(for caller: Caller?) -> AuthView {
-    let name = caller?.name
-    let own = name.flatMap { users[$0] }
+    var view = view(for: caller, user: caller?.name, role: nil)
+    if view.isWhole {
+      view.users = users.map { UserView(name: $0, password: $1.passwordVersion, roles: $1.roles) }
+      view.roles = roles.map { RoleView(name: $0, permissions: $1.permissions) }
+    } else {
+      view.roles = view.users.flatMap(\.roles).compactMap(roleView)
+    }
+    return view
+  }
+
+  /// The part of `view(for:)` that describes one user and one role.
+  func view(for caller: Caller?, user: String?, role: String?) -> AuthView {
     let seesAll = !isEnabled || isRoot(caller)
-    return AuthView(
-      isEnabled: isEnabled, changes: changes, isWhole: seesAll,
-      users: users.filter { seesAll || $0.0 == name }.map {
-        UserView(name: $0.0, password: $0.1.passwordVersion, roles: $0.1.roles)
-      },
-      roles: roles.filter { seesAll || own?.roles.contains($0.0) == true }.map {
-        RoleView(name: $0.0, permissions: $0.1.permissions)
-      })
+    var view = AuthView(
+      isEnabled: isEnabled, changes: changes, isWhole: seesAll, users: [], roles: [])
+    if let user, seesAll || user == caller?.name, let found = users[user] {
+      view.users = [UserView(name: user, password: found.passwordVersion, roles: found.roles)]
+    }
+    let ownRoles = caller?.name.flatMap { users[$0]?.roles } ?? []
+    if let role, seesAll || ownRoles.contains(role), let found = roleView(role) {
+      view.roles = [found]
+    }
+    return view
+  }
+
+  private func roleView(_ name: String) -> RoleView? {
+    roles[name].map { RoleView(name: name, permissions: $0.permissions) }
   }
 }
 
@@ -109,23 +168,19 @@ extension AuthTable: ReplicatedMetadataTable {
       $0.write(isEnabled)
       $0.write(changes)
     }
-    for (name, user) in users {
+    users.visitAll { name, user in
       body {
         $0.write(SnapshotItemTag.user)
-        $0.write(text: name)
-        $0.write(optional: user.password) { $1.write(to: &$0) }
-        $0.write(user.passwordVersion)
-        $0.write(user.authVersion)
-        $0.write(UInt32(user.roles.count))
-        for role in user.roles { $0.write(text: role) }
+        user.write(named: name, to: &$0)
       }
     }
-    for (name, role) in roles {
+    roles.visitAll { name, role in
       body {
         $0.write(SnapshotItemTag.role)
         $0.write(text: name)
         $0.write(UInt32(role.permissions.count))
         for permission in role.permissions { permission.write(to: &$0) }
+        if role.authVersion != 0 { $0.write(role.authVersion) }
       }
     }
   }
@@ -150,19 +205,22 @@ extension AuthTable: ReplicatedMetadataTable {
       guard users[name] == nil, users.count < Limits.users else {
         throw .inconsistent("duplicate user, or too many users")
       }
-      users[name] = user
+      setUser(name, to: user)
     case SnapshotItemTag.role:
       let name = try reader.readText(limit: Limits.authNameBytes)
-      var permissions: [Permission] = []
+      var role = AuthRole()
       for _ in 0..<(try reader.readCount(limit: Limits.permissionsPerRole)) {
-        permissions.append(try Permission(from: &reader))
+        let permission = try Permission(from: &reader)
+        guard !KeySpan(permission.range).isEmpty else {
+          throw .inconsistent("a permission's range is empty")
+        }
+        role.insert(permission)
       }
+      if isIncremental, reader.remaining > 0 { role.authVersion = try reader.readUInt64() }
       guard roles[name] == nil, roles.count < Limits.roles else {
         throw .inconsistent("duplicate role, or too many roles")
       }
-      var role = Role()
-      role.set(permissions)
-      roles[name] = role
+      setRole(name, to: role)
     default: throw .unknown("auth table item", value: UInt64(item))
     }
   }

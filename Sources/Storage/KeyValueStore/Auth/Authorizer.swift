@@ -91,9 +91,8 @@ struct Authorizer {
     // leases would be too slow.
     case .leases: try checkRead(.all)
     case .keys(let keys): for key in keys { try checkRead(.key(key)) }
-    // `.operation` queries the status of a write, and `.rights` lists users and roles. Neither
-    // needs a permission, because both return only data that the caller may see.
-    case .operation, .rights: break
+    // These need no permission, because they return only data that the caller may see.
+    case .operation, .rights, .auth: break
     case .revision, .writing: break
     }
   }
@@ -142,4 +141,9 @@ extension Store {
 
   /// The users and roles that `caller` is allowed to see.
   public func rights(for caller: Caller?) -> AuthView { contents.auth.view(for: caller) }
+
+  /// The named user and role, if they exist and `caller` is allowed to see them.
+  package func authView(for caller: Caller?, user: String?, role: String?) -> AuthView {
+    contents.auth.view(for: caller, user: user, role: role)
+  }
 }

@@ -17,48 +17,50 @@ struct KeySpan: Hashable, Sendable {
   }
 
   var isEmpty: Bool { high.map { !low.lexicographicallyPrecedes($0) } ?? false }
+
+  /// Orders spans by their start, and then by their end.
+  func precedes(_ other: KeySpan) -> Bool {
+    guard low == other.low else { return low.lexicographicallyPrecedes(other.low) }
+    guard let high else { return false }
+    return other.high.map { high.lexicographicallyPrecedes($0) } ?? true
+  }
+
+  /// Whether there is a gap between the end of this span and `key`.
+  func ends(before key: Bytes) -> Bool { high?.lexicographicallyPrecedes(key) ?? false }
 }
 
 /// A union of key ranges, stored as sorted, disjoint, non-adjacent spans.
 struct KeyRangeSet: Sendable {
   private var spans: [KeySpan] = []
 
-  init(_ ranges: some Sequence<KeyRange>) {
-    let sorted = ranges.map { KeySpan($0) }.filter { !$0.isEmpty }
-      .sorted { $0.low.lexicographicallyPrecedes($1.low) }
-    for span in sorted {
-      guard let last = spans.last, let end = last.high,
-        end.lexicographicallyPrecedes(span.low)
-      else {
-        extend(by: span)
-        continue
-      }
-      spans.append(span)
+  /// Adds a span that is not empty, and merges it with those that it touches.
+  mutating func insert(_ span: KeySpan) {
+    let touched = indexes(touching: span)
+    var merged = span
+    if let first = spans[touched].first, let last = spans[touched].last {
+      if first.low.lexicographicallyPrecedes(span.low) { merged.low = first.low }
+      if last.high.map(span.ends(before:)) ?? true { merged.high = last.high }
     }
+    spans.replaceSubrange(touched, with: CollectionOfOne(merged))
   }
 
-  /// Merges `span` into the last stored span, or appends `span` if the set is empty. The two spans
-  /// must touch or overlap.
-  private mutating func extend(by span: KeySpan) {
-    guard let last = spans.popLast() else { return spans.append(span) }
-    var merged = last
-    if let end = last.high, span.high.map({ end.lexicographicallyPrecedes($0) }) ?? true {
-      merged.high = span.high
-    }
-    spans.append(merged)
+  /// Undoes the insertion of `span` by rebuilding the merged span that contains it.
+  /// - Parameter remaining: returns the other inserted spans within a merged span.
+  mutating func remove(_ span: KeySpan, remaining: (KeySpan) -> [KeySpan]) {
+    let touched = indexes(touching: span)
+    var rebuilt = KeyRangeSet()
+    for part in spans[touched].flatMap(remaining) { rebuilt.insert(part) }
+    spans.replaceSubrange(touched, with: rebuilt.spans)
+  }
+
+  private func indexes(touching span: KeySpan) -> Range<Int> {
+    let first = spans.prefixCount { $0.ends(before: span.low) }
+    return first..<spans.prefixCount { !span.ends(before: $0.low) }
   }
 
   /// The span that holds `key`.
   func span(containing key: Bytes) -> KeySpan? {
-    var (low, high) = (0, spans.count)
-    while low < high {
-      let middle = (low + high) / 2
-      if key.lexicographicallyPrecedes(spans[middle].low) {
-        high = middle
-      } else {
-        low = middle + 1
-      }
-    }
+    let low = spans.prefixCount { !key.lexicographicallyPrecedes($0.low) }
     guard low > 0 else { return nil }
     let span = spans[low - 1]
     return span.high.map { key.lexicographicallyPrecedes($0) } ?? true ? span : nil

@@ -29,13 +29,7 @@ struct RangeDeletion: Sendable {
 
   /// A hash of the deletion's revision, range and position in its transaction. The deleted keys are
   /// omitted because `StoreView.recordHash` already covers them.
-  var stateHash: UInt64 {
-    var writer = ByteWriter()
-    write(to: &writer)
-    var hash = StateHash(seed: 6)
-    writer.bytes.withUnsafeBytes { hash.combine($0) }
-    return hash.value
-  }
+  var stateHash: UInt64 { StateHash.of(seed: 6, write) }
 
   private enum RangeEndTag {
     static let single: UInt8 = 0

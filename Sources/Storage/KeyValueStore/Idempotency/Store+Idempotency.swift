@@ -63,35 +63,3 @@ extension Store {
     return result(.added(sum))
   }
 }
-
-extension StoreView {
-  /// The lock key whose create revision matches the fencing token in `lock`.
-  func lockRecord(of lock: LockGuard) -> VersionRecord? {
-    var found: VersionRecord?
-    forEachLive(in: lock.places) { record in
-      guard lock.isPlace(record.key), record.createRevision == lock.token.number else {
-        return true
-      }
-      found = record
-      return false
-    }
-    return found
-  }
-
-  /// Whether the fencing token in `lock` belongs to a current holder of the lock. The holders are
-  /// the N oldest contenders, where N (1 for a mutex, more for a semaphore) is stored in the oldest
-  /// contender's value.
-  func isHeld(_ lock: LockGuard) -> Bool {
-    var contenders: [VersionRecord] = []
-    forEachLive(in: lock.places) { record in
-      if lock.isPlace(record.key) { contenders.append(record) }
-      return true
-    }
-    guard let first = contenders.min(by: { $0.createRevision < $1.createRevision }) else {
-      return false
-    }
-    let token = lock.token.number
-    return contenders.contains { $0.createRevision == token }
-      && contenders.count { $0.createRevision < token } < LockGuard.slots(Array(first.value)[...])
-  }
-}

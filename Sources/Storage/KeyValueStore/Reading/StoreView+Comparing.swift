@@ -18,26 +18,36 @@ extension StoreView {
     }
   }
 
-  /// Rejects a transaction that would visit so many keys that it stalls other clients.
-  /// - Parameter includingHistory: whether to also count the keys visited by range reads at old
-  ///   revisions. True from feature level 4 on.
-  func checkVisits(of transaction: Transaction, includingHistory: Bool) throws(StoreRejection) {
-    let visits = visitedKeys(transaction, includingHistory)
-    guard visits > Limits.comparedKeys, visits > live.count else { return }
-    throw .comparesTooMuch(limit: UInt64(max(Limits.comparedKeys, live.count)))
+  /// Selects the transaction's branches, unless it would scan so much that it stalls other clients.
+  /// - Parameter level: the feature level whose limits apply.
+  func plan(
+    _ transaction: Transaction, _ writeSet: TransactionWriteSet? = nil, limitsOf level: FeatureLevel
+  ) throws(StoreRejection) -> TransactionPlan {
+    let visits = level > .first ? visitedKeys(transaction, level) : 0
+    try checkScan(of: visits, limit: Limits.comparedKeys)
+    let plan = TransactionPlan(transaction, on: self, writeSet)
+    try plan.check(against: self)
+    if level >= .boundedWork { try checkHistoricalReads(of: plan, comparedKeys: visits) }
+    return plan
+  }
+
+  /// In a store with more keys than `limit`, the limit rises to their number.
+  func checkScan(of count: Int, limit: Int) throws(StoreRejection) {
+    guard count > limit, count > live.count else { return }
+    throw .comparesTooMuch(limit: UInt64(max(limit, live.count)))
   }
 
   /// The number of keys that the transaction visits if it takes its most expensive branches. The
   /// count decides whether the transaction is rejected, so it must be equal on all replicas. It
   /// must therefore not depend on the B+tree's shape or on how far the revision index has been
   /// trimmed.
-  private func visitedKeys(_ transaction: Transaction, _ includingHistory: Bool) -> Int {
+  private func visitedKeys(_ transaction: Transaction, _ level: FeatureLevel) -> Int {
     func visits(in steps: [Transaction.Step]) -> Int {
       var count = 0
       for step in steps {
         switch step {
-        case .transaction(let inner): count += visitedKeys(inner, includingHistory)
-        case .range(let query) where includingHistory: count += changedKeyBound(of: query)
+        case .transaction(let inner): count += visitedKeys(inner, level)
+        case .range(let query) where level == FeatureLevel(4): count += changedKeyBound(of: query)
         case .range, .put, .delete: break
         }
       }
@@ -46,6 +56,12 @@ extension StoreView {
     var count = max(visits(in: transaction.success), visits(in: transaction.failure))
     for comparison in transaction.compare where comparison.mayScan {
       count += comparison.range.withBounds { live.count(in: $0) }
+      if level >= .boundedWork, case .value(let operand) = comparison.target {
+        let stats = comparison.range.withBounds { live.stats(in: $0) }
+        count += min(
+          stats.bytes / Limits.comparedBytesPerKey,
+          stats.records * (operand.count / Limits.comparedBytesPerKey))
+      }
     }
     return count
   }

@@ -10,6 +10,11 @@ extension StoreView {
   /// - Throws: `compacted` or `futureRevision` if the requested revision is unavailable.
   public func read(_ query: RangeQuery) throws(StoreRejection) -> RangeResult {
     try checkRevision(query.revision)
+    guard query.selection == .all else {
+      let items = oldestKey(of: query).record.map { [KeyValue($0)] } ?? []
+      return RangeResult(
+        items: items, count: UInt64(items.count), more: false, readRevision: revision)
+    }
     if case .single = query.range.end, query.revision == nil || query.revision == revision,
       query.content == .keysAndValues, query.limit == nil, query.after == nil
     {
@@ -43,6 +48,9 @@ extension StoreView {
   private func needsScan(_ query: RangeQuery) -> Bool {
     if case .single = query.range.end { return isDeepInHistory(query) }
     if let old = query.revision, old < revision { return true }
+    guard query.selection == .all else {
+      return !oldestKey(of: query, limit: Limits.inlineSearchKeys).isComplete
+    }
     guard query.content != .countOnly, query.limit.map({ $0 > Limits.inlineReadItems }) ?? true
     else {
       return false
@@ -54,7 +62,9 @@ extension StoreView {
     guard let old = query.revision, old < revision else { return false }
     guard deletions.since(old.number).count <= Limits.inlineReadVersions else { return true }
     return query.range.withBounds { bounds in
-      trees(at: old.number, in: bounds).contains { tree in
+      let trees = trees(at: old.number, in: bounds)
+      guard trees.count <= Limits.inlineReadTrees else { return true }
+      return trees.contains { tree in
         tree.find(bounds.low).map { isDeepInHistory(old.number, from: $0) } ?? false
       }
     }

@@ -1,15 +1,14 @@
 package import ClientProtocol
+internal import RaftTypes
 
 // Read-only transactions, which need no log entry.
 extension StoreView {
   /// Evaluates a transaction against this view, with the same result as if it were applied as the
-  /// next log entry.
+  /// next log entry. Nothing is replicated, so the newest limits apply at every feature level.
   /// - Precondition: the transaction is read-only.
   package func evaluate(_ transaction: Transaction) -> CommandResult {
     do throws(StoreRejection) {
-      try checkVisits(of: transaction, includingHistory: true)
-      let plan = TransactionPlan(transaction, on: self)
-      try plan.check(against: self)
+      let plan = try plan(transaction, limitsOf: .newest)
       var budget = RangeResultBudget.page
       return CommandResult(revision: revision, outcome: .transaction(evaluate(plan, &budget)))
     } catch {

@@ -15,7 +15,7 @@ struct SessionTable: ReplicatedMetadataTable {
   static let name = SnapshotTableTag.sessions
   static let version: UInt8 = 1
 
-  private(set) var sessions = SortedMap<UInt64, ClientSessionState>()
+  private(set) var sessions = ChunkedMap<UInt64, ClientSessionState>()
   /// Sum of the sessions' hashes.
   private(set) var stateHash: UInt64 = 0
 
@@ -98,15 +98,25 @@ struct SessionTable: ReplicatedMetadataTable {
   /// its exact expiry time.
   mutating func expire(from last: LogTime, to time: LogTime) {
     guard time.milliseconds / 1000 != last.milliseconds / 1000, !sessions.isEmpty else { return }
-    for (_, session) in sessions.removeAll(where: { $1.isExpired(at: time) }) {
-      stateHash &-= session.stateHash
+    var expired: [UInt64] = []
+    sessions.visitAll { id, session in if session.isExpired(at: time) { expired.append(id) } }
+    for id in expired { remove(id) }
+  }
+
+  /// Whether a session has this ID or a greater one.
+  func hasSession(from id: UInt64) -> Bool {
+    var found = false
+    sessions.visit(from: id) { _, _ in
+      found = true
+      return false
     }
+    return found
   }
 
   var itemCount: Int { sessions.count }
 
   func forEachItem(_ body: ((inout ByteWriter) -> Void) -> Void) {
-    for session in sessions.values { body { SnapshotFormat.write(session, to: &$0) } }
+    sessions.visitAll { _, session in body { SnapshotFormat.write(session, to: &$0) } }
   }
 
   /// Restores a session from a snapshot. Sessions must be restored in ascending order of ID.

@@ -49,7 +49,7 @@ struct RestoredStoreBuilder: ~Copyable, Sendable {
     contents.compacted = compacted
     contents.appliedIndex = index
     contents.appliedTime = time
-    contents.level = level
+    contents.raiseLevel(to: level)
   }
 
   var level: FeatureLevel { contents.level }

@@ -64,7 +64,7 @@ public struct SnapshotEncoder: Sequence, IteratorProtocol, @unchecked Sendable {
 
   private mutating func writeLegacyTables() {
     writer.write(UInt32(view.sessions.sessions.count))
-    for session in view.sessions.sessions.values {
+    for session in view.sessions.sessions.map({ $1 }) {
       SnapshotFormat.write(session, to: &writer)
     }
     SnapshotFormat.write(view.addresses, to: &writer)
@@ -93,9 +93,9 @@ public struct SnapshotEncoder: Sequence, IteratorProtocol, @unchecked Sendable {
       version.record._withUnsafeGuaranteedRef {
         SnapshotFormat.write($0, isNewest: version.isNewest, to: &writer)
       }
-    } else if deletions < view.deletions.deletions.count {
+    } else if deletions < view.deletions.count {
       writer.write(SnapshotFormat.RecordTag.deletion)
-      versions = KeyVersionIterator(view, of: view.deletions.deletions[deletions])
+      versions = KeyVersionIterator(view, of: view.deletions[deletions])
       deletions += 1
     } else {
       writer.write(SnapshotFormat.RecordTag.end)

@@ -35,7 +35,22 @@ enum SnapshotTableTag: UInt8, CaseIterable {
   var itemBytes: Int { self == .rights ? Int(UInt32.max) : Limits.fieldBytes }
 }
 
+extension FeatureLevel {
+  /// The first level at which a transaction's limit counts versions, and at which the hashes of
+  /// the auth, address and range deletion tables are sums that a change updates incrementally.
+  static let boundedWork = FeatureLevel(5)
+}
+
 extension StoreView {
+  /// Raises the feature level, unless it is already higher.
+  mutating func raiseLevel(to new: FeatureLevel) {
+    level = max(level, new)
+    guard level >= .boundedWork else { return }
+    auth.isIncremental = true
+    services.isIncremental = true
+    deletions.isIncremental = true
+  }
+
   /// The tables that exist at the current feature level, in ascending tag order.
   var tables: [any ReplicatedMetadataTable] {
     let legacy: [any ReplicatedMetadataTable] = [sessions, addresses]
@@ -91,7 +106,7 @@ extension StoreView {
   }
 
   mutating func restore(_ session: ClientSessionState) throws(BinaryDecodingError) {
-    guard session.id > sessions.sessions.keys.last ?? 0, session.id <= uniqueID,
+    guard session.id > 0, !sessions.hasSession(from: session.id), session.id <= uniqueID,
       Limits.sessionLifetime.contains(session.timeToLive), session.lastUse <= appliedTime
     else { throw .inconsistent("session \(session.id) is invalid") }
     sessions.restore(session)

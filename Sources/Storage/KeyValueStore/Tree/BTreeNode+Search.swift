@@ -41,6 +41,14 @@ extension BTreeNode {
     return low
   }
 
+  /// The indexes of the records or children that overlap a range. A nil bound is outside the node.
+  @inline(__always)
+  func slots(from low: KeyPosition?, to high: KeyPosition?) -> Range<Int> {
+    let first = low.map { isLeaf ? lowerBound($0) : child(of: $0) } ?? 0
+    let end = high.map { isLeaf ? lowerBound($0) : child(of: $0, leftOf: true) + 1 } ?? count
+    return first..<max(first, end)
+  }
+
   // Returns the first index after `start` whose cached key prefix differs from `keyPrefix`, or
   // `limit` if there is none. The prefix at `start` must equal `keyPrefix`.
   @inline(__always)

@@ -25,7 +25,7 @@ final class BTreeNode: ManagedBuffer<BTreeNodeHeader, UInt64> {
   static let capacity = 64
 
   static func make(height: Int, skip: Int) -> BTreeNode {
-    let words = height == 0 ? 2 * capacity : 6 * capacity
+    let words = height == 0 ? 2 * capacity : 7 * capacity
     let buffer = BTreeNode.create(minimumCapacity: words) { _ in
       BTreeNodeHeader(count: 0, height: height, skip: skip)
     }
@@ -117,7 +117,9 @@ final class BTreeNode: ManagedBuffer<BTreeNodeHeader, UInt64> {
   /// The subtree's record count and size. For a leaf, this reads every record.
   var stats: SubtreeStats {
     guard isLeaf else { return (0..<count).reduce(into: SubtreeStats()) { $0 += childStats[$1] } }
-    return (0..<count).reduce(into: SubtreeStats()) { $0 += records[$1].stats }
+    return (0..<count).reduce(into: SubtreeStats()) { sum, index in
+      sum += unretainedRecord(at: index)._withUnsafeGuaranteedRef { $0.stats }
+    }
   }
 
   func copy() -> BTreeNode {

@@ -71,6 +71,7 @@ extension KeyValueBTree {
       slot.initialize(to: make(slot.move()))
       let info = slot.pointee.info
       delta = SubtreeStats(bytes: info.byteCount - old, maxRevision: info.modRevision)
+      if info.versionEncoding == .imported { delta.minCreateRevision = slot.pointee.createRevision }
       return nil
     }
     let record = make(nil)

@@ -29,7 +29,13 @@ extension KeyValueBTree {
       position, from: &node.children[index],
       low: index == 0 ? low : UnsafePointer(separators + index - 1),
       high: index == node.count - 1 ? high : UnsafePointer(separators + index))
-    node.childStats[index] = node.childStats[index] - removed.stats
+    // A stale revision bound would make every later search enter this subtree in vain. Tombstones
+    // need no update: they have no create revision, and a read is charged for all in its range.
+    let (all, own) = (node.childStats[index], removed.stats)
+    let wasBound =
+      own.maxRevision == all.maxRevision || own.minCreateRevision == all.minCreateRevision
+    node.childStats[index] =
+      wasBound && !removed.isTombstone ? node.children[index].stats : all - own
     if node.children[index].count < underflowThreshold {
       if index == 0 || !mergeChildren(index - 1, of: node, low: low, high: high) {
         _ = mergeChildren(index, of: node, low: low, high: high)

@@ -22,15 +22,13 @@ extension KeyValueBTree {
     _ node: BTreeNode, from low: KeyPosition?, to high: KeyPosition?, since revision: UInt64,
     _ body: (VersionRecord) -> Bool
   ) -> Bool {
+    let slots = node.slots(from: low, to: high)
     guard !node.isLeaf else {
-      let first = low.map { node.lowerBound($0) } ?? 0
-      let slots = first..<max(first, high.map { node.lowerBound($0) } ?? node.count)
       for slot in slots { quoin_prefetch(node.unretainedRecord(at: slot).toOpaque()) }
       return slots.allSatisfy { node.unretainedRecord(at: $0)._withUnsafeGuaranteedRef(body) }
     }
-    let first = low.map { node.child(of: $0) } ?? 0
-    let last = high.map { node.child(of: $0, leftOf: true) } ?? node.count - 1
-    for index in first..<max(first, last + 1) where node.childStats[index].maxRevision >= revision {
+    let (first, last) = (slots.lowerBound, slots.upperBound - 1)
+    for index in slots where node.childStats[index].maxRevision >= revision {
       let holds = node.unretainedChild(at: index)._withUnsafeGuaranteedRef {
         allSatisfy(
           $0, from: index == first ? low : nil, to: index == last ? high : nil, since: revision,
@@ -39,5 +37,34 @@ extension KeyValueBTree {
       guard holds else { return false }
     }
     return true
+  }
+}
+
+extension KeyValueBTree {
+  /// Visits all records in `bounds` that were created at or before `revision`, and some newer
+  /// ones, until `body` returns false. `body` may lower the revision to narrow the search.
+  ///
+  /// Older subtrees come first. That order depends on the tree's shape, so it must not affect a
+  /// command's result.
+  /// - Returns: false if `body` did.
+  @discardableResult
+  func visit(
+    in bounds: KeyBounds, createdThrough revision: UInt64,
+    _ body: (VersionRecord, _ revision: inout UInt64) -> Bool
+  ) -> Bool {
+    guard bounds.high.map({ bounds.low.precedes($0) }) ?? true else { return true }
+    var revision = revision
+    func search(_ node: BTreeNode, from low: KeyPosition?, to high: KeyPosition?) -> Bool {
+      let slots = node.slots(from: low, to: high)
+      guard !node.isLeaf else { return slots.allSatisfy { body(node.records[$0], &revision) } }
+      let children = slots.map { (oldest: node.childStats[$0].minCreateRevision, index: $0) }
+        .filter { $0.oldest <= revision }.sorted { $0.oldest < $1.oldest }
+      for (oldest, index) in children where oldest <= revision {
+        let (low, high) = (index == slots.first ? low : nil, index == slots.last ? high : nil)
+        guard search(node.children[index], from: low, to: high) else { return false }
+      }
+      return true
+    }
+    return search(root, from: bounds.low, to: bounds.high)
   }
 }

@@ -4,18 +4,22 @@
 struct SubtreeStats: Equatable {
   var records = 0
   var bytes = 0
-  /// An upper bound on the records' mod revisions. It is not lowered when records are removed.
+  /// An upper bound on the records' mod revisions. Subtraction keeps both bounds.
   var maxRevision: UInt64 = 0
+  /// A lower bound on the records' create revisions, which leads a search to a lock's holder.
+  var minCreateRevision = UInt64.max
 
   static func + (a: SubtreeStats, b: SubtreeStats) -> SubtreeStats {
     SubtreeStats(
       records: a.records + b.records, bytes: a.bytes + b.bytes,
-      maxRevision: max(a.maxRevision, b.maxRevision))
+      maxRevision: max(a.maxRevision, b.maxRevision),
+      minCreateRevision: min(a.minCreateRevision, b.minCreateRevision))
   }
 
   static func - (a: SubtreeStats, b: SubtreeStats) -> SubtreeStats {
     SubtreeStats(
-      records: a.records - b.records, bytes: a.bytes - b.bytes, maxRevision: a.maxRevision)
+      records: a.records - b.records, bytes: a.bytes - b.bytes, maxRevision: a.maxRevision,
+      minCreateRevision: a.minCreateRevision)
   }
 
   static func += (a: inout SubtreeStats, b: SubtreeStats) { a = a + b }

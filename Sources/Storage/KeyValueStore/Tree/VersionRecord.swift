@@ -230,6 +230,8 @@ final class VersionRecord: ManagedBuffer<VersionRecordHeader, UInt8> {
   /// The combined size of the key and value in bytes.
   var byteCount: Int { info.byteCount }
   var stats: SubtreeStats {
-    SubtreeStats(records: 1, bytes: byteCount, maxRevision: info.modRevision)
+    SubtreeStats(
+      records: 1, bytes: byteCount, maxRevision: info.modRevision, minCreateRevision: createRevision
+    )
   }
 }

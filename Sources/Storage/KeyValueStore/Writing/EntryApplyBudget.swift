@@ -49,7 +49,7 @@ extension StoreView {
   @inline(never)
   fileprivate func work(of command: Command?, limit: Int) -> Int {
     guard let command else { return 0 }
-    let guardWork = command.lock.map(work) ?? 0
+    let guardWork = command.lock.map { work(of: $0, limit: limit) } ?? 0
     switch command.operation {
     case .put, .putFor, .add, .compact, .raiseRevision, .session, .settle, .service, .lease(.grant):
       return guardWork
@@ -60,12 +60,12 @@ extension StoreView {
     case .lease(.pass(_, let ended)):
       return ended.reduce(0) { $0 + 1 + leases.keyCount(of: $1, limit: limit - $0) }
     case .release(let lock):
-      let queue = work(of: lock)
+      let queue = work(of: lock, limit: limit)
       guard queue <= limit, let holder = lockRecord(of: lock), holder.info.hasLease else {
         return queue
       }
       return guardWork + queue + leases.keyCount(of: LeaseID(holder.lease), limit: limit)
-    case .rights: return guardWork + Limits.authChangeWork
+    case .rights(let changes): return guardWork + auth.work(of: changes)
     }
   }
 
@@ -89,7 +89,10 @@ extension StoreView {
     return sum
   }
 
-  private func work(of lock: LockGuard) -> Int { keyCount(lock.places) / Limits.copiesPerItem }
+  private func work(of lock: LockGuard, limit: Int) -> Int {
+    let keys = (min(limit, live.count) + 1) * Limits.copiesPerItem
+    return visitCount(of: lock, limit: keys) / Limits.copiesPerItem
+  }
 
   private func work(of delete: Delete) -> Int {
     let count = keyCount(delete.range)
@@ -99,11 +102,16 @@ extension StoreView {
 
   private func work(of query: RangeQuery) -> Int {
     let limit = query.content == .countOnly ? 0 : Int(query.limit ?? .max)
-    let copies = min(keyCount(query.range), limit, Limits.pageItems) / Limits.copiesPerItem
-    guard let old = query.revision, old < revision else { return copies }
+    func copies(_ keys: Int) -> Int { min(keys, limit, Limits.pageItems) / Limits.copiesPerItem }
+    var keys = keyCount(query.range)
+    // After a write in the same transaction, even the current revision is read from history.
+    guard let old = query.revision, old <= revision else { return copies(keys) }
     if case .single = query.range.end, !isScan(query) { return 1 }
-    let changes = changeCount(from: old.next.number, limit: Limits.comparedKeys)
-    return copies + changes / Limits.oldVersionsPerItem
+    let (versions, trees) = (versionCount(after: old.number), deletions.since(old.number).count)
+    if trees > 0 { keys += deletions.stats.records }
+    let deleted = query.range.withBounds { tombstones.count(in: $0) }
+    let search = min(keys, versions * Limits.keysPerSearch) / Limits.visitsPerItem
+    return copies(keys) + trees + max(search, (versions + deleted) / Limits.oldVersionsPerItem)
   }
 
   private func keyCount(_ range: KeyRange) -> Int {

@@ -16,11 +16,7 @@ extension Store {
     let plan: TransactionPlan
     do throws(StoreRejection) {
       let footprint = try TransactionWriteSet(of: transaction)
-      if level > .first {
-        try contents.checkVisits(of: transaction, includingHistory: level >= FeatureLevel(4))
-      }
-      plan = TransactionPlan(transaction, on: contents, footprint)
-      try plan.check(against: contents)
+      plan = try contents.plan(transaction, footprint, limitsOf: level)
     } catch {
       return result(.refused(error))
     }
