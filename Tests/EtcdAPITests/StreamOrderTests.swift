@@ -1,0 +1,188 @@
+import BinaryCodec
+import ClientProtocol
+import ClientServices
+import LoopEnvironment
+import NIOEmbedded
+import RaftTypes
+import Testing
+
+@testable import EtcdAPI
+
+/// A port whose updates and replies arrive only when the test delivers them.
+private final class ScriptedPort: ClientCallPort {
+  private final class IgnoredSubscription: Subscription {
+    func next() {}
+    func cancel() {}
+  }
+
+  let node = SingleNodePort()
+  var consumers: [any SubscriptionConsumer] = []
+  var calls: [() -> Void] = []
+  var header: ReplyHeader { node.header }
+  var leader: NodeID? { node.leader }
+
+  func submit(_ call: ClientCall, from receiver: any ClientReplyReceiver, tag: UInt64) {
+    calls.append { self.node.submit(call, from: receiver, tag: tag) }
+  }
+
+  func subscribe(_ call: ClientCall, for subscriber: any SubscriptionConsumer) -> any Subscription {
+    consumers.append(subscriber)
+    return IgnoredSubscription()
+  }
+}
+
+private final class RecordingSink: RPCResponseSink {
+  var messages: [[UInt8]] = []
+  var unread: [() -> Void] = []
+  var isPaused = false
+  var status: GRPCStatus?
+
+  func send(_ message: [UInt8], onSent: (() -> Void)?) {
+    messages.append(message)
+    if let onSent { unread.append(onSent) }
+  }
+
+  func send(_ message: ProtobufWriter, onSent: (() -> Void)?) {
+    send(ChunkedProtobufEncoder.bytes(of: message), onSent: onSent)
+  }
+
+  func read() { while !unread.isEmpty { unread.removeFirst()() } }
+  func reserve(_ bytes: Int, _ body: @escaping () -> Void) { body() }
+  func end(_ status: GRPCStatus) { self.status = status }
+  func abort() { status = .stopped }
+  func pauseInput() { isPaused = true }
+  func resumeInput() { isPaused = false }
+}
+
+@Suite("Watch and keep-alive streams with updates in flight")
+final class StreamOrderTests {
+  private let port = ScriptedPort()
+  private let sink = RecordingSink()
+  private let server: EtcdServer
+  private let call: ActiveRPC
+
+  init() throws {
+    let loop = EmbeddedEventLoop()
+    let services = ClientRequestDispatcher(
+      port: port, environment: EventLoopTimeAndRandomSource(loop))
+    server = EtcdServer(on: loop, port: port.node, services: services)
+    server.eventBudget = WeightedSemaphore(capacity: 5 << 20)
+    call = try server.open("/etcdserverpb.Watch/Watch", timeout: nil, to: sink)
+  }
+
+  private func request(_ field: Int, _ body: (inout ProtobufWriter) -> Void = { _ in }) {
+    var writer = ProtobufWriter()
+    writer.write(field, body)
+    call.receive(writer.bytes[...])
+  }
+
+  private func update(_ watch: Int, _ body: ClientReply.Body, reads: Bool = true) {
+    port.consumers[watch].receive(.reply(ClientReply(stamp: port.header, body: body)))
+    if reads { sink.read() }
+  }
+
+  /// - Parameter flag: The field number of an option of the create request.
+  private func create(flag: Int = 6) {
+    request(1) { $0.write(flag, true) }
+    update(port.consumers.count - 1, .watching(from: Revision(1)))
+    sink.messages = []
+  }
+
+  private func change(_ revision: UInt64, bytes: Int = 1, isPart: Bool = false) -> RevisionEvents {
+    let event = KeyEvent(.delete(key: Bytes(repeating: 1, count: bytes)))
+    return RevisionEvents(revision: Revision(revision), events: [event], isPart: isPart)
+  }
+
+  /// Each response as its header's revision, followed by its flags and events.
+  private func responses() throws -> [String] {
+    try sink.messages.map { message in
+      var (reader, text) = (ProtobufReader(message[...]), "")
+      while let field = try reader.next() {
+        text += [3: " created", 4: " canceled", 7: " fragment", 11: " event"][field.number] ?? ""
+        guard field.number == 1 else { continue }
+        var header = ProtobufReader(try field.bytes())
+        while let part = try header.next() { if part.number == 3 { text += "\(try part.int64())" } }
+      }
+      return text
+    }
+  }
+
+  @Test("a cancellation follows the creations before it, and no event follows it")
+  func cancelOrder() throws {
+    defer { call.stop() }
+    request(1)
+    request(1)
+    request(2) { $0.write(1, Int64(1)) }
+    for watch in 0..<2 { update(watch, .watching(from: Revision(7))) }
+    update(1, .changes([change(8)]))
+    #expect(try responses() == ["7 created", "7 created", "1 canceled"])
+  }
+
+  @Test("a progress response is not behind an event that was sent before it")
+  func progressAfterEvents() throws {
+    defer { call.stop() }
+    for _ in 0..<2 { create() }
+    request(3)
+    update(0, .progress(Revision(5)))
+    update(1, .changes([change(6)]))
+    update(1, .progress(Revision(6)))
+    update(0, .progress(Revision(7)))
+    #expect(try responses() == ["6 event", "6"])
+  }
+
+  @Test("a periodic notification in flight is not the response to a later progress request")
+  func staleProgress() throws {
+    defer { call.stop() }
+    create(flag: 4)
+    request(3)
+    for revision: UInt64 in [5, 6] { update(0, .progress(Revision(revision))) }
+    #expect(try responses() == ["6"])
+  }
+
+  @Test("every page of a large revision is charged, and a watch without room starts it again")
+  func largeRevision() throws {
+    defer { call.stop() }
+    for _ in 0..<2 { create() }
+    let pages = (1...4).map { change(2, bytes: 1 << 20, isPart: $0 < 4) }
+    for watch in 0..<2 { for page in pages { update(watch, .changes([page]), reads: false) } }
+    #expect(sink.messages.count == 1 && (4 << 20...5 << 20).contains(server.eventBudget.used))
+    sink.read()
+    update(2, .watching(from: Revision(1)))
+    for page in pages { update(2, .changes([page])) }
+    #expect(try responses() == Array(repeating: "2 event event event event", count: 2))
+    #expect(server.eventBudget.used == 0)
+  }
+
+  @Test("complete revisions do not wait for an incomplete one", arguments: [false, true])
+  func splitPage(fragments: Bool) throws {
+    defer { call.stop() }
+    create(flag: fragments ? 8 : 6)
+    update(0, .changes([change(2), change(3, isPart: true)]))
+    update(0, .changes([change(3, bytes: Limits.fragmentBytes), change(4)]))
+    let rest =
+      fragments ? ["3 fragment event", "4 fragment event", "4 event"] : ["4 event event event"]
+    #expect(try responses() == ["2 event"] + rest && server.eventBudget.used == 0)
+  }
+
+  @Test("a watch keeps a bounded copy of its keys")
+  func copiedKeys() throws {
+    call.stop()
+    var writer = ProtobufWriter()
+    writer.write(1, "a")
+    writer.write(2, Bytes(repeating: 0x62, count: 100_000))
+    let span = try WatchCreateRequest(writer.bytes[...]).span
+    #expect(span.key.startIndex == 0 && span.end.count == SizeLimits.boundBytes + 1)
+  }
+
+  @Test("a burst of renewals pauses the input until the responses are read")
+  func renewals() throws {
+    call.stop()
+    let call = try server.open("/etcdserverpb.Lease/LeaseKeepAlive", timeout: nil, to: sink)
+    defer { call.stop() }
+    for _ in 0..<Limits.renewals + 10 { call.receive([8, 7]) }
+    while !port.calls.isEmpty { port.calls.removeFirst()() }
+    #expect(sink.isPaused && sink.status == nil && sink.messages.count == Limits.renewals + 10)
+    sink.read()
+    #expect(!sink.isPaused)
+  }
+}
