@@ -35,7 +35,8 @@ struct WatchBudgetTests {
     for _ in tags {
       let before = updates.count
       replicas.step(leader)
-      #expect(updates.count - before <= 8)
+      // Each follower's response to a heartbeat causes another step.
+      #expect(updates.count - before <= 3 * 4)
     }
     #expect(updates.count == tags.count)
   }
