@@ -1,3 +1,4 @@
+import AdminSupport
 import ClientProtocol
 import Determinism
 import KeyValueClient
@@ -32,15 +33,19 @@ struct VacateTests {
   }
 
   /// Vacates node 1, which must take exactly the requests of the script.
-  private func mustUndrain(after script: [Outcome], timeout: Duration = .seconds(60)) async throws
+  private func mustUndrain(
+    after script: [Outcome], timeout: Duration = .seconds(60), warns: Bool = false
+  ) async throws
     -> Bool
   {
     let store = try await ServedStore.start { $0 < script.count ? script[$0] : .delivered }
     let configuration = ClientConfiguration(
       endpoints: [Endpoint(host: "127.0.0.1", port: store.port)], deadline: .seconds(60),
       connectTimeout: .seconds(10), replyTimeout: .seconds(60))
-    let result = await KeyValueClient(configuration)
-      .vacate(NodeID(1), within: DurationArgument(timeout))
+    var hasWarned = false
+    let result = try await KeyValueClient(configuration)
+      .vacate(NodeID(1), within: DurationArgument(timeout)) { _ in hasWarned = true }
+    #expect(hasWarned == warns)
     #expect(try await store.requestCount == script.count)
     return result
   }
@@ -58,11 +63,19 @@ struct VacateTests {
     }
   }
 
-  @Test("neither an error nor an address that stays holds up the removal")
+  @Test("a failed drain and an address that stays are reported, and do not hold up the removal")
   func bestEffort() async throws {
     let (held, rejected) = (try list(), Outcome.rejected(.badRequest, retryable: false))
-    #expect(try await mustUndrain(after: [rejected]) == false)
-    #expect(try await mustUndrain(after: [held, rejected]) == false)
-    #expect(try await mustUndrain(after: [held] + drain + [held], timeout: .zero))
+    #expect(try await mustUndrain(after: [held, rejected], warns: true) == false)
+    #expect(try await mustUndrain(after: [held] + drain + [held], timeout: .zero, warns: true))
+  }
+
+  @Test("a failed query stops the removal, unless the server has no service addresses")
+  func failedQuery() async throws {
+    let failure = await #expect(throws: CommandFailure.self) {
+      try await mustUndrain(after: [.rejected(.internalError, retryable: false)])
+    }
+    #expect(failure?.message.contains("--no-drain") == true)
+    #expect(try await mustUndrain(after: [.rejected(.notFound, retryable: false)]) == false)
   }
 }

@@ -94,6 +94,7 @@ struct MemberCommand: AsyncParsableCommand {
         """)
 
     @Argument(help: "Node ID.") var id: NodeIDArgument
+    @Flag(help: "Do not move service addresses first.") var noDrain = false
     @OptionGroup var waiting: MembershipWaitOptions
     @OptionGroup var connection: ConnectionOptions
     @OptionGroup var output: OutputOptions
@@ -101,7 +102,7 @@ struct MemberCommand: AsyncParsableCommand {
     func run() async throws {
       var configuration = try connection.configuration(dialer: Dialer())
       let (client, node) = (KeyValueClient(configuration), NodeID(id.number))
-      let mustUndrain = await client.vacate(node, within: connection.timeout)
+      let mustUndrain = noDrain ? false : try await client.vacate(node, within: connection.timeout)
       let response: MembershipResponse
       do { response = try await client.removeMember(node) } catch {
         if mustUndrain { await undrain(client) }

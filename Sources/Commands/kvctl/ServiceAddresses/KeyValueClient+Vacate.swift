@@ -1,3 +1,4 @@
+internal import AdminSupport
 internal import ClientProtocol
 internal import KeyValueClient
 internal import RaftTypes
@@ -6,22 +7,41 @@ extension KeyValueClient {
   /// Moves service addresses off a member before its removal. A removed node can no longer report a
   /// release, so they would be down until its leases have expired.
   ///
-  /// This is best effort, because a removal may be what repairs the cluster.
+  /// The move is best effort, because a removal may be what repairs the cluster.
   /// - Returns: whether the caller must undrain the member.
-  func vacate(_ member: NodeID, within timeout: DurationArgument) async -> Bool {
-    guard let list = try? await serviceAddresses() else { return false }
+  /// - Throws: if it is unknown which addresses the member holds.
+  func vacate(
+    _ member: NodeID, within timeout: DurationArgument,
+    warn: (String) -> Void = { Terminal.printError("warning: \($0)") }
+  ) async throws(CommandFailure) -> Bool {
+    let list: ServiceAddressList
+    do { list = try await serviceAddresses() } catch {
+      // A release without this route has no service addresses.
+      if error.code == .notFound { return false }
+      throw CommandFailure(
+        "node \(member.number) was not removed, because its service addresses could not be listed "
+          + "(--no-drain skips this step): \(error.message)",
+        status: CommandFailure.Status(error), cause: error.cause)
+    }
     let movable = list.addresses.filter {
       $0.holder == member && list.isServing($0) && !list.condition(of: $0).standbys.isEmpty
     }.map(\.address)
     // The cluster rejects the removal of a pinned holder.
     let hasPin = list.addresses.contains { $0.holder == member && $0.pin != nil }
     guard !movable.isEmpty, !hasPin else { return false }
+    let risk = "node \(member.number)'s service addresses may be down until their leases expire"
     do { try await drainMember(member, ifUnknown: .sendAgain) } catch {
-      if error.outcome == .notApplied { return false }
+      if error.outcome == .notApplied {
+        warn("\(risk), because the drain failed: \(error.message)")
+        return false
+      }
     }
+    var hasMoved = false
     _ = try? await ServiceAddressPoller(self, timeout).until { list in
-      !list.addresses.contains { movable.contains($0.address) && $0.holder == member }
+      hasMoved = !list.addresses.contains { movable.contains($0.address) && $0.holder == member }
+      return hasMoved
     }
+    if !hasMoved { warn("\(risk), because their move was not confirmed; see kvctl address ls") }
     return !list.nodes.contains { $0.id == member && $0.isDrained }
   }
 }
