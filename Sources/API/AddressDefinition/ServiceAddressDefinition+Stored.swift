@@ -48,7 +48,7 @@ extension ServiceAddressDefinition {
   /// Parses a unicast, non-loopback address. A prefix length is ignored, because the address is
   /// always configured as /32 or /128.
   package static func ipAddress(_ text: String) -> IPAddress? {
-    let parts = text.split(separator: "/", omittingEmptySubsequences: false)
+    let parts = text.split(separator: "/", maxSplits: 2, omittingEmptySubsequences: false)
     guard let address = IPAddress(String(parts[0])), !address.isLoopback, !address.isMulticast,
       !address.isUnspecified,
       parts.count == 1

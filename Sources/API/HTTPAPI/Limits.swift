@@ -159,6 +159,9 @@ package struct Limits: Hashable, Sendable {
   static let sessionMilliseconds: UInt64 = 1_800_000
   /// Maximum number of individually listed keys in one read; etcd's limit for a transaction.
   static let keysPerRead = 128
+  /// Maximum length of a new user's `roles`, including duplicates. With the user, they are the
+  /// 1,000 changes that one command can hold.
+  static let listedRoles = 999
   /// Maximum length of a member's `host:port`, enough for a DNS name, brackets and a port. The
   /// length needs its own check, because a valid port can have any number of leading zeros, and the
   /// log decoder rejects addresses over 300 bytes.

@@ -147,8 +147,13 @@ public struct JSONScanner: Sendable {
 
   /// Throws if anything but whitespace follows the document.
   public mutating func finish() throws(JSONError) {
+    guard isAtEnd() else { throw .trailing(at: offset) }
+  }
+
+  /// Skips whitespace, and returns whether that was the rest of the text.
+  package mutating func isAtEnd() -> Bool {
     skipSpace()
-    guard cursor == text.endIndex else { throw .trailing(at: offset) }
+    return cursor == text.endIndex
   }
 
   /// Bytes read so far.

@@ -11,7 +11,7 @@ public struct HardwareAddress: Hashable, Comparable, Sendable, CustomStringConve
 
   /// Parses `aa:bb:cc:dd:ee:ff`, case-insensitively. Returns nil for any other format.
   public init?(_ text: String) {
-    let parts = text.split(separator: ":", omittingEmptySubsequences: false)
+    let parts = text.split(separator: ":", maxSplits: 6, omittingEmptySubsequences: false)
     guard parts.count == 6, parts.allSatisfy({ $0.utf8.count == 2 }) else { return nil }
     var bytes: [UInt8] = []
     for part in parts {

@@ -24,7 +24,8 @@ extension IPAddress: CustomStringConvertible {
   // MARK: Parsing
 
   private static func parseIPv4(_ text: ArraySlice<UInt8>) -> [UInt8]? {
-    let parts = text.split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
+    let parts = text.split(
+      separator: UInt8(ascii: "."), maxSplits: 4, omittingEmptySubsequences: false)
     guard parts.count == 4 else { return nil }
     var bytes: [UInt8] = []
     for part in parts {
@@ -60,7 +61,8 @@ extension IPAddress: CustomStringConvertible {
   /// Parses colon-separated groups. Only the last group of the address may be dotted decimal.
   private static func groups(_ text: ArraySlice<UInt8>, endsAddress: Bool) -> [UInt8]? {
     if text.isEmpty { return [] }
-    let parts = text.split(separator: UInt8(ascii: ":"), omittingEmptySubsequences: false)
+    let parts = text.split(
+      separator: UInt8(ascii: ":"), maxSplits: 8, omittingEmptySubsequences: false)
     guard parts.count <= 8 else { return nil }
     var bytes: [UInt8] = []
     for (index, part) in parts.enumerated() {

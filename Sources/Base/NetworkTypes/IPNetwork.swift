@@ -13,7 +13,7 @@ public struct IPNetwork: Hashable, Sendable, CustomStringConvertible {
 
   /// Parses CIDR notation such as `10.77.0.0/24`. A bare address is treated as /32 or /128.
   public init?(_ text: String) {
-    let parts = text.split(separator: "/", omittingEmptySubsequences: false)
+    let parts = text.split(separator: "/", maxSplits: 2, omittingEmptySubsequences: false)
     guard let address = parts.first.flatMap({ IPAddress(String($0)) }), parts.count <= 2 else {
       return nil
     }

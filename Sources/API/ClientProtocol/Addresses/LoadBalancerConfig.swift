@@ -15,7 +15,7 @@ package struct LoadBalancerConfig: Hashable, Sendable {
     package var drainedWeight: UInt8 = 0
 
     package init?(_ text: some StringProtocol) {
-      let parts = text.split(separator: "=", omittingEmptySubsequences: false)
+      let parts = text.split(separator: "=", maxSplits: 2, omittingEmptySubsequences: false)
       guard parts.count <= 2, let hostPort = HostPort(Substring(parts[0])),
         let address = IPAddress(hostPort.host), let weight = parts.count == 2 ? UInt8(parts[1]) : 1,
         weight <= Limits.backendWeight

@@ -14,7 +14,7 @@ struct AuthRequestBody {
 
   /// - Parameter fields: The JSON fields that the route accepts.
   init(_ body: Bytes, allowing fields: [Field], like example: String) throws(ClientError) {
-    do throws(JSONError) {
+    do {
       var scanner = JSONScanner(body.isEmpty ? Array("{}".utf8)[...] : body)
       try scanner.beginObject()
       while let name = try scanner.nextMember() {
@@ -23,11 +23,14 @@ struct AuthRequestBody {
           fields.contains(field), values[field] == nil
         else {
           let names = fields.map(\.rawValue).joined(separator: ", ")
-          throw .expected("one of \(names), each once,", at: scanner.offset)
+          throw JSONError.expected("one of \(names), each once,", at: scanner.offset)
         }
         if field == .roles {
           try scanner.beginArray()
-          while try scanner.nextElement() { roles.append(try scanner.readString()) }
+          while try scanner.nextElement() {
+            guard roles.count < Limits.listedRoles else { throw ClientError(.rights(.tooMany)) }
+            roles.append(try scanner.readString())
+          }
           values[field] = []
         } else {
           values[field] = try isBase64 ? scanner.readBase64() : scanner.readBytes()
@@ -35,7 +38,7 @@ struct AuthRequestBody {
       }
       try scanner.finish()
     } catch {
-      throw .badRequest("invalid body: \(error); example: \(example)")
+      throw error as? ClientError ?? .badRequest("invalid body: \(error); example: \(example)")
     }
   }
 

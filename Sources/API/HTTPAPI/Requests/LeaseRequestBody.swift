@@ -85,6 +85,7 @@ struct LeaseRequestBody {
 
   /// Parses a body like `{"leases":[4711,4712]}`.
   static func parseLeaseIDs(_ body: Bytes) throws(ClientError) -> [LeaseID] {
+    var wrongCount: JSONError { .expected("1 to \(Limits.leasesPerRenewal) leases", at: 0) }
     do throws(JSONError) {
       var scanner = JSONScanner(body)
       var leases: [LeaseID] = []
@@ -92,12 +93,13 @@ struct LeaseRequestBody {
       while let name = try scanner.nextMember() {
         guard name == "leases" else { throw .expected("only the field 'leases'", at: 0) }
         try scanner.beginArray()
-        while try scanner.nextElement() { leases.append(LeaseID(try scanner.readUInt64())) }
+        while try scanner.nextElement() {
+          guard leases.count < Limits.leasesPerRenewal else { throw wrongCount }
+          leases.append(LeaseID(try scanner.readUInt64()))
+        }
       }
       try scanner.finish()
-      guard (1...Limits.leasesPerRenewal).contains(leases.count) else {
-        throw .expected("1 to \(Limits.leasesPerRenewal) leases", at: 0)
-      }
+      guard !leases.isEmpty else { throw wrongCount }
       return leases
     } catch {
       throw .badRequest(#"the body is not {"leases":[N,…]}: \#(error)"#)

@@ -11,7 +11,11 @@ struct QueryParameters {
   /// Parses `name=value&name=value`; a name without a value means true. Unknown and duplicate
   /// parameters are rejected, so that a misspelled condition is never ignored.
   init(query: Bytes, allowed: [QueryParameter]) throws(ClientError) {
-    for pair in query.split(separator: UInt8(ascii: "&")) {
+    var (rest, listedKeys) = (query, 0)
+    while !rest.isEmpty {
+      let pair = rest.prefix { $0 != UInt8(ascii: "&") }
+      rest = rest[pair.endIndex...].dropFirst()
+      if pair.isEmpty { continue }
       let name = pair.prefix { $0 != UInt8(ascii: "=") }
       let text = String(decoding: name, as: UTF8.self)
       guard let parameter = allowed.first(where: { $0.name == text }) else {
@@ -19,6 +23,10 @@ struct QueryParameters {
       }
       guard parameter.isList || self[parameter] == nil else {
         throw .badRequest("the parameter '\(text)' is given twice")
+      }
+      if parameter.isList { listedKeys += 1 }
+      guard listedKeys <= Limits.keysPerRead else {
+        throw .exceeds("the number of keys in one read", Limits.keysPerRead)
       }
       values.append((text, try PercentEncoding.decode(query: pair[name.endIndex...].dropFirst())))
     }

@@ -60,9 +60,6 @@ enum RangeRoutes {
     let allowed: [QueryParameter] = [.keys, .consistency, .timeout]
     guard request.parameters.names.allSatisfy({ name in allowed.contains { $0.name == name } })
     else { throw .badRequest("key can be combined only with consistency and timeout_ms") }
-    guard keys.count <= Limits.keysPerRead else {
-      throw .exceeds("the number of keys in one read", Limits.keysPerRead)
-    }
     guard !keys.contains([]) else { throw .badRequest("a key must not be empty") }
     return .submit(.examine(.keys(keys), try request.consistency()), .listedKeys)
   }

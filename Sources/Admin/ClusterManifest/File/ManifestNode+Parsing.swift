@@ -6,8 +6,7 @@ internal import Yams
 extension ManifestNode {
   /// Parses YAML, of which JSON is a subset, and expands aliases and merge keys.
   init(parsing bytes: Bytes) throws(ManifestError) {
-    let lines = bytes.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
-    for (number, line) in zip(1..., lines) {
+    for (number, line) in zip(1..., Self.lines(of: bytes)) {
       guard UTF8Text.isWellFormed(line) else {
         throw ManifestError("the text is not UTF-8; save the file as UTF-8", line: number)
       }
@@ -27,14 +26,24 @@ extension ManifestNode {
     do {
       root = try Yams.compose(yaml: text, .basic)
     } catch {
-      throw ManifestError(ConfigurationFile.syntaxProblem(error) + Self.hint(for: error, lines))
+      throw ManifestError(ConfigurationFile.syntaxProblem(error) + Self.hint(for: error, bytes))
     }
     guard let root else { throw ManifestError("the file is empty; kvctl dump prints a valid one") }
     try self.init(expanding: root)
   }
 
+  /// Lazy, because a list of a file's empty lines would take 32 times its size.
+  private static func lines(of bytes: Bytes) -> some Sequence<Bytes> {
+    sequence(state: bytes.startIndex) { start -> Bytes? in
+      guard start <= bytes.endIndex else { return nil }
+      let line = bytes[start...].prefix { $0 != UInt8(ascii: "\n") }
+      start = line.endIndex + 1
+      return line
+    }
+  }
+
   /// Names a common cause that the parser's message hides. It may notice one a few lines late.
-  private static func hint(for error: any Error, _ lines: [Bytes]) -> String {
+  private static func hint(for error: any Error, _ bytes: Bytes) -> String {
     let end: Int
     switch error as? YamlError {
     case .scanner(_, _, let mark, _), .parser(_, _, let mark, _): end = mark.line
@@ -47,7 +56,7 @@ extension ManifestNode {
       (" //", "start the comment with #"), ("\\ud8", "write the character, not its surrogates,"),
       ("\t", "use spaces instead of tabs"), ("]:", "put the IPv6 backend in quotes"),
     ]
-    for (number, line) in zip(1..., lines.prefix(end)).suffix(3).reversed() {
+    for (number, line) in zip(1..., lines(of: bytes).prefix(end)).suffix(3).reversed() {
       let text = " " + String(decoding: line, as: UTF8.self).lowercased()
       if let hint = hints.first(where: { text.contains($0.0) }) {
         return "; \(hint.1) in line \(number)"
