@@ -95,12 +95,7 @@ extension RequestContext {
     _ value: Bytes, as lock: LockGuard, idempotencyKey: Bytes?,
     _ completion: @escaping Completion<KeyValue>
   ) {
-    let queue = LockQueue(lock.name, scope: .direct)
-    submitStep(.read(queue.query, .linearizable), completion) { reply throws(ClientError) in
-      let holders = try queue.load(try reply.page()).holders
-      guard let old = holders.first(where: { $0.createRevision == lock.token }) else {
-        throw ClientError(.lockLost)
-      }
+    findHolder(of: lock, completion) { old in
       // Leadership is checked again, by the lock condition, when the write is applied.
       let options = WriteOptions(idempotencyKey: idempotencyKey, lock: lock)
       self.write(.put(Put(key: old.key, value: value, lease: old.lease)), options) { result in

@@ -30,6 +30,13 @@ package struct LockQueue: Hashable, Sendable {
   /// The range read whose result is passed to `load`.
   package var query: RangeQuery { RangeQuery(range: layout.places) }
 
+  /// Like `query`, but reads only the first entry, at a cost that does not depend on the others.
+  package var headQuery: RangeQuery {
+    var query = query
+    query.selection = scope == .prefix ? .oldest : .oldestDirectChild
+    return query
+  }
+
   /// The maximum number of concurrent holders.
   package var slots: Int { slots(first: entries.first) }
 
