@@ -18,8 +18,8 @@ package final class JSONGatewayCall {
   private var call: ActiveRPC?
   private var chunks = CircularBuffer<(chunk: ResponsePart, taken: (() -> Void)?)>(
     initialCapacity: 2)
-  /// The `onSent` callback of the chunk that the HTTP server is writing. It runs when the next chunk
-  /// is requested, so that an unread chunk keeps its memory reservation.
+  /// The `onSent` callback of the chunk that the HTTP server is writing. It runs when the next
+  /// chunk is requested, so that an unread chunk keeps its memory reservation.
   private var onWritten: (() -> Void)?
   private var consumer: ((ResponsePart) -> Void)?
   private var hasResponded = false

@@ -12,7 +12,7 @@ final class WatchStream: RPCMessageHandler {
   private var watchers: [Int64: Watcher] = [:]
   private var nextID: Int64 = 0
   /// The requests that wait for the creation of a watch. As in etcd, requests take effect in order:
-  /// clients match responses to create requests by order, and a later request may concern the watch.
+  /// clients match responses to create requests by order, and a later one may concern the watch.
   private var queued = CircularBuffer<WatchRequest.Action>()
   private var creating: Int64?
   private var isDraining = false

@@ -18,7 +18,7 @@ final class Watcher {
   /// Whether the client has received some fragments of a revision, but not the last.
   private var isMidRevision = false
   private var isClosed = false
-  /// Whether the next progress report may be a periodic one that is older than the client's request.
+  /// Whether the next progress report may be a periodic one that predates the client's request.
   private var isReportStale = false
   /// All events up to this revision have been sent.
   private(set) var completeRevision = Revision(0)
