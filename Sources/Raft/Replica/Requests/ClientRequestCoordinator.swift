@@ -479,14 +479,16 @@ struct ClientRequestCoordinator: Sendable {
   mutating func snapshotWritten(_ position: LogPosition, bytes: UInt64, _ node: inout ReplicaState)
   {
     newestSnapshot = max(newestSnapshot, position.index)
-    for (requestID, call) in calls.all {
-      guard let wanted = call.awaitedSnapshot, wanted <= position.index else { continue }
+    for requestID in calls.awaitingSnapshot() {
+      guard let wanted = calls[requestID]?.awaitedSnapshot, wanted <= position.index else {
+        continue
+      }
       finish(requestID, .snapshotTaken(position, bytes: bytes), &node)
     }
   }
 
   mutating func failSnapshots(_ error: ClientError, _ node: inout ReplicaState) {
-    for (requestID, call) in calls.all where call.awaitedSnapshot != nil {
+    for requestID in calls.awaitingSnapshot() {
       fail(requestID, error, &node)
     }
   }

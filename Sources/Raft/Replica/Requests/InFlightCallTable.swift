@@ -8,6 +8,8 @@ struct InFlightCallTable: Sendable {
   private var calls = GenerationalSlotMap<InFlightCall>()
   /// Request IDs bucketed by deadline. Finished calls stay until their bucket expires.
   private var buckets = SortedMap<UInt64, [RequestID]>()
+  /// The calls that have entered the `snapshotting` stage. Some may have left it since.
+  private var snapshotting: [RequestID] = []
   private static let bucketWidth: UInt64 = 16_000_000
 
   var count: Int { calls.count }
@@ -29,6 +31,13 @@ struct InFlightCallTable: Sendable {
 
   mutating func move(_ requestID: RequestID, to stage: InFlightCall.ProcessingStage) {
     calls.update(requestID) { $0?.stage = stage }
+    if case .snapshotting = stage { snapshotting.append(requestID) }
+  }
+
+  /// The calls that wait for a snapshot, found without visiting the others.
+  mutating func awaitingSnapshot() -> [RequestID] {
+    snapshotting = snapshotting.filter { calls[$0]?.awaitedSnapshot != nil }
+    return snapshotting
   }
 
   mutating func markForwarded(_ requestID: RequestID, to leader: NodeID, attempt: UInt64) {
