@@ -13,13 +13,14 @@ struct LockSearchTests {
     return query
   }
 
-  @Test("each holder is found within three leaves, however many wait", arguments: [500, 5000])
+  @Test("each holder is found within five leaves, however many wait", arguments: [500, 5000])
   func draining(waiters: Int) throws {
     var store = Store()
     store.raise(to: .newest)
     for neighbor in ["a", "z"] { store.put(neighbor, "") }
     let tokens = (0..<waiters).map { store.put("l/\($0 * 7919 % waiters)", "").revision }
-    let bound = 3 * BTreeNode.capacity
+    // One leaf for each node on the paths to the range's two ends.
+    let bound = 5 * BTreeNode.capacity
     for (position, token) in tokens.prefix(500).enumerated() {
       if position == 250 { store = try store.restored() }
       let lock = LockGuard(name: bytes("l"), token: token)

@@ -34,7 +34,8 @@ extension RequestContext {
     // also create the root user, whereas a retry finds that user and omits the step. Both commands
     // must have the same fingerprint.
     options.fingerprint = .rights([.enable])
-    submitStep(.examine(.rights, .linearizable), completion) { reply throws(ClientError) in
+    submitStep(.examine(.auth(user: root), .linearizable), completion) {
+      reply throws(ClientError) in
       guard case .found(.rights(let view)) = reply else { throw .unexpectedReply }
       guard rootPassword != nil, !view.users.contains(where: { $0.name == root }) else {
         return self.write(.rights([.enable]), options, completion)

@@ -38,7 +38,7 @@ extension RequestContext {
       if case .failure(let error) = result { return completion(.failure(error)) }
       // Auth changes have no compare-and-swap, so this write may have overwritten a concurrent
       // password change. Reread the change counter to detect that.
-      self.submit(.examine(.rights, .linearizable), as: .cluster) { reply in
+      self.submit(.examine(.auth(), .linearizable), as: .cluster) { reply in
         guard case .found(.rights(let view)) = reply.body else {
           return completion(.failure(.revocationUnconfirmed(reply.body.failure)))
         }

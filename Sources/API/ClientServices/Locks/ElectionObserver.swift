@@ -108,4 +108,21 @@ extension RequestContext {
       }
     }
   }
+
+  /// Calls `body` with the holder's key. Only a semaphore's later holders need the whole queue.
+  private func findHolder(
+    of lock: LockGuard, readsAll: Bool = false, _ completion: @escaping Completion<KeyValue>,
+    _ body: @escaping (KeyValue) -> Void
+  ) {
+    let empty = LockQueue(lock.name, scope: .direct)
+    let query = readsAll ? empty.query : empty.headQuery
+    submitStep(.read(query, .linearizable), completion) { reply throws(ClientError) in
+      let queue = try empty.load(try reply.page())
+      if let holder = queue.holders.first(where: { $0.createRevision == lock.token }) {
+        return body(holder)
+      }
+      guard !readsAll, queue.slots > 1 else { throw ClientError(.lockLost) }
+      self.findHolder(of: lock, readsAll: true, completion, body)
+    }
+  }
 }

@@ -108,7 +108,7 @@ enum ElectionService {
     _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
     let queue = try CampaignRequest(message).queue
-    context.submit(.read(queue.query, .linearizable)) { reply in
+    context.submit(.read(queue.headQuery, .linearizable)) { reply in
       let page: RangeResult
       let leader: KeyValue?
       do throws(ClientError) {

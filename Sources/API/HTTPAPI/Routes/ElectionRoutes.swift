@@ -22,7 +22,7 @@ enum ElectionRoutes {
       "returns the leader's `value`, `token` and `lease`; 404 if there is none",
       [.consistency]
     ) { request, _ throws(ClientError) in
-      .submit(.read(request.queue.query, try request.consistency()), .leader(request.queue))
+      .submit(.read(request.queue.headQuery, try request.consistency()), .leader(request.queue))
     },
     Route(
       .put, "/v1/elections/{name}",
