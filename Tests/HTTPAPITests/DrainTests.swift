@@ -80,13 +80,13 @@ final class DrainTests {
     #expect(isComplete)
   }
 
-  @Test("the wait for a queued TLS handshake is not charged to the client")
+  @Test("a queued TLS handshake gets half of the drain's time to begin")
   func queuedHandshake() throws {
     http.server.security = BackloggedTLS()
     let client = try connect()
     Self.makeVirtual(client)
     try client.send([TLSDetector.handshakeRecordType])
-    drain(for: 990)
+    drain(for: 490)
     #expect(client.isOpen && !isComplete)
     http.advance(.milliseconds(15))
     #expect(!client.isOpen && isComplete)

@@ -2,7 +2,8 @@ internal import NIOCore
 
 /// The time that clients have had during a drain. It excludes stalls of the event loop.
 struct DrainClock: Sendable {
-  let deadline: NIODeadline
+  private let deadline: NIODeadline
+  private let midpoint: NIODeadline
   let clientTimeout: TimeAmount
   private(set) var elapsed = TimeAmount.zero
   private var lastStep: NIODeadline
@@ -12,6 +13,7 @@ struct DrainClock: Sendable {
     at now: NIODeadline
   ) {
     (lastStep, deadline) = (now, now + timeout)
+    midpoint = now + .nanoseconds(timeout.nanoseconds / 2)
     // Only at the virtual IP does waiting for one client pause the others.
     let pausesClients = phase == .draining && scope == .virtualAddress
     clientTimeout = pausesClients ? limits.drainClientTimeout : timeout
@@ -22,6 +24,7 @@ struct DrainClock: Sendable {
     lastStep = now
   }
 
+  var isPastMidpoint: Bool { lastStep >= midpoint }
   var isExpired: Bool { lastStep >= deadline }
   var isOverdue: Bool { isExpired || elapsed >= clientTimeout }
 }
