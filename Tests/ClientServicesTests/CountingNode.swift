@@ -19,7 +19,7 @@ final class CountingNode: ClientCallPort, TimeAndRandomSource {
 
     func next() { hasDemand = true }
     func cancel() { subscriber = nil }
-    func end(_ error: ClientError) { subscriber.take()?.receive(.end(error)) }
+    func end(_ error: ClientError?) { subscriber.take()?.receive(.end(error)) }
   }
 
   private(set) var store = Store()
@@ -122,6 +122,9 @@ final class CountingNode: ClientCallPort, TimeAndRandomSource {
     work += 1
     let watch = Watch(call, subscriber)
     watches.append(watch)
+    if call.timeoutMilliseconds < .max {
+      _ = schedule(after: .milliseconds(UInt64(call.timeoutMilliseconds))) { watch.end(nil) }
+    }
     return watch
   }
 

@@ -36,12 +36,12 @@ extension KeyValueClient {
         return false
       }
     }
-    var hasMoved = false
-    _ = try? await ServiceAddressPoller(self, timeout).until { list in
-      hasMoved = !list.addresses.contains { movable.contains($0.address) && $0.holder == member }
-      return hasMoved
+    let hasMoved = try? await ServiceAddressPoller(self, timeout).until { list in
+      !list.addresses.contains { movable.contains($0.address) && $0.holder == member }
     }
-    if !hasMoved { warn("\(risk), because their move was not confirmed; see kvctl address ls") }
+    if hasMoved != true {
+      warn("\(risk), because their move was not confirmed; see kvctl address ls")
+    }
     return !list.nodes.contains { $0.id == member && $0.isDrained }
   }
 }
