@@ -62,6 +62,7 @@ final class IOWorker {
     services.authenticator = authenticator
     services.audit = member.audit
     http.serveHTTP2 = etcd.serve
+    http.serveHTTP2Probes = etcd.serveHealthChecks
     http.etcdGateway = etcd
     http.sharedSettings = shared.configuration.sharedSettings
   }
