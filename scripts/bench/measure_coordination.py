@@ -1,4 +1,4 @@
-"""Measures what watches and leases cost, and holds it against docs/reference/PERFORMANCE.md.
+"""Measures what watches and leases cost, and checks it against targets.
 
 Each figure is of a cluster of its own. CPU time is that of the node's process: it says the same on
 a busy machine, while what passes on the clock does not.

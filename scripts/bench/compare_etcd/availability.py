@@ -5,7 +5,6 @@ import threading
 import time
 
 from clients import LoadFailed
-from http_client import HTTPClient
 from loading import key
 
 # A write that a follower of etcd sent on to the dead leader is never answered: with longer attempts
@@ -18,13 +17,13 @@ _PAUSE_SECONDS = 0.001
 _REST_SECONDS = 20
 
 
-def first_success(addresses, attempt, attempt_seconds, seconds):
+def first_success(cluster, addresses, attempt, attempt_seconds, seconds):
     """Keeps one attempt under way at every address; the moment at which any succeeded."""
     over = threading.Event()
     moments = queue.Queue()
 
     def work(address):
-        client = HTTPClient(*address, timeout=attempt_seconds)
+        client = cluster.connect(*address, timeout=attempt_seconds)
         while not over.is_set():
             try:
                 if attempt(client):
@@ -51,19 +50,17 @@ def first_success(addresses, attempt, attempt_seconds, seconds):
 def failover(cluster, setting):
     """Kills the leader with SIGKILL; milliseconds to the next accepted write."""
     leader = cluster.leader()
-    with HTTPClient(*cluster.serving_address(), timeout=1) as client:
+    with cluster.connect(*cluster.serving_address(), timeout=1) as client:
         if not cluster.put(client, "failover", "before"):
             raise LoadFailed("no write was accepted before the failover")
     addresses = cluster.addresses_without(leader)
+    # A follower that is still busy with an earlier load would lengthen the failover.
+    time.sleep(1)
     killed = time.monotonic()
     cluster.nodes[leader - 1].kill()
     written = first_success(
-        addresses, lambda c: cluster.put(c, "failover", "after"), _WRITE_SECONDS, 60
+        cluster, addresses, lambda c: cluster.put(c, "failover", "after"), _WRITE_SECONDS, 60
     )
-    cluster.nodes[leader - 1].start()
-    cluster.await_leader()
-    # A follower that still reads its log would lengthen the next failover.
-    time.sleep(2)
     return {"ms": (written - killed) * 1000}
 
 
@@ -77,6 +74,7 @@ def restart(cluster, setting):
         node.start()
     last = key(setting.keys - 1)
     answered = first_success(
+        cluster,
         cluster.addresses_without(None),
         lambda client: cluster.get(client, last) is not None,
         _READ_SECONDS,

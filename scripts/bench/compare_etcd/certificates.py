@@ -1,7 +1,6 @@
 """Certificates for clusters with TLS, issued with openssl."""
 
 import pathlib
-import ssl
 import subprocess
 from dataclasses import dataclass
 
@@ -16,11 +15,6 @@ class Identity:
     authority: pathlib.Path
     certificate: pathlib.Path
     key: pathlib.Path
-
-    def client_context(self) -> ssl.SSLContext:
-        context = ssl.create_default_context(cafile=self.authority)
-        context.load_cert_chain(self.certificate, self.key)
-        return context
 
 
 def create_authority(directory: pathlib.Path) -> Identity:

@@ -1,9 +1,12 @@
 """wrk, which makes the load for HTTP/1.1 with JSON."""
 
 import json
+import os
 import pathlib
 import re
 import subprocess
+
+from accounts import USER
 
 _LUA = pathlib.Path(__file__).with_name("requests.lua")
 # The connections of a load stay open: a node that stalls for longer than this has failed.
@@ -17,15 +20,19 @@ class LoadFailed(RuntimeError):
 def wrk(cluster, operation, connections, seconds, keys, may_break=False):
     """Runs wrk against the leader. Rates in requests a second, latencies in milliseconds.
     A refused or broken request ends the run, or is counted where it may happen."""
-    host, port = cluster.serving_address()
+    headers = ["-H", f"Authorization: {cluster.authorization(USER)}"] if cluster.tokens else []
+    # Requests would otherwise queue behind the other connections' handshakes.
+    hold = 1 if cluster.tls and connections > 1 else 0
     command = [
-        "wrk", "-t1", f"-c{connections}", f"-d{seconds}s", "--timeout", _TIMEOUT,
-        "-s", str(_LUA), f"http://{host}:{port}/", "--",
-        cluster.name, operation, str(keys),
+        "wrk", "-t1", f"-c{connections}", f"-d{seconds + hold}s", "--timeout", _TIMEOUT,
+        "-s", str(_LUA), *headers, cluster.url(*cluster.serving_address()), "--",
+        cluster.name, operation, str(keys), str(hold),
     ]  # fmt: skip
     run = subprocess.run(
-        command, check=False, capture_output=True, text=True, timeout=seconds + 60
-    )
+        command, check=False, capture_output=True, text=True, timeout=seconds + 60,
+        # OpenSSL's own default is X25519, as in Go. A system may be set to a slower key exchange.
+        env=os.environ | {"OPENSSL_CONF": os.devnull},
+    )  # fmt: skip
     found = re.search(r"^RESULT (.*)$", run.stdout, re.MULTILINE)
     if run.returncode or not found:
         raise LoadFailed(f"wrk: {run.stdout}{run.stderr}")
@@ -33,7 +40,7 @@ def wrk(cluster, operation, connections, seconds, keys, may_break=False):
     spoilt = (figures["refused"] or figures["broken"]) and not may_break
     if spoilt or not figures["requests"]:
         raise LoadFailed(f"{cluster.name}, {operation} by {connections}: {figures}")
-    result = {"rate": figures["requests"] / figures["seconds"]}
+    result = {"rate": figures["requests"] / (figures["seconds"] - hold)}
     if may_break:
         result |= {"refused": figures["refused"], "broken": figures["broken"]}
     for name in ("p50", "p90", "p99", "p999", "max"):

@@ -1,6 +1,7 @@
 """What the two systems have in common here: processes on this machine that are started, asked,
 stopped and killed."""
 
+import contextlib
 import ctypes
 import os
 import pathlib
@@ -13,11 +14,12 @@ import subprocess
 import time
 from abc import ABC, abstractmethod
 
-from certificates import Identity
+import accounts
 from http_client import HTTPClient
 
 START_SECONDS = 60
 STOP_SECONDS = 20
+_LOGIN_SECONDS = 10
 _PR_SET_PDEATHSIG = 1
 
 
@@ -33,6 +35,8 @@ class Node:
 
     def start(self):
         libc = ctypes.CDLL(None)
+        # The page states the settings, so none may come from the caller's shell.
+        inherited = {k: v for k, v in os.environ.items() if not k.startswith(("QUOIN_", "ETCD_"))}
         with open(self.directory / "output.log", "ab") as output:
             self.process = subprocess.Popen(
                 self.command,
@@ -40,7 +44,7 @@ class Node:
                 stderr=output,
                 stdin=subprocess.DEVNULL,
                 cwd=self.directory,
-                env={**os.environ, **(self.environment or {})},
+                env=inherited | (self.environment or {}),
                 # One system call, prepared above: no lock is taken between fork and exec.
                 preexec_fn=lambda: libc.prctl(_PR_SET_PDEATHSIG, signal.SIGKILL),  # noqa: PLW1509
             )
@@ -52,6 +56,7 @@ class Node:
     def kill(self):
         self.process.kill()
         self.process.wait()
+        self.process = None
 
     def stop(self):
         """SIGTERM, as an operator stops it; SIGKILL when that does not help."""
@@ -69,11 +74,25 @@ class Node:
     def last_words(self):
         return "\n".join(self.output().splitlines()[-5:])
 
-    def cpu_seconds(self):
-        """User and system time so far (proc(5), stat, fields 14 and 15)."""
-        stat = pathlib.Path(f"/proc/{self.process.pid}/stat").read_text()
-        fields = stat.rpartition(")")[2].split()
-        return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+    def cpu_seconds(self) -> float:
+        """User and system time so far, including that of threads that have exited."""
+        clock = ctypes.c_int()
+        if ctypes.CDLL(None).clock_getcpuclockid(self.process.pid, ctypes.byref(clock)):
+            raise ProcessLookupError(f"node {self.number} is not running")
+        return time.clock_gettime(clock.value)
+
+    def threads(self) -> list[pathlib.Path]:
+        """Their directories in /proc, oldest first."""
+        return list(pathlib.Path(f"/proc/{self.process.pid}/task").iterdir()) if self.runs else []
+
+    def replica_thread(self) -> pathlib.Path | None:
+        """In a release without I/O threads, the event loop. None for etcd."""
+        for name in ("replica\n", "NIO-ELT-"):
+            for thread in self.threads():
+                with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+                    if (thread / "comm").read_text().startswith(name):
+                        return thread
+        return None
 
     def memory(self):
         """Resident bytes: all of them, and those that no file backs."""
@@ -83,8 +102,10 @@ class Node:
 
     def peak_memory(self) -> int:
         """The most resident bytes so far; 0 when the process is not running."""
+        if (process := self.process) is None:
+            return 0
         try:
-            status = pathlib.Path(f"/proc/{self.process.pid}/status").read_text()
+            status = pathlib.Path(f"/proc/{process.pid}/status").read_text()
         except OSError:
             return 0
         found = re.search(r"^VmHWM:\s+(\d+)", status, re.MULTILINE)
@@ -95,14 +116,19 @@ class Cluster(ABC):
     """Some nodes of one system, on data directories below `directory`."""
 
     name: str
-    # What clients authenticate with; None without TLS.
-    identity: Identity | None = None
-    _tls: ssl.SSLContext | None = None
+    # What precedes the token in an Authorization header.
+    token_prefix = ""
+    # The CA certificate; None without TLS and authentication.
+    authority: pathlib.Path | None = None
+    tls: ssl.SSLContext | None = None
 
-    def __init__(self, directory, size):
+    def __init__(self, directory: pathlib.Path, size: int) -> None:
         self.directory = pathlib.Path(directory) / self.name
         self.size = size
-        self.nodes = []
+        self.nodes: list[Node] = []
+        # The number of keys that were loaded under each prefix.
+        self.loaded: dict[str, int] = {}
+        self.tokens: dict[str, str] = {}
         shutil.rmtree(self.directory, ignore_errors=True)
         self.directory.mkdir(parents=True)
 
@@ -131,10 +157,6 @@ class Cluster(ABC):
     @abstractmethod
     def get(self, client, key):
         """Reads one key linearizably. None when there was no answer or no such key."""
-
-    @abstractmethod
-    def transaction(self, pairs):
-        """Target and body of a POST that writes all pairs at once."""
 
     @abstractmethod
     def revision_at(self, number):
@@ -166,12 +188,35 @@ class Cluster(ABC):
 
     # What follows from that.
 
-    def _use_tls(self, identity: Identity) -> None:
-        self.identity = identity
-        self._tls = identity.client_context()
+    def _use_tls(self, authority: pathlib.Path) -> None:
+        self.authority = authority
+        self.tls = ssl.create_default_context(cafile=authority)
+        self.tls.set_ecdh_curve("X25519")
 
-    def connect(self, host: str, port: int, timeout: float) -> HTTPClient:
-        return HTTPClient(host, port, timeout, self._tls)
+    def url(self, host: str, port: int) -> str:
+        return f"{'https' if self.tls else 'http'}://{host}:{port}"
+
+    def authorization(self, user: str) -> str:
+        return self.token_prefix + self.tokens[user]
+
+    def connect(
+        self, host: str, port: int, timeout: float, user: str = accounts.USER
+    ) -> HTTPClient:
+        def authorization(renew: bool) -> str:
+            if renew:
+                with HTTPClient(host, port, _LOGIN_SECONDS, self.tls) as client:
+                    self.tokens[user] = accounts.log_in(client, user)
+            return self.authorization(user)
+
+        return HTTPClient(host, port, timeout, self.tls, authorization if self.tokens else None)
+
+    def leader_node(self) -> Node:
+        deadline = time.monotonic() + START_SECONDS
+        while (number := self.leader()) is None:
+            if time.monotonic() > deadline:
+                raise RuntimeError(f"{self.name} has no leader after {START_SECONDS} s")
+            time.sleep(0.02)
+        return self.nodes[number - 1]
 
     def settled_term(self) -> int:
         """The term once any election in progress has ended."""
@@ -183,6 +228,11 @@ class Cluster(ABC):
         for node in self.nodes:
             node.start()
         self.await_leader()
+        if self.tls:
+            with self.connect(*self.serving_address(), _LOGIN_SECONDS) as client:
+                accounts.enable(client)
+                users = (accounts.ROOT, accounts.USER)
+                self.tokens = {user: accounts.log_in(client, user) for user in users}
 
     def _refuse_taken_ports(self) -> None:
         """Another cluster at these ports would answer in the place of this one."""
@@ -224,7 +274,9 @@ class Cluster(ABC):
             node.stop()
 
     def remove(self):
-        self.stop()
+        for node in self.nodes:
+            if node.runs:
+                node.kill()
         shutil.rmtree(self.directory, ignore_errors=True)
 
     def revision(self):
@@ -241,7 +293,7 @@ class Cluster(ABC):
     def ask(self, number, method, target, body=None):
         """One request to one node: the body of its answer if that is 200, or None."""
         try:
-            with self.connect("127.0.0.1", self.client_port(number), timeout=5) as client:
+            with self.connect("127.0.0.1", self.client_port(number), 5, accounts.ROOT) as client:
                 status, answer = client.request(method, target, body)
                 return answer if status == 200 else None
         except OSError:

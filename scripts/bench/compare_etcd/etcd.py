@@ -41,20 +41,17 @@ class Etcd(Cluster):
             self.nodes.append(Node(number, command, home))
 
     def _secure(self) -> list[str]:
-        """Issues certificates, and returns the flags for mutual TLS with clients and peers."""
+        """Issues certificates, and returns the flags for TLS, which is mutual between peers."""
         authority = certificates.create_authority(self.directory)
-        self._use_tls(certificates.issue(authority, self.directory, "root"))
+        self._use_tls(authority.certificate)
         node = certificates.issue(authority, self.directory, "node")
         return [
-            flag
-            for side in ("--", "--peer-")
-            for flag in (
-                f"{side}cert-file={node.certificate}",
-                f"{side}key-file={node.key}",
-                f"{side}trusted-ca-file={node.authority}",
-                f"{side}client-cert-auth",
-            )
-        ]
+            f"--cert-file={node.certificate}", f"--key-file={node.key}",
+            f"--peer-cert-file={node.certificate}", f"--peer-key-file={node.key}",
+            f"--peer-trusted-ca-file={node.authority}", "--peer-client-cert-auth",
+            # As long as Quoin's, so that no token expires during a load.
+            "--auth-token-ttl=43200",
+        ]  # fmt: skip
 
     def _peer_url(self, number: int) -> str:
         return f"{self._scheme}://127.0.0.1:{self._ports + 10 + number}"
@@ -109,7 +106,7 @@ class Etcd(Cluster):
         return {}
 
     def serving_address(self):
-        return "127.0.0.1", self.client_port(self.leader())
+        return "127.0.0.1", self.client_port(self.leader_node().number)
 
     def addresses_without(self, number):
         return [("127.0.0.1", self.client_port(n)) for n in self._numbers() if n != number]
@@ -122,10 +119,6 @@ class Etcd(Cluster):
         status, answer = client.request("POST", "/v3/kv/range", json.dumps({"key": _text(key)}))
         pairs = json.loads(answer).get("kvs") if status == 200 else None
         return base64.b64decode(pairs[0]["value"]).decode() if pairs else None
-
-    def transaction(self, pairs):
-        steps = [{"requestPut": {"key": _text(key), "value": _text(v)}} for key, v in pairs]
-        return "/v3/kv/txn", json.dumps({"success": steps}, separators=(",", ":"))
 
     def revision_at(self, number):
         status = self._status(number)

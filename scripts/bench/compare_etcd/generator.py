@@ -6,6 +6,7 @@ import pathlib
 import subprocess
 from collections.abc import Iterator, Sequence
 
+import accounts
 from clients import LoadFailed
 from cluster import Cluster
 
@@ -16,18 +17,19 @@ Process = subprocess.Popen[str]
 @contextlib.contextmanager
 def started(
     program: pathlib.Path, cluster: Cluster, workload: str, flags: dict[str, object],
-    nodes: Sequence[int] = (),
+    nodes: Sequence[int] = (), user: str = accounts.USER,
 ) -> Iterator[Process]:  # fmt: skip
     """The running generator, connected to `nodes` or else to the leader. Its errors go to our
     standard error."""
     addresses = [("127.0.0.1", cluster.client_port(number)) for number in nodes]
-    scheme = "https" if cluster.identity else "http"
-    urls = [f"{scheme}://{host}:{port}" for host, port in addresses or [cluster.serving_address()]]
+    urls = [cluster.url(*address) for address in addresses or [cluster.serving_address()]]
     flags = {"endpoints": ",".join(urls), **flags}
-    if identity := cluster.identity:
-        flags |= {"cacert": identity.authority, "cert": identity.certificate, "key": identity.key}
+    if cluster.authority:
+        flags |= {"cacert": cluster.authority, "token": cluster.tokens[user]}
     command = [str(program), *(f"-{name}={value}" for name, value in flags.items()), workload]
-    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
+    with subprocess.Popen(
+        command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
+    ) as process:
         try:
             yield process
         finally:
@@ -46,7 +48,8 @@ def read_figures(process: Process) -> Figures:
 
 
 def run(
-    program: pathlib.Path, cluster: Cluster, workload: str, flags: dict[str, object]
-) -> Figures:
-    with started(program, cluster, workload, flags) as process:
+    program: pathlib.Path, cluster: Cluster, workload: str, flags: dict[str, object],
+    user: str = accounts.USER,
+) -> Figures:  # fmt: skip
+    with started(program, cluster, workload, flags, user=user) as process:
         return read_figures(process)

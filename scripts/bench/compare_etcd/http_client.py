@@ -1,13 +1,19 @@
 """HTTP/1.1 as far as the driver itself needs it: one request at a time, on a kept connection."""
 
 import http.client
-import socket
+import ssl
+from collections.abc import Callable
 
 
 class HTTPClient:
     """A connection that is opened at the first request. Every failure is an OSError."""
 
-    def __init__(self, host, port, timeout, tls=None):
+    def __init__(
+        self, host: str, port: int, timeout: float, tls: ssl.SSLContext | None = None,
+        authorization: Callable[[bool], str] | None = None,
+    ) -> None:  # fmt: skip
+        """`authorization` returns that header's value, after a new login if it is passed True."""
+        self._authorization = authorization
         self._connection = (
             http.client.HTTPSConnection(host, port, timeout=timeout, context=tls)
             if tls
@@ -27,11 +33,19 @@ class HTTPClient:
         """Status and body of the answer."""
         if isinstance(body, str):
             body = body.encode()
+        if self._authorization is None:
+            return self._send(method, target, body, {})
+        response = self._send(method, target, body, {"Authorization": self._authorization(False)})
+        if response[0] != 401:
+            return response
+        # etcd forgets its tokens in a restart.
+        return self._send(method, target, body, {"Authorization": self._authorization(True)})
+
+    def _send(
+        self, method: str, target: str, body: bytes | None, headers: dict[str, str]
+    ) -> tuple[int, bytes]:
         try:
-            if self._connection.sock is None:
-                self._connection.connect()
-                self._connection.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            self._connection.request(method, target, body)
+            self._connection.request(method, target, body, headers)
             response = self._connection.getresponse()
             return response.status, response.read()
         except http.client.HTTPException as error:

@@ -7,6 +7,7 @@ import time
 from collections.abc import Callable
 
 import generator
+from accounts import ROOT
 from clients import LoadFailed
 from cluster import Cluster
 from generator import Figures
@@ -16,9 +17,6 @@ from measures import Setting
 _REFILL_START = 0.71
 _RECOVERY_SECONDS = 600
 _SAMPLE_SECONDS = 0.5
-# The memory target: this multiple of the retained keys and values, plus a constant.
-_RSS_FACTOR = 1.4
-_RSS_ALLOWANCE = 256 << 20
 
 
 class _Peaks:
@@ -54,9 +52,6 @@ class _Peaks:
         self.sample()
         figures = dict(self._peaks)
         figures["peak_rss"] = max(figures[f"rss_{node.number}"] for node in self._cluster.nodes)
-        if "retained" in figures:
-            figures["rss_limit"] = _RSS_FACTOR * figures["retained"] + _RSS_ALLOWANCE
-            figures["rss_share"] = figures["peak_rss"] / figures["rss_limit"]
         return figures
 
 
@@ -69,7 +64,9 @@ def control_plane(cluster: Cluster, setting: Setting) -> Figures:
     flags: dict[str, object] = {"keys": setting.kubernetes_objects, "duration": f"{seconds}s"}
     with (
         _Peaks(cluster) as peaks,
-        generator.started(setting.generator, cluster, "kubernetes", flags, serving) as process,
+        generator.started(
+            setting.generator, cluster, "kubernetes", flags, serving, ROOT
+        ) as process,
     ):
         generator.read_line(process)
         refill_at = time.monotonic() + seconds * _REFILL_START
@@ -95,7 +92,8 @@ def control_plane(cluster: Cluster, setting: Setting) -> Figures:
     figures["elections"] = cluster.settled_term() - term
     figures |= {"refill_seconds": refill_seconds, "restart_seconds": _restart(cluster)}
     cluster.await_leader()
-    found = generator.run(setting.generator, cluster, "count", {"prefix": "/registry/"})["keys"]
+    flags = {"prefix": "/registry/"}
+    found = generator.run(setting.generator, cluster, "count", flags, ROOT)["keys"]
     if found != figures["keys"]:
         raise LoadFailed(f"{cluster.name} has {found} of {figures['keys']} keys after the restart")
     return figures

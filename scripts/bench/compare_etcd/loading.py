@@ -1,59 +1,49 @@
-"""The same keys for both: key-00000000 and on, each with 256 random letters."""
+"""The data sets, which are the same for every system."""
 
-import random
-import string
-import threading
+import pathlib
+from dataclasses import dataclass
 
-from http_client import HTTPClient
+import generator
+from cluster import Cluster
 
 VALUE_BYTES = 256
 # Both take 128 operations a transaction by default.
 PUTS_A_TRANSACTION = 100
-_CONNECTIONS = 8
-_LETTERS = string.ascii_letters + string.digits
 
 
-def key(number):
+@dataclass(frozen=True)
+class DataSet:
+    """Numbered keys with random values. A data set extends a smaller one with the same prefix."""
+
+    prefix: str
+    keys: int
+    size: int
+    # Values are letters, which JSON carries without base64.
+    text: bool = False
+
+    def flags(self) -> dict[str, object]:
+        return {"prefix": self.prefix, "keys": self.keys, "size": self.size, "text": self.text}
+
+
+def small(keys: int = 100_000) -> DataSet:
+    """The keys that requests.lua uses too."""
+    return DataSet("key-", keys, VALUE_BYTES, text=True)
+
+
+def pods(keys: int, prefix: str = "/pods/") -> DataSet:
+    return DataSet(prefix, keys, 10 << 10)
+
+
+def key(number: int) -> str:
     return f"key-{number:08d}"
 
 
-def load(cluster, keys):
-    """Writes `keys` keys by transactions, and makes sure that they are all there."""
-    text = "".join(random.Random(1).choices(_LETTERS, k=1 << 20))
-    starts = iter(range(0, keys, PUTS_A_TRANSACTION))
-    lock = threading.Lock()
-    failures = []
+def is_loaded(cluster: Cluster, data: DataSet) -> bool:
+    return cluster.loaded.get(data.prefix, 0) >= data.keys
 
-    def value(number):
-        place = number * 257 % (len(text) - VALUE_BYTES)
-        return text[place : place + VALUE_BYTES]
 
-    def work():
-        with HTTPClient(*cluster.serving_address(), timeout=30) as client:
-            while not failures:
-                with lock:
-                    start = next(starts, None)
-                if start is None:
-                    return
-                numbers = range(start, min(start + PUTS_A_TRANSACTION, keys))
-                target, body = cluster.transaction([(key(n), value(n)) for n in numbers])
-                status, answer = client.request("POST", target, body)
-                if status != 200:
-                    failures.append(f"loading {cluster.name}: {status} {answer[:200]}")
-
-    def guarded():
-        try:
-            work()
-        except OSError as error:
-            failures.append(f"loading {cluster.name}: {error!r}")
-
-    threads = [threading.Thread(target=guarded, daemon=True) for _ in range(_CONNECTIONS)]
-    for thread in threads:
-        thread.start()
-    for thread in threads:
-        thread.join()
-    if failures:
-        raise RuntimeError(failures[0])
-    there = cluster.count()
-    if there != keys:
-        raise RuntimeError(f"{cluster.name} was loaded with {keys} keys and counts {there}")
+def load(program: pathlib.Path, cluster: Cluster, data: DataSet) -> float:
+    """Writes the missing keys and verifies the count. Returns the number of failed calls."""
+    failed = generator.run(program, cluster, "fill", data.flags())["failed"]
+    cluster.loaded[data.prefix] = data.keys
+    return failed

@@ -5,6 +5,7 @@ import os
 import pathlib
 import platform
 import re
+import resource
 import socket
 import subprocess
 import time
@@ -48,28 +49,36 @@ def require_ports(addresses):
         raise Unsuitable(f"in use: {', '.join(busy)}; name others with --ports")
 
 
+def require_open_files(connections: int) -> None:
+    """Raises the limit of this process and its children."""
+    _, limit = resource.getrlimit(resource.RLIMIT_NOFILE)
+    if limit < connections + 1000:
+        raise Unsuitable(f"{connections:,} connections need more open files: raise `ulimit -Hn`")
+    resource.setrlimit(resource.RLIMIT_NOFILE, (limit, limit))
+
+
 def settle():
     """Writes out what the page cache still owes, so that no load pays for an earlier one."""
     os.sync()
 
 
-def settle_disk(directory, patience=60):
+def settle_disk(directory, timeout=10):
     """The same once a cluster and its files are gone, and waits until the disk has nothing left
     to do.
 
     A file system that is mounted with `discard` tells the disk of the blocks of removed files in
-    its own time: gigabytes of them keep it busy for seconds behind the removal. Half a second in
-    which it completed nothing and had nothing in flight is taken as the end, for `patience`
+    its own time: gigabytes of them keep it busy for seconds after the removal. A period of 0.2 s in
+    which it completed nothing and had nothing in flight is taken as the end, for `timeout`
     seconds at most: something else may use the disk all the time."""
     settle()
-    end = time.monotonic() + patience
+    end = time.monotonic() + timeout
     before = None
     while time.monotonic() < end:
         now = _disk_work(directory)
         if now is None or (now == before and now[-1] == 0):
             return
         before = now
-        time.sleep(0.5)
+        time.sleep(0.2)
 
 
 def _disk_work(directory):
@@ -101,6 +110,13 @@ def touch_memory(gibibytes):
 def _first(path, pattern):
     found = re.search(pattern, pathlib.Path(path).read_text(), re.MULTILINE)
     return found[1].strip() if found else "unknown"
+
+
+def commit_of(programs: pathlib.Path) -> str | None:
+    """The commit that kvnode was built from, if it knows."""
+    version = subprocess.check_output([programs / "kvnode", "--version"], text=True)
+    found = re.search(r"\((\S+)\)", version)
+    return found[1] if found else None
 
 
 def facts(directory, etcd, commit):

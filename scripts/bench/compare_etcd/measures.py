@@ -6,10 +6,12 @@ import time
 from dataclasses import dataclass
 
 import clients
+import machine
 from availability import memory
 from compaction import Compaction
+from cpu import CPUMeter
 from heartbeat import Heartbeat
-from loading import PUTS_A_TRANSACTION, VALUE_BYTES
+from loading import PUTS_A_TRANSACTION, VALUE_BYTES, is_loaded, load, small
 
 # wrk composes all of its requests first, and to warm up a few of them do.
 _WARMING_KEYS = 5_000
@@ -25,16 +27,22 @@ class Setting:
     generator: pathlib.Path
     kubernetes_seconds: int
     kubernetes_objects: int
+    storm_clients: int
+    storm_seconds: int
 
 
 def http_load(operation, connections, part=1):
-    """wrk with one operation, for a part of the usual time, after a second to warm up."""
+    """wrk with one operation, for a part of the usual time. A new cluster is warmed up first."""
 
     def measure(cluster, setting):
         seconds = max(2, round(setting.seconds * part))
-        clients.wrk(cluster, operation, connections, 1, _WARMING_KEYS)
+        data = small()
+        if not is_loaded(cluster, data):
+            load(setting.generator, cluster, data)
+            machine.settle()
+            clients.wrk(cluster, operation, connections, 1, _WARMING_KEYS)
         before = _Before(cluster)
-        figures = clients.wrk(cluster, operation, connections, seconds, setting.keys)
+        figures = clients.wrk(cluster, operation, connections, seconds, data.keys)
         before.account(cluster, figures)
         if operation in ("get", "lease"):
             _require(figures["bytes_each"] > VALUE_BYTES, "some keys were not found", figures)
@@ -49,11 +57,11 @@ def http_load(operation, connections, part=1):
 
 def lease_load(connections):
     """Gets that may be answered from a lease; fails when they were not."""
-    load = http_load("lease", connections)
+    run = http_load("lease", connections)
 
     def measure(cluster, setting):
         before = cluster.lease_reads()
-        figures = load(cluster, setting)
+        figures = run(cluster, setting)
         share = (cluster.lease_reads() - before) / figures["requests"]
         _require(share > 0.9, "reads were not answered from the lease", figures)
         return figures
@@ -63,10 +71,10 @@ def lease_load(connections):
 
 def delayed(milliseconds, connections):
     """Puts while every sync of ours takes longer; fails when the delay was not felt."""
-    load = http_load("put", connections)
+    run = http_load("put", connections)
 
     def measure(cluster, setting):
-        figures = load(cluster, setting)
+        figures = run(cluster, setting)
         felt = figures["p50"] >= milliseconds
         _require(felt, f"the {milliseconds} ms added to each sync were not felt", figures)
         return figures
@@ -111,13 +119,13 @@ class _Before:
     def __init__(self, cluster):
         self._revision = _settled_revision(cluster)
         self._term = cluster.term()
-        self._nodes = cluster.cpu_seconds()
+        self._meter = CPUMeter(cluster)
         self._client = _children_cpu()
 
     def account(self, cluster, figures):
         """Adds microseconds of CPU a request, of all nodes and of the client, and elections."""
         each = 1e6 / figures["requests"]
-        figures["nodes_us"] = (cluster.cpu_seconds() - self._nodes) * each
+        figures |= self._meter.per_request(figures["requests"], figures["rate"])
         figures["client_us"] = (
             _children_cpu() - self._client - figures.pop("prepared", 0)
         ) * each

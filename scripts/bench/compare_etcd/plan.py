@@ -5,24 +5,29 @@ from dataclasses import dataclass, replace
 from fnmatch import fnmatch
 
 from availability import failover, loaded_memory, restart
-from grpc_measures import SMALL, grpc_load, json_after_load, pods
+from grpc_measures import grpc_load, json_after_load
 from kubernetes import control_plane
+from loading import pods, small
 from measures import delayed, http_load, lease_load, log_bytes, soak
+from storms import kill_with_clients, storm
 
-ETCD, QUOIN = "etcd", "quoin"
-BOTH = (ETCD, QUOIN)
+ETCD, BASELINE, QUOIN = "etcd", "baseline", "quoin"
+SYSTEMS = (ETCD, BASELINE, QUOIN)
+_OURS = (BASELINE, QUOIN)
 SWEEP = (1, 2, 4, 8, 16, 32, 64, 128, 256)
 
 
 @dataclass(frozen=True)
 class Measure:
-    """One figure or a few, of one or both systems."""
+    """One figure or a few, of one or more systems."""
 
     name: str
     run: Callable
-    systems: tuple = BOTH
+    systems: tuple = SYSTEMS
     # In a stage that is made once: only in the first round.
     first_only: bool = False
+    # The name that selects it in place of its stage's.
+    group: str | None = None
 
 
 @dataclass(frozen=True)
@@ -32,7 +37,8 @@ class Stage:
     name: str
     measures: tuple
     nodes: int = 3
-    keys: int = 100_000
+    # Loaded first, for measures that do not load their own data.
+    keys: int = 0
     # What stands between kvnode and its libraries, and what that is told.
     preload: str | None = None
     environment: tuple = ()
@@ -40,8 +46,7 @@ class Stage:
     once: bool = False
     # Measured only when it is named.
     on_request: bool = False
-    tls: bool = False
-    # Too long to repeat: measured in the first round only.
+    # Measured in the first round only.
     single_round: bool = False
 
 
@@ -53,8 +58,8 @@ def _sweep(operation):
 
 def _delayed(milliseconds):
     measures = (
-        Measure(f"delay-{milliseconds}-put-1", delayed(milliseconds, 1), (QUOIN,)),
-        Measure(f"delay-{milliseconds}-put-256", delayed(milliseconds, 256), (QUOIN,)),
+        Measure(f"delay-{milliseconds}-put-1", delayed(milliseconds, 1), _OURS),
+        Measure(f"delay-{milliseconds}-put-256", delayed(milliseconds, 256), _OURS),
     )
     environment = (("SLOW_SYNC_MS", str(milliseconds)),)
     return Stage(
@@ -73,34 +78,57 @@ def _documents(name, preload):
     )
 
 
+def _busy(workload: str, pinned: bool = False) -> Callable:
+    return grpc_load(workload, small(), pinned=pinned, callers=128, connections=4)
+
+
+def _guarded(pinned: bool = False) -> Callable:
+    data = pods(6_400, "/guarded/")
+    return grpc_load("guarded", data, fill=False, pinned=pinned, callers=64, connections=4)
+
+
+def _json(operation: str, connections: int) -> Measure:
+    return Measure(f"{operation}-{connections}", http_load(operation, connections), group="loads")
+
+
 STAGES = (
-    # These measures load their own data. Reads come before writes, which add history.
+    # Reads come before writes, which add history. The failover leaves a node dead, so it is last.
     Stage(
         "small",
         (
             Measure("json-after-load", json_after_load),
-            Measure("grpc-get", grpc_load("get", SMALL, callers=128, connections=4)),
-            Measure("grpc-read-txn", grpc_load("read-txn", SMALL, callers=128, connections=4)),
-            Measure("grpc-pages", grpc_load("list", SMALL, callers=3, connections=3, page=500)),
-            Measure("grpc-put-1", grpc_load("put", SMALL)),
-            Measure("grpc-put", grpc_load("put", SMALL, callers=128, connections=4)),
+            Measure("grpc-get", _busy("get")),
+            Measure("grpc-read-txn", _busy("read-txn")),
+            Measure("grpc-pages", grpc_load("list", small(), callers=3, connections=3, page=500)),
+            _json("get", 64),
+            _json("get", 256),
+            Measure("grpc-put-1", grpc_load("put", small())),
+            _json("put", 1),
+            Measure("grpc-put", _busy("put")),
+            _json("put", 64),
+            _json("put", 256),
+            Measure("txn", http_load("txn", 64), group="loads"),
+            Measure("failover", failover, group="failover"),
         ),
-        keys=0,
     ),
     Stage(
         "large",
         (
             Measure("grpc-pods", grpc_load("list", pods(20_000), page=500)),
             Measure("grpc-100mb", grpc_load("list", pods(10_000), callers=3, probe=True)),
-            Measure(
-                "grpc-guarded",
-                grpc_load(
-                    "guarded", pods(6_400, "/guarded/"), fill=False, callers=64, connections=4
-                ),
-            ),
+            Measure("grpc-guarded", _guarded()),
         ),
-        keys=0,
     ),
+    Stage(
+        "pinned",
+        (
+            Measure("pinned-get", _busy("get", pinned=True), _OURS),
+            Measure("pinned-put", _busy("put", pinned=True), _OURS),
+            Measure("pinned-guarded", _guarded(pinned=True), _OURS),
+        ),
+        single_round=True,
+    ),
+    Stage("storms", (Measure("storm", storm), Measure("storm-kill", kill_with_clients, _OURS))),
     Stage(
         "huge",
         (
@@ -109,30 +137,15 @@ STAGES = (
                 grpc_load("list", pods(150_000), callers=3, connections=3, page=10_000),
             ),
         ),
-        keys=0,
     ),
     Stage(
         "kubernetes",
         (Measure("kubernetes", control_plane),),
-        keys=0,
         on_request=True,
-        tls=True,
         single_round=True,
-    ),
-    Stage(
-        "loads",
-        (
-            Measure("put-1", http_load("put", 1)),
-            Measure("put-64", http_load("put", 64)),
-            Measure("put-256", http_load("put", 256)),
-            Measure("get-64", http_load("get", 64)),
-            Measure("get-256", http_load("get", 256)),
-            Measure("txn", http_load("txn", 64)),
-        ),
     ),
     _delayed(1),
     _delayed(10),
-    Stage("failover", (Measure("failover", failover),) * 3),
     Stage("sweep", _sweep("put") + _sweep("get")),
     _sized(3),
     _sized(5),
@@ -150,7 +163,7 @@ STAGES = (
     ),
     _documents("lz4-on", None),
     _documents("lz4-off", "no_lz4"),
-    Stage("soak", (Measure("soak", soak),), once=True, on_request=True),
+    Stage("soak", (Measure("soak", soak),), keys=100_000, once=True, on_request=True),
     Stage(
         "million",
         (
@@ -168,11 +181,15 @@ def chosen(patterns):
     stage's; without patterns all that are not on request."""
 
     def wanted(stage, measure):
-        names = (stage.name, measure.name)
+        names = (measure.group or stage.name, measure.name)
         return any(fnmatch(name, pattern) for name in names for pattern in patterns)
 
     if not patterns:
         return [stage for stage in STAGES if not stage.on_request]
+    known = {n for s in STAGES for m in s.measures for n in (m.group or s.name, m.name)}
+    for pattern in patterns:
+        if not any(fnmatch(name, pattern) for name in known):
+            raise RuntimeError(f"no row is called {pattern}: see --help")
     found = []
     for stage in STAGES:
         kept = tuple(measure for measure in stage.measures if wanted(stage, measure))

@@ -5,7 +5,6 @@ import re
 import shutil
 import subprocess
 
-import certificates
 from cluster import Cluster, Node
 
 _VIRTUAL_HOST = "127.0.0.100"
@@ -13,6 +12,7 @@ _VIRTUAL_HOST = "127.0.0.100"
 
 class Quoin(Cluster):
     name = "quoin"
+    token_prefix = "Bearer "
 
     def __init__(self, directory, size, ports, programs, preload=None, environment=None, tls=False):
         super().__init__(directory, size)
@@ -28,11 +28,7 @@ class Quoin(Cluster):
             init.append("--secure")
         subprocess.run(init, check=True, stdout=subprocess.DEVNULL)
         if tls:
-            files = self.directory / "n1" / "tls"
-            certificate = files / "authority.pem"
-            authority = certificates.Identity(certificate, certificate, files / "authority.key")
-            # --secure also enables authentication; the common name is the user.
-            self._use_tls(certificates.issue(authority, self.directory, "root"))
+            self._use_tls(self.directory / "n1" / "tls" / "authority.pem")
         environment = dict(environment or {})
         if preload:
             environment["LD_PRELOAD"] = str(preload)
@@ -99,10 +95,6 @@ class Quoin(Cluster):
     def get(self, client, key):
         status, answer = client.request("GET", f"/v1/kv/{key}")
         return json.loads(answer)["value"] if status == 200 else None
-
-    def transaction(self, pairs):
-        steps = [{"put": {"key": key, "value": value}} for key, value in pairs]
-        return "/v1/txn", json.dumps({"success": steps}, separators=(",", ":"))
 
     def revision_at(self, number):
         status = self._status(number)

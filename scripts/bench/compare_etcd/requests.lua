@@ -1,9 +1,10 @@
--- What wrk sends, to either system: wrk -s requests.lua URL -- SYSTEM OPERATION KEYS
+-- What wrk sends, to either system: wrk -s requests.lua URL -- SYSTEM OPERATION KEYS [HOLD]
 --
 --   SYSTEM     etcd (the JSON gateway) or quoin (/v1)
 --   OPERATION  put, get, lease: a get that may be answered from a lease (quoin), txn: a
 --              transaction of 100 puts, or document: puts of 1 KiB of JSON
 --   KEYS       how many keys the store was loaded with; requests are drawn from them evenly
+--   HOLD       seconds before the first request, in which the TLS handshakes finish
 --
 -- Every request is composed before the clock starts, so that the client costs the same, and as
 -- little as it can, for both: what remains of a request is one random number.
@@ -125,6 +126,19 @@ local function document()
   return (text:gsub('""}$', '"' .. table.concat(note) .. '"}'))
 end
 
+-- Returns a delay function for wrk that holds back every request for the first `seconds`.
+local function hold(seconds)
+  local ffi, CLOCK_MONOTONIC = require("ffi"), 1
+  ffi.cdef("int clock_gettime(int clock, long *time);")
+  local time = ffi.new("long[2]")
+  local function milliseconds()
+    ffi.C.clock_gettime(CLOCK_MONOTONIC, time)
+    return tonumber(time[0]) * 1e3 + tonumber(time[1]) / 1e6
+  end
+  local start = milliseconds() + seconds * 1e3
+  return function() return math.max(0, start - milliseconds()) end
+end
+
 function init(arguments)
   local system = ({ etcd = etcd, quoin = quoin })[arguments[1]]
   local operation, keys = arguments[2], tonumber(arguments[3])
@@ -155,6 +169,7 @@ function init(arguments)
     end
   end
   prepared = os.clock()
+  if tonumber(arguments[4] or 0) > 0 then delay = hold(tonumber(arguments[4])) end
 end
 
 local thread

@@ -10,8 +10,8 @@ class Results:
     def __init__(self, path, fresh):
         self._path = path
         path.parent.mkdir(parents=True, exist_ok=True)
-        if fresh:
-            path.write_text("")
+        if fresh and path.exists():
+            path.replace(path.with_suffix(".previous"))
         self._lines = []
         if path.exists():
             self._lines = [json.loads(line) for line in path.read_text().splitlines()]
@@ -19,7 +19,21 @@ class Results:
     def add(self, measure, system, figures):
         self._append({"measure": measure, "system": system, "figures": figures})
 
-    def describe(self, facts):
+    def add_error(self, measure: str, system: str, error: str) -> None:
+        self._append({"aborted": f"{measure} on {system}", "error": error})
+
+    def aborted(self) -> list[str]:
+        return [line["aborted"] for line in self._lines if "aborted" in line]
+
+    def describe(self, facts: dict[str, object]) -> None:
+        """Rejects a continuation whose figures could not share a median with the saved ones."""
+        saved = self.facts()
+        for name in ("security", "threads", "etcd"):
+            if saved and saved.get(name) != facts[name]:
+                raise RuntimeError(
+                    f"{self._path} has {saved.get(name)}, not {facts[name]}: "
+                    "omit --continue, or pass another file to --results"
+                )
         self._append({"facts": facts})
 
     def _append(self, line):
@@ -28,11 +42,14 @@ class Results:
             file.write(json.dumps(line) + "\n")
 
     def facts(self) -> dict[str, str]:
-        """What was written last about the machine and the versions."""
-        found = [line["facts"] for line in self._lines if "facts" in line]
-        return found[-1] if found else {}
+        """The machine, versions and options, with every value that a continuation had."""
+        found: dict[str, list[str]] = {}
+        for line in self._lines:
+            for name, value in line.get("facts", {}).items():
+                found.setdefault(name, []).append(str(value))
+        return {name: " or ".join(dict.fromkeys(values)) for name, values in found.items()}
 
-    def _all(self, system, measure, figure):
+    def values(self, system: str, measure: str, figure: str) -> list[float]:
         return [
             line["figures"][figure]
             for line in self._lines
@@ -43,24 +60,11 @@ class Results:
 
     def median(self, system: str, measure: str, figure: str) -> float | None:
         """None when it was not measured."""
-        found = self._all(system, measure, figure)
+        found = self.values(system, measure, figure)
         return statistics.median(found) if found else None
-
-    def sum(self, system: str, measure: str, figure: str) -> float | None:
-        """Over all rounds, because a median would hide a rare failure. None when not measured."""
-        found = self._all(system, measure, figure)
-        return sum(found) if found else None
 
     def rounds(self, system: str, measure: str) -> int:
         return sum(
             line.get("measure") == measure and line.get("system") == system
             for line in self._lines
-        )
-
-    def total(self, system: str, figure: str) -> float:
-        """Over every measure and round that has such a figure."""
-        return sum(
-            line["figures"].get(figure, 0)
-            for line in self._lines
-            if line.get("system") == system
         )

@@ -1,39 +1,32 @@
 """The tables: which figures are set against each other."""
 
-from dataclasses import dataclass, replace
+import statistics
+from collections.abc import Callable
+from dataclasses import dataclass
 
 from plan import ETCD, QUOIN
 
 # A system, a measure and a figure.
 Source = tuple[str, str, str]
-
-
-@dataclass(frozen=True)
-class Target:
-    """A bound on a row's ratio, or on Quoin's own figure."""
-
-    bound: float
-    at_most: bool = False
-    of_ratio: bool = True
+Combine = Callable[[list[float]], float]
 
 
 @dataclass(frozen=True)
 class Row:
-    """One line: `ours` divided by `base`."""
+    """One line: `ours` divided by `base`, and by the baseline's value of the same figure."""
 
     title: str
     unit: str
     base: Source | None
     ours: Source
-    target: Target | None = None
-    # Also shows the failed calls and elections of its measure.
-    with_failures: bool = False
-    # The sum over the rounds instead of the median.
-    summed: bool = False
+    # A median would hide a rare failure, so some rows take the sum or the maximum of the rounds.
+    combine: Combine = statistics.median
 
 
-def _both(title: str, unit: str, measure: str, figure: str) -> Row:
-    return Row(title, unit, (ETCD, measure, figure), (QUOIN, measure, figure))
+def _both(
+    title: str, unit: str, measure: str, figure: str = "rate", combine: Combine = statistics.median
+) -> Row:
+    return Row(title, unit, (ETCD, measure, figure), (QUOIN, measure, figure), combine)
 
 
 def _rates(title: str, theirs: str, ours: str) -> Row:
@@ -44,56 +37,74 @@ def _itself(title: str, unit: str, figure: str, base: str, ours: str) -> Row:
     return Row(title, unit, (QUOIN, base, figure), (QUOIN, ours, figure))
 
 
-def _goal(title: str, unit: str, measure: str, target: Target, figure: str = "rate") -> Row:
-    return replace(_both(title, unit, measure, figure), target=target, with_failures=True)
+def _kubernetes(title: str, unit: str, figure: str) -> Row:
+    return _both(title, unit, "kubernetes", figure)
 
-
-def _never(title: str, measure: str, figure: str) -> Row:
-    return replace(_both(title, "", measure, figure), target=_limit(0), summed=True)
-
-
-def _limit(bound: float) -> Target:
-    return Target(bound, at_most=True, of_ratio=False)
-
-
-def _kubernetes(title: str, unit: str, figure: str, target: Target | None = None) -> Row:
-    return replace(_both(title, unit, "kubernetes", figure), target=target)
-
-
-_HALF = Target(0.5, at_most=True)
 
 GO_CLIENT = (
-    _goal("put, 128 callers", "/s", "grpc-put", Target(2)),
-    _both("… CPU of all nodes for a put", "µs", "grpc-put", "nodes_us"),
-    _goal("linearizable get, 128 callers", "/s", "grpc-get", Target(2)),
-    _both("… CPU of all nodes for a get", "µs", "grpc-get", "nodes_us"),
-    _goal("put, one caller", "/s", "grpc-put-1", Target(1.2)),
-    _goal("three clients page through 100,000 × 256 B", "keys/s", "grpc-pages", Target(4)),
-    _goal("read-only transaction, 128 callers", "/s", "grpc-read-txn", Target(2)),
-    _goal("compare-and-put of 10 KB, 64 callers, 3 watchers", "/s", "grpc-guarded", Target(2)),
-    _never("… missed events", "grpc-guarded", "missed"),
-    _never("… duplicated events", "grpc-guarded", "duplicated"),
-    _goal("20,000 × 10 KB in pages of 500", "keys/s", "grpc-pods", Target(1.2)),
-    _goal("three lists of 100 MB on one connection", "keys/s", "grpc-100mb", Target(1.2)),
+    _both("put, 128 callers", "/s", "grpc-put"),
+    _both("put, one caller", "/s", "grpc-put-1"),
+    _both("linearizable get, 128 callers", "/s", "grpc-get"),
+    _both("read-only transaction, 128 callers", "/s", "grpc-read-txn"),
+    _both("compare-and-put of 10 KB, 64 callers, 3 watchers", "/s", "grpc-guarded"),
+    _both("… missed events, total", "", "grpc-guarded", "missed", sum),
+    _both("… duplicated events, total", "", "grpc-guarded", "duplicated", sum),
+    _both("three clients page through 100,000 × 256 B", "keys/s", "grpc-pages"),
+    _both("20,000 × 10 KB in pages of 500", "keys/s", "grpc-pods"),
+    _both("three lists of 100 MB on one connection", "keys/s", "grpc-100mb"),
     _both("… slowest get on that connection", "ms", "grpc-100mb", "max"),
-    _goal("three clients list 150,000 × 10 KB, pages of 10,000", "keys/s", "grpc-150k",
-          Target(1.2)),
-    _goal("JSON put, one connection, after a bulk load: p99", "ms", "json-after-load", _HALF,
-          "p99"),
-)  # fmt: skip
+    _both("three clients list 150,000 × 10 KB, pages of 10,000", "keys/s", "grpc-150k"),
+)
+
+_OPERATIONS = {"put": "put", "get": "get", "guarded": "compare-and-put of 10 KB"}
+
+CPU = tuple(
+    row
+    for name, title in _OPERATIONS.items()
+    for row in (
+        _both(f"{title}: all nodes", "µs", f"grpc-{name}", "nodes_us"),
+        _both("… the leader", "µs", f"grpc-{name}", "leader_us"),
+        _both("… its replica thread", "µs", f"grpc-{name}", "replica_us"),
+    )
+)
+
+PINNED = tuple(
+    row
+    for name, title in _OPERATIONS.items()
+    for row in (
+        _both(f"{title}, measured", "/s", f"pinned-{name}"),
+        _both("… utilization of that core", "%", f"pinned-{name}", "replica_busy"),
+        _both("… projection for more cores", "/s", f"pinned-{name}", "ceiling"),
+    )
+)
+
+STORMS = (
+    _both("clients that connect at once", "", "storm", "clients"),
+    _both("… elections, total", "", "storm", "elections", sum),
+    _both("… slowest write of an established client", "ms", "storm", "max"),
+    _both("… the same, worst round", "ms", "storm", "max", max),
+    _both("… its failed writes, total", "", "storm", "failed", sum),
+    _both("… until all are served or time out", "s", "storm", "seconds"),
+    _both("… timed out, worst round", "", "storm", "unserved", max),
+    _both("clients at the VIP when the leader is killed", "", "storm-kill", "clients"),
+    _both("… elections, worst round", "", "storm-kill", "elections", max),
+    _both("… until all are served or time out", "s", "storm-kill", "seconds"),
+    _both("… timed out, worst round", "", "storm-kill", "unserved", max),
+)
 
 KUBERNETES = (
-    _never("elections", "kubernetes", "elections"),
-    _never("failed calls", "kubernetes", "failed"),
-    _never("missed watch events", "kubernetes", "missed"),
-    _never("duplicated watch events", "kubernetes", "duplicated"),
+    _kubernetes("objects of 10 KB", "", "objects"),
+    _kubernetes("duration", "s", "seconds"),
+    _both("elections", "", "kubernetes", "elections", sum),
+    _both("failed calls", "", "kubernetes", "failed", sum),
+    _both("missed watch events", "", "kubernetes", "missed", sum),
+    _both("duplicated watch events", "", "kubernetes", "duplicated", sum),
     _kubernetes("write p50", "ms", "p50"),
-    _kubernetes("write p99", "ms", "p99", _HALF),
+    _kubernetes("write p99", "ms", "p99"),
     _kubernetes("slowest write", "ms", "max"),
-    _kubernetes("longest event-loop iteration, CPU time", "ms", "loop_ms", _limit(50)),
+    _kubernetes("longest event-loop iteration, CPU time", "ms", "loop_ms"),
     _kubernetes("peak RSS of the largest node", "MiB", "peak_rss"),
     _kubernetes("… peak retained keys and values", "MiB", "retained"),
-    _kubernetes("… RSS / (1.4 × retained + 256 MiB)", "", "rss_share", _limit(1)),
     _kubernetes("slowest full list", "s", "list_seconds"),
     _kubernetes("snapshot", "s", "snapshot_seconds"),
     _kubernetes("refill of an empty node", "s", "refill_seconds"),
@@ -109,11 +120,11 @@ AGAINST_ETCD = (
     _both("… CPU of all nodes for a put", "µs", "put-256", "nodes_us"),
     _both("JSON put, 1 connection: p50", "ms", "put-1", "p50"),
     _both("… its p99", "ms", "put-1", "p99"),
+    _both("JSON put, 1 connection, after a bulk load: p99", "ms", "json-after-load", "p99"),
     _both("JSON linearizable get, 64 connections", "/s", "get-64", "rate"),
     _both("… its p99", "ms", "get-64", "p99"),
     _both("… CPU of all nodes for a get", "µs", "get-64", "nodes_us"),
-    _rates("JSON put, 256: etcd gRPC put, 128", "grpc-put", "put-256"),
-    _rates("JSON linearizable get, 256: etcd gRPC get, 128", "grpc-get", "get-256"),
+    _both("JSON linearizable get, 256 connections", "/s", "get-256", "rate"),
     _both("transactions of 100 puts, 64 connections", "keys/s", "txn", "rate"),
     _both("memory per node, 1.1 M keys, 20 s after the load", "MiB", "memory", "rss"),
     _both("… not backed by files", "MiB", "memory", "anonymous"),
@@ -143,6 +154,7 @@ AGAINST_ITSELF = (
 )  # fmt: skip
 
 SOAK = (
+    _both("duration", "s", "soak", "seconds"),
     _both("puts", "/s", "soak", "rate"),
     _both("p50", "ms", "soak", "p50"),
     _both("p99", "ms", "soak", "p99"),
@@ -155,4 +167,15 @@ SOAK = (
     _both("broken connections", "", "soak", "broken"),
     Row("VIP releases by the leader", "", None, (QUOIN, "soak", "given_up")),
     _both("memory per node at the end", "MiB", "soak", "rss"),
+)
+
+TABLES = (
+    ("gRPC, etcd's Go client", GO_CLIENT),
+    ("CPU time per gRPC call", CPU),
+    ("replica thread on its own core", PINNED),
+    ("connection storms", STORMS),
+    ("JSON, memory and recovery", AGAINST_ETCD),
+    ("Kubernetes load", KUBERNETES),
+    ("variants of Quoin", AGAINST_ITSELF),
+    ("soak test: puts by 256 connections", SOAK),
 )

@@ -1,12 +1,17 @@
 """The tables for people: aligned text for a terminal, Markdown for the page."""
 
-from plan import ETCD, QUOIN
+import collections
+import pathlib
+
+from plan import BASELINE, ETCD, QUOIN, SYSTEMS
 from results import Results
-from rows import AGAINST_ETCD, AGAINST_ITSELF, GO_CLIENT, KUBERNETES, SOAK, Row
+from rows import AGAINST_ETCD, AGAINST_ITSELF, GO_CLIENT, PINNED, TABLES, Row
 
 Line = tuple[str, ...]
 
 _SCALE = {"MiB": 1 << 20}
+# Published figures, shown for the rows that a run omits. page.py states their configuration.
+_EARLIER = pathlib.Path(__file__).with_name("earlier.tsv")
 
 
 def number(value: float) -> str:
@@ -23,82 +28,79 @@ def _figure(value: float | None, unit: str) -> str:
 
 
 def _cells(row: Row, results: Results) -> Line | None:
-    """The line of a row; None when nothing of it was measured."""
-    combine = results.sum if row.summed else results.median
-    base = combine(*row.base) if row.base else None
-    ours = combine(*row.ours)
-    if base is None and ours is None:
+    """The line of a row; None when its measure did not run."""
+    if not any(results.values(system, *row.ours[1:]) for system in SYSTEMS):
         return None
-    rounds = {results.rounds(*side[:2]) for side in (row.base, row.ours) if side}
-    ratio = ours / base if ours is not None and base else None
+    sources = (row.base, (BASELINE, *row.ours[1:]), row.ours)
+    samples = [results.values(*source) if source else [] for source in sources]
+    *others, ours = (row.combine(values) if values else None for values in samples)
+    rounds = [str(len(values)) for values in samples if values]
     return (
         row.title,
-        _figure(base, row.unit),
-        _figure(ours, row.unit),
-        "" if ratio is None else f"{ratio:.2f}",
-        _target(row, ours, ratio),
-        _failures(row, results, "failed"),
-        _failures(row, results, "elections"),
-        "/".join(str(count) for count in sorted(rounds - {0})),
+        *(_figure(value, row.unit) for value in (*others, ours)),
+        *(f"{ours / other:.2f}" if row.unit and ours and other else "" for other in others),
+        rounds[0] if len(set(rounds)) == 1 else "/".join(rounds),
     )
 
 
-def _target(row: Row, ours: float | None, ratio: float | None) -> str:
-    target = row.target
-    if target is None:
-        return ""
-    value = ratio if target.of_ratio else ours
-    bound = f"{target.bound:g}" if target.of_ratio else _figure(target.bound, row.unit)
-    missed = value is not None and (
-        value > target.bound if target.at_most else value < target.bound
-    )
-    sign = "" if target.bound == 0 else "≤ " if target.at_most else "≥ "
-    return f"{sign}{bound}{' (missed)' if missed else ''}"
+def _without_empty_columns(head: Line, lines: list[Line]) -> list[Line]:
+    filled = [column for column in range(len(head)) if any(line[column] for line in lines)]
+    return [tuple(line[column] for column in filled) for line in (head, *lines)]
 
 
-def _failures(row: Row, results: Results, figure: str) -> str:
-    """etcd's count, then Quoin's."""
-    if not row.with_failures:
-        return ""
-    counts = (results.sum(system, row.ours[1], figure) for system in (ETCD, QUOIN))
-    return " / ".join("-" if count is None else number(count) for count in counts)
+def _names(rows: tuple[Row, ...]) -> tuple[str, str]:
+    return ("base", "variant") if rows is AGAINST_ITSELF else ("etcd", "Quoin")
 
 
 def tables(results: Results) -> list[list[Line]]:
-    """Each with its heads first, without lines and columns in which nothing was measured."""
+    """Each with its head first, without lines and columns in which nothing was measured."""
     found = []
-    etcd = f"etcd {results.facts().get('etcd', '')}".rstrip()
-    for head, rows in (
-        (("gRPC, etcd's Go client", etcd, "Quoin"), GO_CLIENT),
-        ((_kubernetes_head(results), etcd, "Quoin"), KUBERNETES),
-        (("", etcd, "Quoin"), AGAINST_ETCD),
-        (("", "base", "variant"), AGAINST_ITSELF),
-        ((_soak_head(results), etcd, "Quoin"), SOAK),
-    ):
-        lines = [cells for row in rows if (cells := _cells(row, results))]
-        if lines:
-            table = [(*head, "ratio", "target", "failed calls", "elections", "rounds"), *lines]
-            columns = range(len(table[0]))
-            filled = [column for column in columns if any(line[column] for line in lines)]
-            found.append([tuple(line[column] for column in filled) for line in table])
+    baseline = results.facts().get("baseline", "")
+    for title, rows in TABLES:
+        if lines := [cells for row in rows if (cells := _cells(row, results))]:
+            base, ours = _names(rows)
+            head = (title, base, f"Quoin {baseline}", ours, f"÷ {base}", f"÷ {baseline}", "rounds")
+            found.append(_without_empty_columns(head, lines))
     return found
 
 
-def _kubernetes_head(results: Results) -> str:
-    objects, seconds = (
-        results.median(QUOIN, "kubernetes", figure) or results.median(ETCD, "kubernetes", figure)
-        for figure in ("objects", "seconds")
-    )
-    return f"Kubernetes with TLS: {objects or 0:,.0f} × 10 KB for {number(seconds or 0)} s"
+def earlier_tables(results: Results) -> list[list[Line]]:
+    """The published rows that this run has not replaced."""
+    records = (line.split("\t") for line in _EARLIER.read_text(encoding="utf-8").splitlines()[1:])
+    cells = {
+        (QUOIN, measure, figure): rest
+        for measure, figure, *rest in records
+        if not results.rounds(QUOIN, measure)
+    }
+    found = []
+    for title, rows in TABLES:
+        if lines := [(row.title, *cells[row.ours]) for row in rows if row.ours in cells]:
+            base, ours = _names(rows)
+            found.append(_without_empty_columns((title, base, ours, f"÷ {base}", "rounds"), lines))
+    return found
 
 
-def _soak_head(results: Results) -> str:
-    seconds = results.median(QUOIN, "soak", "seconds") or results.median(ETCD, "soak", "seconds")
-    return f"puts by 256 connections for {number(seconds or 0)} s"
+def incidents(results: Results) -> str:
+    """Failed calls and elections that have no row of their own, and aborted measures."""
+    rows = GO_CLIENT + PINNED + AGAINST_ETCD + AGAINST_ITSELF
+    names = {ETCD: "etcd", BASELINE: results.facts().get("baseline"), QUOIN: "Quoin"}
+    sentences = []
+    for title, figure in (("Failed calls", "failed"), ("Unplanned elections", "elections")):
+        counts = [
+            f"{total:,.0f} for {names[system]} in `{measure}`"
+            for measure in dict.fromkeys(row.ours[1] for row in rows)
+            for system in SYSTEMS
+            if (total := sum(results.values(system, measure, figure)))
+        ]
+        sentences.append(f"{title} not shown above: {', '.join(counts) or 'none'}.")
+    if aborted := collections.Counter(results.aborted()):
+        counts = [f"{count} of {name}" for name, count in aborted.items()]
+        sentences.append(f"Aborted rounds, which the figures omit: {', '.join(counts)}.")
+    return "\n".join(sentences)
 
 
 def text(results: Results) -> str:
-    return "\n\n".join(_aligned(lines) for lines in tables(results))
+    return "\n\n".join([*map(_aligned, tables(results)), incidents(results)])
 
 
 def _aligned(lines: list[Line]) -> str:

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 	"os"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/clientv3"
+	"go.etcd.io/etcd/clientv3/credentials"
 	"go.etcd.io/etcd/pkg/transport"
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
@@ -27,6 +29,29 @@ var (
 	reportedErrors sync.Map
 )
 
+// tlsConfig returns nil without a CA.
+func tlsConfig() *tls.Config {
+	if *caFile == "" {
+		return nil
+	}
+	config, err := transport.TLSInfo{TrustedCAFile: *caFile}.ClientConfig()
+	if err != nil {
+		fatal("cannot load the CA certificate: %v", err)
+	}
+	return config
+}
+
+// authentication sends the token as etcd's client does after a login. The driver logs in, so that
+// password hashing is not counted as the cost of requests.
+func authentication() []grpc.DialOption {
+	if *token == "" {
+		return nil
+	}
+	bundle := credentials.NewBundle(credentials.Config{})
+	bundle.UpdateAuthToken(*token)
+	return []grpc.DialOption{grpc.WithPerRPCCredentials(bundle.PerRPCCredentials())}
+}
+
 // connect opens one connection to each endpoint.
 func connect() *clientv3.Client {
 	logging := zap.NewProductionConfig()
@@ -34,15 +59,9 @@ func connect() *clientv3.Client {
 	config := clientv3.Config{
 		Endpoints:   strings.Split(*endpoints, ","),
 		DialTimeout: callTimeout,
-		DialOptions: []grpc.DialOption{grpc.WithBlock()},
+		DialOptions: append(authentication(), grpc.WithBlock()),
+		TLS:         tlsConfig(),
 		LogConfig:   &logging,
-	}
-	var err error
-	if *caFile != "" {
-		files := transport.TLSInfo{TrustedCAFile: *caFile, CertFile: *certFile, KeyFile: *keyFile}
-		if config.TLS, err = files.ClientConfig(); err != nil {
-			fatal("cannot load the certificates: %v", err)
-		}
 	}
 	client, err := clientv3.New(config)
 	if err != nil {

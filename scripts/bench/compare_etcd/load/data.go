@@ -19,11 +19,19 @@ const (
 
 // Values are slices of this, so they cost the client nothing. It is far larger than a
 // compressor's window.
-var randomBytes = func() string {
+var randomBytes string
+
+func generateValues() {
+	const letters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
 	bytes := make([]byte, 32<<20)
 	rand.New(rand.NewSource(1)).Read(bytes)
-	return string(bytes)
-}()
+	if *text {
+		for i, b := range bytes {
+			bytes[i] = letters[int(b)%len(letters)]
+		}
+	}
+	randomBytes = string(bytes)
+}
 
 func init() {
 	// A second process must not write the values that the first one wrote.

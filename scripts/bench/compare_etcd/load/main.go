@@ -15,8 +15,8 @@ type figures map[string]float64
 var (
 	endpoints   = flag.String("endpoints", "", "comma-separated client URLs")
 	caFile      = flag.String("cacert", "", "CA certificate; enables TLS")
-	certFile    = flag.String("cert", "", "client certificate")
-	keyFile     = flag.String("key", "", "private key of the client certificate")
+	token       = flag.String("token", "", "login token")
+	text        = flag.Bool("text", false, "values are letters instead of bytes")
 	duration    = flag.Duration("duration", 10*time.Second, "length of the measurement")
 	callers     = flag.Int("callers", 1, "concurrent callers")
 	connections = flag.Int("connections", 1, "connections that the callers share")
@@ -36,6 +36,14 @@ var workloads = map[string]func() figures{
 	"guarded":    guardedPuts,
 	"list":       lists,
 	"kubernetes": kubernetes,
+
+	"storm":     storm,
+	"reconnect": reconnect,
+	"steady":    steadyWrites,
+
+	"key-watches":    idleWatches(keyEnd),
+	"prefix-watches": idleWatches(prefixEnd),
+	"range-watches":  idleWatches(rangeEnd),
 }
 
 func main() {
@@ -44,6 +52,7 @@ func main() {
 	if !found || *endpoints == "" || *keys < 1 || *callers < 1 || *connections < 1 {
 		fatal("usage: load -endpoints URLS [flags] WORKLOAD; see load -help")
 	}
+	generateValues()
 	result := workload()
 	result["failed"] = float64(failedCalls.Load())
 	if err := json.NewEncoder(os.Stdout).Encode(result); err != nil {

@@ -1,0 +1,60 @@
+"""CPU time and CPU affinity of a cluster's processes."""
+
+import contextlib
+import os
+from collections.abc import Iterator
+
+from cluster import Cluster
+
+
+class CPUMeter:
+    """Counts from its creation."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self._cluster = cluster
+        self._leader = cluster.leader_node()
+        self._before = self._seconds()
+
+    def _seconds(self) -> dict[str, float]:
+        found = {"nodes": self._cluster.cpu_seconds(), "leader": self._leader.cpu_seconds()}
+        if thread := self._leader.replica_thread():
+            found["replica"] = int((thread / "schedstat").read_text().split()[0]) / 1e9
+        return found
+
+    def elapsed(self) -> dict[str, float]:
+        """Seconds used by all `nodes`, by the `leader`, and by its `replica` thread."""
+        return {name: now - self._before[name] for name, now in self._seconds().items()}
+
+    def per_request(self, requests: float, rate: float) -> dict[str, float]:
+        """Omits the leader's figures if another node has taken over."""
+        found = {f"{name}_us": used * 1e6 / requests for name, used in self.elapsed().items()}
+        if self._cluster.leader() != self._leader.number:
+            return {"nodes_us": found["nodes_us"]}
+        if replica := found.get("replica_us"):
+            found |= {"ceiling": 1e6 / replica, "replica_busy": replica * rate / 1e4}
+        return found
+
+
+@contextlib.contextmanager
+def replica_pinned(cluster: Cluster) -> Iterator[None]:
+    """Reserves one core for the leader's replica thread. The nodes' other threads, this process
+    and its new children share the rest."""
+    cores = os.sched_getaffinity(0)
+    thread = cluster.leader_node().replica_thread()
+    if len(cores) < 2 or thread is None:
+        raise RuntimeError("pinning needs two cores and a replica thread")
+    reserved = {max(cores)}
+    try:
+        _confine(cluster, cores - reserved)
+        os.sched_setaffinity(int(thread.name), reserved)
+        yield
+    finally:
+        _confine(cluster, cores)
+
+
+def _confine(cluster: Cluster, cores: set[int]) -> None:
+    os.sched_setaffinity(0, cores)
+    for node in cluster.nodes:
+        for thread in node.threads():
+            with contextlib.suppress(ProcessLookupError):
+                os.sched_setaffinity(int(thread.name), cores)
