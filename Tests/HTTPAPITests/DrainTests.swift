@@ -230,11 +230,14 @@ final class DrainTests {
   }
 }
 
-private final class BackloggedTLS: ClientTLSProvider {
+private final class BackloggedTLS: ClientTLSProvider, ChannelInboundHandler {
+  typealias InboundIn = ByteBuffer
+
   let allowsPlaintext = true
   let requiresClientCertificate = false
 
-  func makeTLSHandler(named _: String) -> any ChannelHandler { ReadCounter() }
+  func makeTLSHandler(named _: String) -> any ChannelHandler { self }
+  func channelRead(context _: ChannelHandlerContext, data _: NIOAny) {}
   func queuedInput(on _: any Channel) -> QueuedTLSInput? { .clientHello }
   func callerName(on _: any Channel) -> String? { nil }
   func redeemJoinToken(_: String, _: (Result<NodeEnrollment, ClientError>) -> Void) {}
