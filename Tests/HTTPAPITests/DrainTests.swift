@@ -86,6 +86,7 @@ final class DrainTests {
     let client = try connect()
     Self.makeVirtual(client)
     try client.send([TLSDetector.handshakeRecordType])
+    http.channel.close(promise: nil)
     drain(for: 490)
     #expect(client.isOpen && !isComplete)
     http.advance(.milliseconds(15))
