@@ -50,6 +50,8 @@ final class HTTP2Session {
     // The defaults of 1,000 each would disconnect a busy client. `limiter` applies instead.
     nghttp2_option_set_max_outbound_ack(options, .max)
     nghttp2_option_set_stream_reset_rate_limit(options, 1 << 32, 1 << 32)
+    // The library counts a CONTINUATION frame again for each read that splits its header.
+    nghttp2_option_set_max_continuations(options, .max)
     var created: OpaquePointer?
     let owner = Unmanaged.passUnretained(self).toOpaque()
     check(nghttp2_session_server_new2(&created, callbacks, owner, options))
