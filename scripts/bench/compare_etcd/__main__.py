@@ -201,7 +201,8 @@ def describe(options: argparse.Namespace) -> dict[str, object]:
     }
 
 
-def measure(options: argparse.Namespace) -> Results:
+def measure(options: argparse.Namespace) -> int:
+    """Returns the number of measures that this run aborted."""
     stages = plan.chosen([name for name in options.rows.split(",") if name])
     if options.touch_memory < 0:
         raise machine.Unsuitable("--touch-memory takes GiB, 0 or more")
@@ -225,9 +226,10 @@ def measure(options: argparse.Namespace) -> Results:
     facts = describe(options)
     results = Results(options.results, fresh=not options.continued)
     results.describe(facts)
+    aborted = len(results.aborted())
     with tempfile.TemporaryDirectory(prefix="compare-", dir=options.data) as directory:
         Comparison(options, pathlib.Path(directory), results).run(stages)
-    return results
+    return len(results.aborted()) - aborted
 
 
 def main() -> None:
@@ -236,14 +238,15 @@ def main() -> None:
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     # In the background of a script it would be ignored.
     signal.signal(signal.SIGINT, signal.default_int_handler)
-    results = measure(options) if options.rounds > 0 else Results(options.results, fresh=False)
+    aborted = measure(options) if options.rounds > 0 else 0
+    results = Results(options.results, fresh=False)
     if "security" not in results.facts():
         raise machine.Unsuitable(f"{options.results} has no results: run at least one round")
     print(table.text(results))
     if options.page:
         page.write(options.page, results)
         say(f"written: {options.page}")
-    if options.rounds > 0 and results.aborted():
+    if aborted:
         raise RuntimeError(f"some measures were aborted: see {options.results}")
 
 

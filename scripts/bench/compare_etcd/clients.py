@@ -17,7 +17,7 @@ class LoadFailed(RuntimeError):
     """The load did not run as it should have; its figures mean nothing."""
 
 
-def wrk(cluster, operation, connections, seconds, keys, may_break=False):
+def wrk(cluster, operation, connections, seconds, keys, may_break=False, address=None):
     """Runs wrk against the leader. Rates in requests a second, latencies in milliseconds.
     A refused or broken request ends the run, or is counted where it may happen."""
     headers = ["-H", f"Authorization: {cluster.authorization(USER)}"] if cluster.tokens else []
@@ -25,7 +25,7 @@ def wrk(cluster, operation, connections, seconds, keys, may_break=False):
     hold = 1 if cluster.tls and connections > 1 else 0
     command = [
         "wrk", "-t1", f"-c{connections}", f"-d{seconds + hold}s", "--timeout", _TIMEOUT,
-        "-s", str(_LUA), *headers, cluster.url(*cluster.serving_address()), "--",
+        "-s", str(_LUA), *headers, cluster.url(*(address or cluster.serving_address())), "--",
         cluster.name, operation, str(keys), str(hold),
     ]  # fmt: skip
     run = subprocess.run(

@@ -37,12 +37,14 @@ def http_load(operation, connections, part=1):
     def measure(cluster, setting):
         seconds = max(2, round(setting.seconds * part))
         data = small()
+        # Not the VIP: a release without I/O threads can lose it during 256 TLS handshakes.
+        leader = ("127.0.0.1", cluster.client_port(cluster.leader_node().number))
         if not is_loaded(cluster, data):
             load(setting.generator, cluster, data)
             machine.settle()
-            clients.wrk(cluster, operation, connections, 1, _WARMING_KEYS)
+            clients.wrk(cluster, operation, connections, 1, _WARMING_KEYS, address=leader)
         before = _Before(cluster)
-        figures = clients.wrk(cluster, operation, connections, seconds, data.keys)
+        figures = clients.wrk(cluster, operation, connections, seconds, data.keys, address=leader)
         before.account(cluster, figures)
         if operation in ("get", "lease"):
             _require(figures["bytes_each"] > VALUE_BYTES, "some keys were not found", figures)

@@ -20,7 +20,7 @@ labelled otherwise. Single rounds differ by up to a quarter.
 `scripts/bench/compare-etcd` generates this page; `--help` lists its rows and options.
 
 - **Rounds.** One cluster runs at a time, and each round starts new ones in a rotated order. Loads
-  go to the leader (for Quoin, at the VIP) in a closed loop for {seconds} s. Writes are synced and
+  go to the leader in a closed loop for {seconds} s. Writes are synced and
   reads linearizable. etcd has its defaults, except for a larger quota and token lifetime.
 - **Security.** Peers use mutual TLS. Clients use TLS and the login token of a user who is
   restricted to six prefixes. The Kubernetes load runs as root.
