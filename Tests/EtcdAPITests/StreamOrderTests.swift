@@ -130,6 +130,19 @@ final class StreamOrderTests {
     #expect(try responses() == ["6 event", "6"])
   }
 
+  @Test("watches that keep overtaking each other report their progress separately")
+  func separateProgress() throws {
+    defer { call.stop() }
+    for _ in 0..<2 { create() }
+    request(3)
+    for round in 0...Limits.progressRounds {
+      update(round % 2, .changes([change(UInt64(10 + round))]))
+      sink.messages = []
+      update(round % 2, .progress(Revision(UInt64(10 + round))))
+    }
+    #expect(try responses().sorted() == [9, 10].map { "\($0 + Limits.progressRounds)" })
+  }
+
   @Test("a periodic notification in flight is not the response to a later progress request")
   func staleProgress() throws {
     defer { call.stop() }

@@ -65,6 +65,25 @@ struct WatchBudgetTests {
     }
   }
 
+  @Test("a progress request does not wait for a pause in the writes")
+  mutating func progressUnderWrites() {
+    let call = ClientCall(.watch(WatchQuery(range: .all)), timeoutMilliseconds: .max)
+    replicas.step(leader, .subscribe(call, tag: 1), .requestNext(tag: 1))
+    _ = replicas.call(leader, .put("a", "x"))
+    replicas.step(leader, .requestProgress(tag: 1))
+    for _ in 0..<3 {
+      _ = replicas.call(leader, .put("a", "x"))
+      replicas.step(leader, .requestNext(tag: 1))
+    }
+    let order = updates.flatMap { update -> [String] in
+      guard case .reply(let reply) = update else { return ["end"] }
+      if case .progress(let revision) = reply.body { return ["progress \(revision.number)"] }
+      guard case .changes(let revisions) = reply.body else { return [] }
+      return revisions.map { "\($0.revision.number)" }
+    }
+    #expect(order == ["2", "3", "progress 3", "4", "5"])
+  }
+
   @Test("throttled events are delivered later")
   mutating func throttled() {
     open()

@@ -95,8 +95,8 @@ enum Limits {
   /// renewals wait.
   static let renewals = 10_000
   /// Maximum rounds in which the watches of a stream try to agree on a revision for a progress
-  /// request. It is then dropped, as etcd drops one while a watch is catching up.
-  static let progressRounds = 16
+  /// request. Each watch then reports its own.
+  static let progressRounds = 4
   /// A watch stream's input pauses while this many requests wait for the creation of a watch.
   static let watchRequestsUntilPause = 64
   /// Maximum queued requests per watch stream, for input that cannot pause, such as a JSON body.

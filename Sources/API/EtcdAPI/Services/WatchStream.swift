@@ -145,6 +145,8 @@ final class WatchStream: RPCMessageHandler {
       var header = context.header
       header.revision = progress
       send(WatchResponse(header: header, id: -1))
+    } else {
+      for watcher in watchers.values { watcher.sendProgress(on: self) }
     }
     if isProgressRequestQueued {
       isProgressRequestQueued = false

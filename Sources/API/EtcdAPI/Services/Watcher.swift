@@ -46,6 +46,15 @@ final class Watcher {
     subscription.requestProgress()
   }
 
+  /// Responds to a progress request for this watch alone. A watch between two fragments is left
+  /// out, because the client would take the notification for the last fragment.
+  func sendProgress(on stream: WatchStream) {
+    guard !isMidRevision else { return }
+    var response = WatchResponse(header: stream.context.header, id: id)
+    (response.header.revision, sentRevision) = (completeRevision, completeRevision)
+    stream.send(response)
+  }
+
   func cancel() {
     subscription.cancel()
     guard let stream else { return }

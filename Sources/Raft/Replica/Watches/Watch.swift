@@ -44,7 +44,8 @@ struct Watch: Sendable {
   var position: WatchPosition
   var stage = DeliveryState.idle
   var hasStarted = false
-  var isProgressRequested = false
+  /// The store's revision at the time of a progress request that has had no response yet.
+  var progressTarget: Revision?
   /// The time of the next progress notification or the timeout, whichever is earlier.
   var nextDeadline: Instant
   /// When the watch times out.

@@ -126,9 +126,11 @@ struct WatchCoordinator: Sendable {
     serve(tag, &node)
   }
 
-  /// Requests a progress notification for a watch. It is sent after any pending events.
+  /// Requests a progress notification for a watch. It is sent after the events that are pending
+  /// now. It does not wait for later ones, because under steady writes there are always more.
   mutating func requestProgress(_ tag: UInt64, _ node: inout ReplicaState) {
-    table.update(tag) { $0.isProgressRequested = true }
+    let newest = node.store.revision
+    table.update(tag) { $0.progressTarget = newest }
     if table[tag]?.stage == .waiting { table.advanceToNotifiedRevision(tag) }
     serve(tag, &node)
   }
@@ -142,12 +144,13 @@ struct WatchCoordinator: Sendable {
     guard let watch = table[tag], watch.stage == .waiting, node.core.stateIsSound else { return }
     guard watch.hasStarted else { return begin(watch, tag, &node) }
     let newest = node.store.revision
-    guard watch.position.revision < newest || watch.position.key != nil else {
+    if watch.position.key == nil {
+      let delivered = watch.position.revision
       // A watch that starts at a future revision has no progress to report yet.
-      if watch.isProgressRequested, watch.position.revision == newest {
-        send(.progress(newest), to: tag, &node)
+      if let target = watch.progressTarget, target <= delivered, delivered <= newest {
+        return send(.progress(delivered), to: tag, &node)
       }
-      return
+      guard delivered < newest else { return }
     }
     guard budget > 0 else { return deferDelivery(tag) }
     budget -= 1
@@ -225,7 +228,7 @@ struct WatchCoordinator: Sendable {
         if let outage = outage(ending: watch, &node) { return end(tag, outage, &node) }
         // Check for more events, because new writes may have been applied while the background
         // thread searched the history.
-        if page.end.revision < node.store.revision || watch.isProgressRequested {
+        if page.end.revision < node.store.revision || watch.progressTarget != nil {
           serve(tag, &node)
         }
         return
@@ -256,7 +259,7 @@ struct WatchCoordinator: Sendable {
     let now = node.now
     table.update(tag) { watch in
       watch.stage = .idle
-      if case .progress = body { watch.isProgressRequested = false }
+      if case .progress = body { watch.progressTarget = nil }
       watch.nextDeadline = min(watch.query.nextProgress(after: now), watch.end)
     }
     let reply = ClientReply(stamp: node.header, body: body)
