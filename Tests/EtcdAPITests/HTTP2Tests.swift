@@ -202,6 +202,18 @@ struct HTTP2Tests {
     #expect(connection == nil && client.server.services.openContexts == 0)
   }
 
+  @Test("input that arrives while a drain's GOAWAY is written is parsed afterward")
+  func inputDuringWrite() throws {
+    _ = client.server.connections.values.first?.drain(isOverdue: false)
+    let ping = try client.exchange().last?.payload ?? []
+    let payload = RawHTTP2Client.bytes(UInt64(77))
+    client.socket.inputDuringFlush = ByteBuffer(bytes: [0, 0, 8, 6, 0, 0, 0, 0, 0] + payload)
+    client.add(.ping, ping, flags: 1)
+    let frames = try client.exchange()
+    #expect(frames.map(\.type) == [.goAway, .ping])
+    #expect(frames.last?.payload == payload)
+  }
+
   @Test("a long status message is cut")
   func longMessage() throws {
     let response = try EmbeddedGRPCConnection().call("/" + String(repeating: "x", count: 9000), [])

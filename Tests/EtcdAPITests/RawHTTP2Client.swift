@@ -19,10 +19,13 @@ final class RawHTTP2Client {
   final class Socket: ChannelOutboundHandler {
     typealias OutboundIn = ByteBuffer
     var isFull = false
+    /// Delivered from within the next flush, as NIO does when a write fails.
+    var inputDuringFlush: ByteBuffer?
     private(set) var writes = 0
 
     func flush(context: ChannelHandlerContext) {
       writes += 1
+      if let input = inputDuringFlush.take() { context.fireChannelRead(NIOAny(input)) }
       if !isFull { context.flush() }
     }
   }

@@ -20,6 +20,8 @@ final class HTTP2Session {
   private var handle: OpaquePointer?
   /// Set only during `receive`.
   private var delegate: (any HTTP2SessionDelegate)?
+  /// Input that arrived from within a callback. When a write fails, NIO reads the socket at once.
+  private var deferredInput: [UInt8] = []
   private var limiter = HTTP2FrameLimiter()
   /// The library holds one DATA item for each of these queues.
   private var queues: [StreamID: HTTP2SendQueue] = [:]
@@ -104,7 +106,17 @@ final class HTTP2Session {
   // MARK: Receiving
 
   func receive(_ input: UnsafeRawBufferPointer, delegate: any HTTP2SessionDelegate) {
-    precondition(self.delegate == nil, "input arrived from within a callback")
+    guard self.delegate == nil else {
+      deferredInput += input
+      return
+    }
+    parse(input, delegate)
+    while !deferredInput.isEmpty {
+      exchange(&deferredInput, with: []).withUnsafeBytes { parse($0, delegate) }
+    }
+  }
+
+  private func parse(_ input: UnsafeRawBufferPointer, _ delegate: any HTTP2SessionDelegate) {
     guard !isStopped else { return }
     do { try limiter.check(input) } catch { return fail(error) }
     self.delegate = delegate
