@@ -117,6 +117,18 @@ struct ReplicaLinkTests {
     #expect(revision == Revision(7))
   }
 
+  @Test("a closed mailbox frees its pipe even if a sender remains")
+  func closing() async throws {
+    let (mailbox, loop) = (try LoopMailbox<Int>(), Self.loops[0])
+    weak var pipe: WakeupPipe?
+    pipe = mailbox.pipe
+    let channel = try await loop.flatSubmit { mailbox.open(on: loop) { _ in } }.get()
+    channel.close(promise: nil)
+    try await channel.closeFuture.get()
+    #expect(pipe == nil)
+    mailbox.post([1])
+  }
+
   @Test("a backlog does not keep a loop from its other work")
   func backlog() async throws {
     let (mailbox, loop) = (try LoopMailbox<Int>(), Self.loops[0])

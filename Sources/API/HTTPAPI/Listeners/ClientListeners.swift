@@ -190,7 +190,11 @@ extension ClientListeners {
   package func drain(within timeout: TimeAmount) -> EventLoopFuture<Void> {
     begin(.draining, .all, within: timeout).assumeIsolated().flatMap {
       self.onAllServers { $0.stop() }
-    }.map { self.events.stop() }.nonisolated()
+    }.map {
+      self.events.stop()
+      // The servers refer to the node, whose VIP driver refers to these listeners.
+      self.distribution.servers = []
+    }.nonisolated()
   }
 
   /// Serves the virtual IP as usual after an abandoned handover. Fails only in loopback mode, if

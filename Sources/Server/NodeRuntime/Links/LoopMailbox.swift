@@ -1,4 +1,3 @@
-internal import CProcess
 internal import Glibc
 internal import NIOConcurrencyHelpers
 internal import NIOCore
@@ -12,44 +11,36 @@ final class LoopMailbox<Message: Sendable>: Sendable {
   private struct State {
     /// While there are batches, a wakeup is pending.
     var batches: [[Message]] = []
-    var isClosed = false
+    /// Nil once the receiver has closed, so that a lingering reference holds no descriptors.
+    var pipe: WakeupPipe?
   }
 
   /// A loop polls its sockets and runs its timers after about this many messages, which take it a
   /// few milliseconds.
   static var messagesPerIteration: Int { 1024 }
 
-  private let state = NIOLockedValueBox(State())
-  /// Both ends stay open as long as a sender exists, so a write never raises SIGPIPE.
-  private let pipe: (read: Int32, write: Int32)
+  private let state: NIOLockedValueBox<State>
 
-  init() throws {
-    var ends: [Int32] = [-1, -1]
-    let code = process_open_pipe(&ends)
-    guard code == 0 else { throw IOError(errnoCode: code, reason: "pipe2") }
-    pipe = (ends[0], ends[1])
-  }
+  init() throws { state = NIOLockedValueBox(State(pipe: try WakeupPipe())) }
 
-  deinit {
-    close(pipe.read)
-    close(pipe.write)
-  }
+  var pipe: WakeupPipe? { state.withLockedValue { $0.pipe } }
 
   /// Queues a batch, from any thread. It is dropped if the receiver has closed its channel.
   func post(_ batch: [Message]) {
-    let isFirst = state.withLockedValue { state in
-      guard !state.isClosed else { return false }
+    let pipe = state.withLockedValue { state -> WakeupPipe? in
+      guard let pipe = state.pipe else { return nil }
       state.batches.append(batch)
-      return state.batches.count == 1
+      return state.batches.count == 1 ? pipe : nil
     }
-    if isFirst { wake() }
+    pipe?.wake()
   }
 
   /// Delivers batches, earlier ones included, until the returned channel closes. Call it on `loop`.
   func open(on loop: any EventLoop, _ receive: @escaping ([Message]) -> Void)
     -> EventLoopFuture<any Channel>
   {
-    let input = fcntl(pipe.read, F_DUPFD_CLOEXEC, 0)
+    guard let pipe else { return loop.makeFailedFuture(ChannelError.ioOnClosedChannel) }
+    let input = fcntl(pipe.readEnd, F_DUPFD_CLOEXEC, 0)
     guard input >= 0 else {
       return loop.makeFailedFuture(IOError(errnoCode: errno, reason: "fcntl"))
     }
@@ -63,12 +54,6 @@ final class LoopMailbox<Message: Sendable>: Sendable {
       .takingOwnershipOfDescriptor(input: input)
   }
 
-  private func wake() {
-    var byte: UInt8 = 0
-    // The pipe holds at most one byte, so it cannot be full.
-    while write(pipe.write, &byte, 1) < 0, errno == EINTR {}
-  }
-
   private func take(into taken: inout [[Message]]) {
     let hasMore = state.withLockedValue { state in
       var count = 0
@@ -80,7 +65,7 @@ final class LoopMailbox<Message: Sendable>: Sendable {
       state.batches.removeFirst(taken.count)
       return !state.batches.isEmpty
     }
-    if hasMore { wake() }
+    if hasMore { pipe?.wake() }
   }
 
   private final class WakeupHandler: ChannelInboundHandler {
@@ -101,7 +86,7 @@ final class LoopMailbox<Message: Sendable>: Sendable {
     }
 
     func channelInactive(context: ChannelHandlerContext) {
-      mailbox.state.withLockedValue { $0 = State(isClosed: true) }
+      mailbox.state.withLockedValue { $0 = State() }
     }
   }
 }
