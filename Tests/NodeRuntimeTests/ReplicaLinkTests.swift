@@ -38,7 +38,7 @@ struct ReplicaLinkTests {
         node: NodeID(1), term: .zero, index: .zero, revision: Revision(revision))
       port.update(header, leader: nil, isReplayingLog: true)
       router.publishStatus()
-      return ClientReply(stamp: header, body: .failed(.noCluster))
+      return ClientReply(stamp: header, body: .progress(header.revision))
     }
   }
 
