@@ -1,4 +1,3 @@
-internal import Glibc
 internal import LoopEnvironment
 package import NIOCore
 
@@ -40,11 +39,7 @@ package final class HandshakeScheduler {
 
   package convenience init(on loop: any EventLoop, policy: Policy = .spareTime) {
     // Elapsed time would charge handshakes for the time that the thread was preempted.
-    self.init(on: loop, policy: policy) {
-      var time = timespec()
-      clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time)
-      return .seconds(Int64(time.tv_sec)) + .nanoseconds(Int64(time.tv_nsec))
-    }
+    self.init(on: loop, policy: policy) { .threadCPUTime }
   }
 
   init(on loop: any EventLoop, policy: Policy, cpuTime: @escaping () -> TimeAmount) {
