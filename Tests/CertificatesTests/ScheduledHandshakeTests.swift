@@ -32,7 +32,8 @@ struct ScheduledHandshakeTests {
 
   private struct Connection {
     let harness = SchedulerHarness()
-    let (socket, application) = (Recorder(), Recorder())
+    let socket = Recorder()
+    let application = Recorder()
     let client: EmbeddedChannel
     let server: EmbeddedChannel
     let handler: ScheduledHandshakeHandler

@@ -2,7 +2,7 @@ package import NIOCore
 
 /// Holds an accepted connection's input until the `HandshakeScheduler` lets TLS process it.
 ///
-/// It adds the TLS handler in its first step, so a waiting connection has no TLS buffers. It removes
+/// It adds the TLS handler in its first step, so a queued connection uses no TLS state. It removes
 /// itself after the first application data rather than after the handshake, so that parsing the
 /// certificate and setting up the protocol count against the budget too.
 package final class ScheduledHandshakeHandler: ChannelDuplexHandler, RemovableChannelHandler,

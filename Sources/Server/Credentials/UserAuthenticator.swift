@@ -179,7 +179,7 @@ package final class UserAuthenticator: Authenticator {
     }
   }
 
-  /// Thousands of clients may wait for one hash, and responding to all at once would stall the loop.
+  /// Thousands of clients may wait for one hash. Responding to all at once would stall the loop.
   private func complete(
     _ logins: ArraySlice<PendingLogin>, with result: Result<CachedLogin, ClientError>
   ) {

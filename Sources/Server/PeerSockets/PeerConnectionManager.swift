@@ -321,7 +321,7 @@ extension PeerConnectionManager {
   /// Returns false if there is no room for the connection or the hub is closed.
   ///
   /// At the limit of pending handshakes the new connection replaces an old one, because otherwise
-  /// idle connections could keep members out. Another host never displaces a member's TLS handshake.
+  /// idle connections could keep members out. Other hosts never displace a member's TLS handshake.
   func beginHandshake(_ handler: IncomingPeerHandler) -> Bool {
     guard !isClosed else { return false }
     if pendingHandshakes.count >= Limits.pendingHandshakes {

@@ -8,7 +8,7 @@ package protocol ClientTLSProvider: AnyObject {
   var allowsPlaintext: Bool { get }
   /// Whether clients must present a certificate that was issued to a user.
   var requiresClientCertificate: Bool { get }
-  /// Returns a handler that adds a TLS handler called `name` once the loop has time for a handshake.
+  /// Returns a handler that adds a TLS handler called `name` once the loop has time for it.
   func makeTLSHandler(named name: String) -> any ChannelHandler
   /// Returns the input that has left the socket but has not reached TLS yet, if there is any.
   func queuedInput(on channel: any Channel) -> QueuedTLSInput?

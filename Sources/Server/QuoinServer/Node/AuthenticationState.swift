@@ -68,7 +68,7 @@ final class AuthenticationState {
 
   func stop() { workers.credentials.stop() }
 
-  /// A broadcast precedes later replies, so a thread that has caught up with the leader also has the
+  /// A broadcast precedes later replies, so a thread that has caught up with the leader has the
   /// users as of that moment.
   /// - Parameter permissions: Nil if the table is unchanged.
   private func publish(_ permissions: AuthTable?) {
