@@ -83,6 +83,7 @@ STORMS = (
     _both("… elections, total", "", "storm", "elections", sum),
     _both("… slowest write of an established client", "ms", "storm", "max"),
     _both("… the same, worst round", "ms", "storm", "max", max),
+    _both("… its slowest write when all are reset at once", "ms", "storm", "reset_max"),
     _both("… its failed writes, total", "", "storm", "failed", sum),
     _both("… until all are served or time out", "s", "storm", "seconds"),
     _both("… timed out, worst round", "", "storm", "unserved", max),

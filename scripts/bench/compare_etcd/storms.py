@@ -1,6 +1,8 @@
 """Thousands of clients that connect at once."""
 
+import contextlib
 import time
+from collections.abc import Iterator
 
 import generator
 from cluster import Cluster
@@ -11,18 +13,34 @@ from measures import Setting
 _AFTERMATH_SECONDS = 1
 
 
-def storm(cluster: Cluster, setting: Setting) -> Figures:
+@contextlib.contextmanager
+def _steady_writer(cluster: Cluster, setting: Setting) -> Iterator[Figures]:
     """The writer is a process of its own: otherwise it queues behind the storm's goroutines."""
-    term = cluster.settled_term()
-    flags = {"connections": setting.storm_clients, "duration": f"{setting.storm_seconds}s"}
+    figures: Figures = {}
     with generator.started(setting.generator, cluster, "steady", {}) as writer:
         generator.read_line(writer)
-        figures = generator.run(setting.generator, cluster, "storm", flags)
+        yield figures
         time.sleep(_AFTERMATH_SECONDS)
         assert writer.stdin
         writer.stdin.close()
-        figures |= generator.read_figures(writer)
-    return figures | {"elections": cluster.settled_term() - term}
+        figures.update(generator.read_figures(writer))
+
+
+def storm(cluster: Cluster, setting: Setting) -> Figures:
+    """All clients connect at once. Then their process is killed, which resets all at once."""
+    term = cluster.settled_term()
+    flags = {"connections": setting.storm_clients, "duration": f"{setting.storm_seconds}s"}
+    with contextlib.ExitStack() as stack:
+        with _steady_writer(cluster, setting) as connecting:
+            clients = stack.enter_context(
+                generator.started(setting.generator, cluster, "storm", flags)
+            )
+            figures = generator.read_figures(clients)
+        with _steady_writer(cluster, setting) as resetting:
+            stack.close()
+    figures |= connecting
+    figures["failed"] += resetting["failed"]
+    return figures | {"reset_max": resetting["max"], "elections": cluster.settled_term() - term}
 
 
 def kill_with_clients(cluster: Cluster, setting: Setting) -> Figures:

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net"
@@ -82,9 +83,13 @@ func readOnAll(connection func(context.Context, int) *grpc.ClientConn) figures {
 	}
 }
 
+// storm prints its figures early, and keeps the connections open until its input ends.
 func storm() figures {
 	dial := stormDialer()
-	return readOnAll(func(context.Context, int) *grpc.ClientConn { return dial() })
+	measured := readOnAll(func(context.Context, int) *grpc.ClientConn { return dial() })
+	json.NewEncoder(os.Stdout).Encode(measured)
+	io.Copy(io.Discard, os.Stdin)
+	return measured
 }
 
 // reconnect connects gradually and prints a line. Each client reads again once its connection breaks.
