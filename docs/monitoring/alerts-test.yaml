@@ -83,6 +83,7 @@ tests:
       - {series: 'quoin_http_request_seconds_bucket{job="quoin", instance="n1", kind="write", le="1.0"}', values: 0+50x80}
       - {series: 'quoin_http_request_seconds_bucket{job="quoin", instance="n1", kind="write", le="+Inf"}', values: 0+50x80}
       - {series: 'quoin_http_responses_total{job="quoin", instance="n1", status="429"}', values: 0+300x80}
+      - {series: 'quoin_http_connections_refused_total{job="quoin", instance="n1"}', values: 0+1x80}
       - {series: 'quoin_superseded{job="quoin", instance="n1"}', values: 1x80}
       - {series: 'quoin_superseded{job="quoin", instance="n2"}', values: 0x80}
       - {series: 'quoin_other_epochs{job="quoin", instance="n1"}', values: 0x80}
@@ -108,6 +109,7 @@ tests:
           - {labels: '{alertname="QuoinSlowDisk"}', value: 1}
           - {labels: '{alertname="QuoinSlowRequests"}', value: 1}
           - {labels: '{alertname="QuoinRequestsRefused"}', value: 1}
+          - {labels: '{alertname="QuoinConnectionsRefused"}', value: 1}
           - {labels: '{alertname="QuoinSuperseded"}', value: 1}
           - {labels: '{alertname="QuoinOtherEpoch"}', value: 1}
           - {labels: '{alertname="QuoinBackupFails"}', value: 1}

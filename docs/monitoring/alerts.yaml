@@ -100,6 +100,13 @@ groups:
           summary: "The p99 {{ $labels.kind }} latency exceeds 500 ms."
           action: "See docs/reference/PERFORMANCE.md for common bottlenecks."
 
+      - alert: QuoinConnectionsRefused
+        expr: increase(quoin_http_connections_refused_total[5m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is at its connection limit."
+          action: Look for clients that leak connections. The node's log names the limit.
+
       - alert: QuoinRequestsRefused
         expr: sum by (job) (rate(quoin_http_responses_total{status="429"}[5m])) > 1
         for: 5m
