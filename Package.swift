@@ -357,7 +357,7 @@ let testTargets: [Target] = [
     "Tests/ServedStore", base + ["ClientProtocol", "KeyValueStore", "HTTPAPI"], external: nio),
   tests(
     "Tests/KeyValueClientTests", base + ["ClientProtocol", "KeyValueClient", "ServedStore"],
-    external: nio),
+    external: http + embedded),
   tests(
     "Tests/kvctlTests",
     base + [

@@ -91,6 +91,13 @@ final class HTTPExchangeHandler: ChannelDuplexHandler {
     }
   }
 
+  /// A TLS connection keeps reading while it closes. The server's response to that half-close is
+  /// not the outcome of a request.
+  func close(context: ChannelHandlerContext, mode: CloseMode, promise: EventLoopPromise<Void>?) {
+    failPending(.lost("the connection was closed before the response"))
+    context.close(mode: mode, promise: promise)
+  }
+
   func channelInactive(context: ChannelHandlerContext) {
     failAll(context, .lost("the server closed the connection"))
     context.fireChannelInactive()
@@ -115,12 +122,16 @@ final class HTTPExchangeHandler: ChannelDuplexHandler {
   /// matched to a request.
   private func failAll(_ context: ChannelHandlerContext, _ failure: HTTPTransportError) {
     guard !isClosed else { return }
+    failPending(failure)
+    context.close(promise: nil)
+  }
+
+  private func failPending(_ failure: HTTPTransportError) {
     isClosed = true
     partial = nil
     let remaining = pendingReplies
     pendingReplies.removeAll()
     for promise in remaining { promise.fail(failure) }
-    context.close(promise: nil)
   }
 }
 
