@@ -60,8 +60,7 @@ extension ClientError {
         (.unauthenticated, "the user was removed or the password changed; log in again")
       case .forbidden(let privilege): (.permissionDenied, privilege.denialMessage)
       case .rights(let error): error.codeAndMessage
-      // This message must mention `Idempotency-Key`: version 0.2.0 clients look for that text
-      // before they retry without the header.
+      // Version 0.2.0 clients look for `Idempotency-Key` here before they retry without the header.
       case .malformed:
         (
           .badRequest,

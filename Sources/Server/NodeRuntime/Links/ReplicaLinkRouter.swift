@@ -24,7 +24,7 @@ package final class ReplicaLinkRouter {
 
   /// Whether the I/O threads must catch up before the replica sends more watch events.
   package func hasEventBacklog() -> Bool {
-    endpoints.reduce(0) { $0 + $1.mailboxes.events.bytes } >= WatchEventBacklog.limit
+    endpoints.reduce(0) { $0 + $1.mailboxes.events.bytes } >= Limits.eventBacklogBytes
   }
 
   package func open() -> EventLoopFuture<Void> {

@@ -4,9 +4,6 @@ internal import Synchronization
 /// Counts the bytes of watch updates in a link's mailbox. The APIs' budgets apply only once an
 /// update has arrived, so a busy I/O thread could otherwise accumulate a page for every watch.
 final class WatchEventBacklog: Sendable {
-  /// Per node. The replica produces this much in a few steps, which keeps the I/O threads busy.
-  static let limit = 32 << 20
-
   private let count = Atomic(0)
 
   var bytes: Int { count.load(ordering: .relaxed) }
