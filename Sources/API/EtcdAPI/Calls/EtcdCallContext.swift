@@ -96,13 +96,17 @@ struct EtcdCallContext {
   }
 
   /// Waits until `bytes` of response memory are reserved, and then calls `body` with a view of the
-  /// store. The view is opened after the wait, because an open view prevents compacted history from
-  /// being freed.
+  /// store: `current` if there was no wait, and otherwise a new one. A view held during the wait
+  /// would prevent compacted history from being freed.
   func reserve(
-    _ bytes: Int, toRead scope: AccessControlledView.ReadScope,
+    _ bytes: Int, toRead scope: AccessControlledView.ReadScope, current: StoreView? = nil,
     _ body: @escaping (Result<StoreView, GRPCStatus>) -> Void
   ) {
-    reserve(bytes) { view(reading: scope, body) }
+    var reusable = current
+    reserve(bytes) {
+      if let reusable { body(.success(reusable)) } else { view(reading: scope, body) }
+    }
+    reusable = nil
   }
 
   /// Runs `work` on another thread, and then `completion` unless the call has ended.

@@ -34,7 +34,8 @@ extension EtcdCallContext {
       guard !job.isShort(in: currentView) else {
         return finish(job.result(in: currentView), at: currentView.revision)
       }
-      reserve(job.footprint(in: currentView), toRead: .ranges([keys])) { opened in
+      reserve(job.footprint(in: currentView), toRead: .ranges([keys]), current: currentView) {
+        opened in
         switch opened {
         case .failure(let status): completion(.failure(status))
         case .success(let view):
@@ -107,7 +108,7 @@ extension EtcdCallContext {
     }
     guard !isShort else { return next(after: nil, in: currentView) }
     let footprint = jobs.reduce(0) { $0 + $1.footprint(in: currentView) }
-    reserve(min(limit, footprint), toRead: scope) { opened in
+    reserve(min(limit, footprint), toRead: scope, current: currentView) { opened in
       switch opened {
       case .failure(let status): completion(.failure(status))
       case .success(let view): next(after: nil, in: view)
