@@ -147,7 +147,7 @@ let ioTargets: [Target] = [
     ].map { "Dashboard/\($0)" } + ["OpenAPI/schemas.json"]),
   library(
     "Sources/API/EtcdAPI",
-    base + ["ClientProtocol", "ClientServices", "JSONText", "KeyValueStore"],
+    base + ["ClientProtocol", "ClientServices", "JSONText", "KeyValueStore", "LoopEnvironment"],
     external: nio + crypto + ["CNghttp2", "CZlib"]),
   library(
     "Sources/API/KeyValueClient",
@@ -346,7 +346,9 @@ let testTargets: [Target] = [
   tests("Tests/CertificatesTests", ["Certificates"], external: certificates + nio + tls + embedded),
   tests(
     "Tests/HTTPAPITests",
-    base + ["ClientProtocol", "ClientServices", "JSONText", "KeyValueStore", "HTTPAPI"],
+    base + [
+      "ClientProtocol", "ClientServices", "JSONText", "KeyValueStore", "HTTPAPI", "LoopEnvironment",
+    ],
     external: http + embedded),
   tests(
     "Tests/EtcdAPITests",

@@ -164,6 +164,27 @@ struct HTTP2Tests {
     #expect(try acknowledgments() == 1)
   }
 
+  @Test("idle connections are pinged a batch at a time")
+  func pacedKeepalive() throws {
+    let loop = EmbeddedEventLoop()
+    let server = EtcdServer(on: loop, port: SingleNodePort())
+    let channels = try (0..<3 * EtcdAPI.Limits.housekeepingBatch).map { _ in
+      let channel = EmbeddedChannel(loop: loop)
+      try channel.connect(to: SocketAddress(unixDomainSocketPath: "/client")).wait()
+      _ = try server.serve(channel)
+      return channel
+    }
+    let written = { try channels.count { try $0.readOutbound(as: ByteBuffer.self) != nil } }
+    loop.advanceTime(by: .seconds(Int64(EtcdAPI.Limits.secondsUntilPing) - 1))
+    while try written() > 0 {}
+    loop.advanceTime(by: .seconds(1))
+    #expect(try written() == channels.count / 3)
+    loop.advanceTime(by: .milliseconds(10))
+    #expect(try written() == channels.count / 3 * 2)
+    for channel in channels { channel.close(promise: nil) }
+    loop.run()
+  }
+
   @Test("a paused stream gets no window until it has delivered its messages")
   func pausedInput() throws {
     let id = client.open("/etcdserverpb.Lease/LeaseKeepAlive")

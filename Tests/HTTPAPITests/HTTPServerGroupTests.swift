@@ -1,3 +1,4 @@
+import LoopEnvironment
 import NIOCore
 import Testing
 
@@ -43,7 +44,7 @@ struct HTTPServerGroupTests {
     let others = try (0..<2 * Limits.closeBatch).map { _ in try first.openAnother() }
     for http in others { http.closeOutput() }
     #expect(others.count { !$0.isOpen } == Limits.closeBatch)
-    first.advance(Limits.batchInterval)
+    first.advance(BatchScheduler.interval)
     #expect(others.allSatisfy { !$0.isOpen })
   }
 }

@@ -3,6 +3,7 @@ internal import ClientProtocol
 package import ClientServices
 internal import Determinism
 internal import JSONText
+package import LoopEnvironment
 package import NIOCore
 internal import RaftTypes
 internal import Synchronization
@@ -24,6 +25,8 @@ package final class EtcdServer {
   let jsonBudget: WeightedSemaphore
   /// Bounds the memory of unsent watch events. Tests substitute a smaller capacity.
   var eventBudget: WeightedSemaphore
+  /// Timer work, which may be due on thousands of connections at once.
+  let housekeeping: PacedWorkQueue
   let chunkScheduler: GRPCStreamScheduler
   /// Per-method statistics, in the order of `RPCMethods.all`.
   var statistics = RPCMethods.all.map(RPCMethodStatistics.init)
@@ -36,7 +39,8 @@ package final class EtcdServer {
   /// - Parameter services: Must belong to the same node as `port` and run on `loop`.
   package init(
     on loop: any EventLoop, port: any EtcdNodeDelegate, services: ClientRequestDispatcher,
-    settings: EtcdSettings = EtcdSettings(), group: EtcdServerGroup = EtcdServerGroup()
+    settings: EtcdSettings = EtcdSettings(), group: EtcdServerGroup = EtcdServerGroup(),
+    batches: BatchScheduler? = nil
   ) {
     self.group = group
     callBudget = WeightedSemaphore(sharing: group.calls, on: loop)
@@ -45,6 +49,8 @@ package final class EtcdServer {
     eventBudget = WeightedSemaphore(sharing: group.events, on: loop)
     self.settings = settings
     chunkScheduler = GRPCStreamScheduler(loop)
+    housekeeping = PacedWorkQueue(
+      batchSize: Limits.housekeepingBatch, batches ?? BatchScheduler(on: loop))
     self.loop = loop
     self.services = services
     node = port
@@ -69,18 +75,25 @@ package final class EtcdServer {
 
   /// How long this node has had no leader. Updated only while there are open connections.
   private var secondsWithoutLeader = 0
+  private var isTicking = false
   private var timer: RepeatedTask?
 
   /// Runs once per second: fails calls that require a leader during an outage, and detects dead
   /// clients.
   private func tick() {
+    // A loop too busy to finish a pass within a second skips the next, so that none accumulate.
+    guard !isTicking else { return }
+    isTicking = true
     secondsWithoutLeader = node.leader == nil ? secondsWithoutLeader + 1 : 0
-    for connection in Array(connections.values) {
-      if secondsWithoutLeader == Limits.secondsWithoutLeader {
-        connection.failCallsRequiringLeader()
+    let hasLostLeader = secondsWithoutLeader == Limits.secondsWithoutLeader
+    housekeeping.beginBatch()
+    for id in Array(connections.keys) {
+      housekeeping.submit { [self] in
+        if hasLostLeader { connections[id]?.failCallsRequiringLeader() }
+        connections[id]?.tick()
       }
-      connection.tick()
     }
+    housekeeping.submit { self.isTicking = false }
     guard connections.isEmpty else { return }
     timer?.cancel()
     timer = nil

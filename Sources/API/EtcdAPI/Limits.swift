@@ -159,6 +159,10 @@ enum Limits {
   /// The client enlarges its window only for samples above two thirds of 64 KiB.
   static let bandwidthSampleBytes = 32 << 10
   static let bandwidthPingMilliseconds: Int64 = 5
+  /// Connections whose timers run between two polls. Each may send a ping, which takes 50 µs.
+  static let housekeepingBatch = 64
+  /// A response header: a tag, a length and four 64-bit fields.
+  static let responseHeaderBytes = 2 + 4 * 11
   /// The size at which a watch response is fragmented, if the client allows fragments.
   static let fragmentBytes = 2 << 20
   /// Default interval between watch progress notifications in milliseconds, as Kubernetes

@@ -111,8 +111,6 @@ package struct Limits: Hashable, Sendable {
   static let closeBatch = 128
   /// New connections that an I/O thread adopts per event-loop iteration: under a millisecond.
   static let adoptionBatch = 16
-  /// The delay between two batches, in which the event loop serves its sockets.
-  static let batchInterval = TimeAmount.microseconds(200)
   /// Connections accepted per iteration of the accept loop, which must stay responsive to a close.
   static let acceptBatch: UInt = 64
   /// All clients reconnect at once after a failover, and a dropped SYN costs a second. The kernel

@@ -1,5 +1,6 @@
 internal import ClientProtocol
 internal import ClientServices
+internal import LoopEnvironment
 internal import NIOCore
 internal import Synchronization
 
@@ -204,8 +205,10 @@ final class GRPCConnection: ChannelInboundHandler, HTTP2SessionDelegate {
     isPingTimerScheduled = true
     let delay = TimeAmount.milliseconds(Limits.bandwidthPingMilliseconds)
     context.eventLoop.assumeIsolated().scheduleTask(in: delay) {
-      self.isPingTimerScheduled = false
-      self.acknowledgeBandwidthPing()
+      self.server.housekeeping.submit {
+        self.isPingTimerScheduled = false
+        self.acknowledgeBandwidthPing()
+      }
     }
   }
 

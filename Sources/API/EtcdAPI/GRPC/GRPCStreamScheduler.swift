@@ -1,3 +1,4 @@
+internal import LoopEnvironment
 internal import NIOCore
 
 /// Schedules chunk encoding and decompression round-robin across all streams, yielding to the event
@@ -23,8 +24,6 @@ final class GRPCStreamScheduler {
     while budget > 0, let step = ready.popFirst() { budget -= step() }
     isScheduled = !ready.isEmpty
     guard isScheduled else { return }
-    // Continue after a short delay. An immediate task would run before the event loop polls its
-    // sockets, and so starve I/O.
-    loop.assumeIsolated().scheduleTask(in: .microseconds(50)) { self.run() }
+    loop.scheduleAfterPoll(run)
   }
 }

@@ -3,8 +3,8 @@ internal import ClientProtocol
 
 /// Implements etcd's `etcdserverpb.KV` service.
 enum KeyValueService {
-  /// A short range arrives with the replica's reply. Any other is then read from a view, so that its
-  /// values are not copied before the client can take them.
+  /// A short range arrives with the replica's reply. Any other is then read from a view, so that
+  /// its values are not copied before the client can take them.
   static func range(
     _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
@@ -18,7 +18,7 @@ enum KeyValueService {
       guard let range = request.result(from: page) else {
         return longRange(request, keys: keys, context, completion)
       }
-      var writer = ProtobufWriter(capacity: EtcdResponseHeader.maxSize + range.estimatedMessageSize)
+      var writer = ProtobufWriter(capacity: Limits.responseHeaderBytes + range.estimatedMessageSize)
       writer.write(context.header(of: reply, at: request.revision > 0 ? nil : page.readRevision))
       writer.write(range)
       completion(.success(writer.bytes))

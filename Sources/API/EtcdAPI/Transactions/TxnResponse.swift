@@ -11,7 +11,7 @@ struct TxnResponse {
 
   /// The response encoded as an `etcdserverpb.TxnResponse`.
   var message: ProtobufWriter {
-    var writer = ProtobufWriter(capacity: EtcdResponseHeader.maxSize + result.estimatedMessageSize)
+    var writer = ProtobufWriter(capacity: Limits.responseHeaderBytes + result.estimatedMessageSize)
     writer.write(header)
     var cursor = EncodingCursor(revision: result.wrote ? Revision(revision.number - 1) : revision)
     write(result, &cursor, to: &writer)

@@ -27,10 +27,5 @@ extension [KeyValue] {
   }
 }
 
-extension EtcdResponseHeader {
-  /// A tag, a length and four 64-bit fields.
-  static let maxSize = 2 + 4 * 11
-}
-
 /// The typical size of an operation's tags, lengths, revision and count.
 private let framingBytes = 16

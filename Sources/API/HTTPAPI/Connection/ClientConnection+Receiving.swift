@@ -2,6 +2,7 @@ internal import BinaryCodec
 internal import ClientProtocol
 internal import ClientServices
 internal import Determinism
+internal import LoopEnvironment
 internal import NIOCore
 
 extension ClientConnection {

@@ -1,4 +1,5 @@
 internal import ClientServices
+internal import LoopEnvironment
 internal import NIOCore
 
 /// Runs one phase of a drain, by visiting the connections in passes until none needs more time.
@@ -59,7 +60,7 @@ final class ConnectionDrain {
     // A long pass must not use up the time that the replica allows for the second phase.
     if phase == .endingKeepAlive, clock.isExpired { return finish() }
     if progress == .waitingForNode { elapsedAtLastWork = clock.elapsed }
-    let delay = unvisited.isEmpty ? Limits.drainInterval : Limits.batchInterval
+    let delay = unvisited.isEmpty ? Limits.drainInterval : BatchScheduler.interval
     batches.schedule(after: delay, step)
   }
 

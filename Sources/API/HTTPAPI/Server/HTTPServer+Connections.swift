@@ -1,3 +1,4 @@
+internal import LoopEnvironment
 package import NIOCore
 internal import NIOPosix
 internal import Synchronization

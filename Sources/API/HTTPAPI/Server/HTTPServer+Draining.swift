@@ -1,3 +1,4 @@
+internal import LoopEnvironment
 internal import NIOCore
 
 /// One server's part in the drains and resets that `ClientListeners` coordinates.

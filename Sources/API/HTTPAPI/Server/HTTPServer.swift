@@ -1,6 +1,6 @@
 package import ClientProtocol
 package import ClientServices
-internal import LoopEnvironment
+package import LoopEnvironment
 package import NIOCore
 internal import Synchronization
 
@@ -28,7 +28,7 @@ package final class HTTPServer {
   /// The connections above the connection limit, oldest first.
   var reserved: [ClientConnection] = []
   var timeouts = TimeoutSchedule()
-  let batches: BatchScheduler
+  package let batches: BatchScheduler
   let adoptions: PacedWorkQueue
   let closes: PacedWorkQueue
   private let timeoutChecks: PacedWorkQueue

@@ -54,7 +54,7 @@ final class IOWorker {
     }
     let etcd = EtcdServer(
       on: loop, port: node, services: services, settings: shared.configuration.etcd,
-      group: shared.etcd)
+      group: shared.etcd, batches: http.batches)
     self.etcd = etcd
     authenticator = UserAuthenticator(on: loop, cache: shared.credentials) {
       UInt64(max(0, Date().timeIntervalSince1970) * 1000)

@@ -1,24 +1,24 @@
 internal import NIOCore
 
 /// Runs work in FIFO order, and lets the event loop serve its sockets after each batch.
-final class PacedWorkQueue {
+package final class PacedWorkQueue {
   private let batchSize: Int
   private let scheduler: BatchScheduler
   private var waiting = CircularBuffer<() -> Void>()
   private var budget: Int
   private var isScheduled = false
 
-  init(batchSize: Int, _ scheduler: BatchScheduler) {
+  package init(batchSize: Int, _ scheduler: BatchScheduler) {
     (self.batchSize, self.scheduler, budget) = (batchSize, scheduler, batchSize)
   }
 
   /// Runs `work` before returning, unless the current batch is full.
-  func submit(_ work: @escaping () -> Void) {
+  package func submit(_ work: @escaping () -> Void) {
     waiting.append(work)
     run()
   }
 
-  func beginBatch() {
+  package func beginBatch() {
     budget = batchSize
     run()
   }
