@@ -354,7 +354,7 @@ let testTargets: [Target] = [
     "Tests/EtcdAPITests",
     base + [
       "ClientProtocol", "ClientServices", "JSONText", "KeyValueStore", "EtcdAPI", "LoopEnvironment",
-    ], external: nio + embedded + http2),
+    ], external: embedded + http2),
   library(
     "Tests/ServedStore", base + ["ClientProtocol", "KeyValueStore", "HTTPAPI"], external: nio),
   tests(

@@ -129,6 +129,35 @@ struct ReplicaLinkTests {
     mailbox.post([1])
   }
 
+  @Test("no link gets a response until all have passed an earlier barrier")
+  func barrier() async throws {
+    let loop = Self.loops[0]
+    let events = try await loop.flatSubmit {
+      let (events, done) = (
+        NIOLoopBoundBox([String](), eventLoop: loop), loop.makePromise(of: [String].self)
+      )
+      guard
+        let router = try? ReplicaLinkRouter(links: 2, to: ReplicaPort(node: NodeID(1)), on: loop)
+      else {
+        done.succeed([])
+        return done.futureResult
+      }
+      let links = (0..<2).map { ReplicaLink(router.mailboxes(ofLink: $0), on: loop) }
+      let slow = NIOLoopBound(links[1], eventLoop: loop)
+      router.executeAsBarrier { link in
+        events.value.append("barrier \(link)")
+        if link == 0 { slow.value.open().cascadeFailure(to: done) }
+      }
+      router.execute(onLink: 0) { done.succeed(events.value + ["response"]) }
+      router.open().and(links[0].open()).cascadeFailure(to: done)
+      return done.futureResult.assumeIsolated().always { _ in
+        router.close()
+        for link in links { link.close() }
+      }.nonisolated()
+    }.get()
+    #expect(events == ["barrier 0", "barrier 1", "response"])
+  }
+
   @Test("a backlog does not keep a loop from its other work")
   func backlog() async throws {
     let (mailbox, loop) = (try LoopMailbox<Int>(), Self.loops[0])

@@ -8,6 +8,7 @@ package struct LinkMailboxes: Sendable {
   enum Request: Sendable {
     /// What the link's `ReplicaPort` emits, with that port's tags.
     case input(ReplicaInput)
+    case barrierPassed
     case work(@Sendable (_ respond: @escaping (Response) -> Void) -> Void)
   }
 
@@ -18,6 +19,8 @@ package struct LinkMailboxes: Sendable {
     case notification(WatchNotification)
     case result(any Sendable, tag: UInt64)
     case task(@Sendable () -> Void)
+    /// A task that the link acknowledges with `barrierPassed`.
+    case barrier(@Sendable () -> Void)
   }
 
   /// The part of a port's state that I/O threads read without a round trip.

@@ -87,6 +87,9 @@ package final class ReplicaLink: ClientCallPort {
         port.receive(notification)
       case .result(let value, let tag): completions.removeValue(forKey: tag)?(value)
       case .task(let task): task()
+      case .barrier(let task):
+        task()
+        requests.send(.barrierPassed)
       }
     }
   }

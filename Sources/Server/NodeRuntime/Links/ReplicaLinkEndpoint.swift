@@ -8,6 +8,11 @@ final class ReplicaLinkEndpoint: ClientReplyReceiver {
   let mailboxes: LinkMailboxes
   /// A status that the link has not received. It goes ahead of the next response.
   var unsentStatus: LinkMailboxes.Status?
+  var onBarrierPassed: () -> Void = {}
+  /// The barriers that this link has passed, but another has not.
+  private(set) var passedBarriers = 0
+  /// For each barrier that is not lifted, oldest first, the responses that came after it.
+  private var withheld = CircularBuffer<[LinkMailboxes.Response]>()
   private let port: any ClientCallPort
   private let responses: BatchingSender<LinkMailboxes.Response>
   private var subscriptions: [UInt64: any Subscription] = [:]
@@ -30,12 +35,27 @@ final class ReplicaLinkEndpoint: ClientReplyReceiver {
   }
 
   func sendStatus() {
-    if let status = unsentStatus.take() { responses.send(.status(status)) }
+    if let status = unsentStatus.take() { enqueue(.status(status)) }
   }
 
   func send(_ response: consuming LinkMailboxes.Response) {
     sendStatus()
-    responses.send(response)
+    enqueue(response)
+  }
+
+  func addBarrier(_ task: @escaping @Sendable () -> Void) {
+    responses.send(.barrier(task))
+    withheld.append([])
+  }
+
+  func liftBarrier() {
+    passedBarriers -= 1
+    for response in withheld.removeFirst() { responses.send(response) }
+  }
+
+  private func enqueue(_ response: LinkMailboxes.Response) {
+    guard !withheld.isEmpty else { return responses.send(response) }
+    withheld.modify(withheld.index(before: withheld.endIndex)) { $0.append(response) }
   }
 
   func deliver(_ reply: ClientReply, tag: UInt64) {
@@ -52,6 +72,9 @@ final class ReplicaLinkEndpoint: ClientReplyReceiver {
       case .input(.requestProgress(let tag)): subscriptions[tag]?.requestProgress()
       case .input(.unsubscribe(let tag)): subscriptions.removeValue(forKey: tag)?.cancel()
       case .input: preconditionFailure("ReplicaLinkEndpoint: an input that no port emits")
+      case .barrierPassed:
+        passedBarriers += 1
+        onBarrierPassed()
       case .work(let work): work { self.send($0) }
       }
     }

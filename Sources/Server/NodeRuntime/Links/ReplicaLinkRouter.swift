@@ -18,6 +18,7 @@ package final class ReplicaLinkRouter {
   package init(links: Int, to port: any ClientCallPort, on loop: any EventLoop) throws {
     (self.port, self.loop) = (port, loop)
     endpoints = try (0..<links).map { _ in try ReplicaLinkEndpoint(to: port, on: loop) }
+    for endpoint in endpoints { endpoint.onBarrierPassed = { [weak self] in self?.liftBarrier() } }
   }
 
   package func mailboxes(ofLink index: Int) -> LinkMailboxes { endpoints[index].mailboxes }
@@ -40,6 +41,18 @@ package final class ReplicaLinkRouter {
   /// Runs `task` on a link's thread, in order with the link's responses.
   package func execute(onLink index: Int, _ task: @escaping @Sendable () -> Void) {
     endpoints[index].send(.task(task))
+  }
+
+  /// Runs `task` on every link's thread, and withholds later responses until all have run it. A
+  /// client that learns of a change on one connection then sees it on all others.
+  package func executeAsBarrier(_ task: @escaping @Sendable (_ link: Int) -> Void) {
+    guard endpoints.count > 1 else { return execute(onLink: 0) { task(0) } }
+    for (index, endpoint) in endpoints.enumerated() { endpoint.addBarrier { task(index) } }
+  }
+
+  private func liftBarrier() {
+    guard endpoints.allSatisfy({ $0.passedBarriers > 0 }) else { return }
+    for endpoint in endpoints { endpoint.liftBarrier() }
   }
 
   /// Call it whenever the port's status may have changed, before the port delivers responses.

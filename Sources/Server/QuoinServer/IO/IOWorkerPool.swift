@@ -61,14 +61,18 @@ final class IOWorkerPool {
       workers.map { box in box.eventLoop.submit { box.value.take()?.stop() } }, on: loop)
   }
 
-  /// Runs `body` on every I/O thread, before that thread receives any later response.
+  /// Runs `body` on every I/O thread, before any of them receives a later response.
   func broadcast(_ body: @escaping @Sendable (IOWorker) -> Void) {
+    router.executeAsBarrier { [workers] in workers[$0].value.map(body) }
+  }
+
+  private func executeOnEach(_ body: @escaping @Sendable (IOWorker) -> Void) {
     for (index, box) in workers.enumerated() {
       router.execute(onLink: index) { box.value.map(body) }
     }
   }
 
-  /// Like `broadcast`, but passes the results to `completion`, in no particular order. By then the
+  /// Runs `body` on every I/O thread, and passes the results to `completion`. By then the
   /// replica has received all requests that the workers submitted before `body` ran.
   func collect<Value: Sendable>(
     _ body: @escaping @Sendable (IOWorker) -> Value, _ completion: @escaping ([Value]) -> Void
@@ -76,7 +80,7 @@ final class IOWorkerPool {
     let count = workers.count
     let state = NIOLoopBoundBox<(values: [Value], completion: (([Value]) -> Void)?)>(
       ([], completion), eventLoop: loop)
-    broadcast { worker in
+    executeOnEach { worker in
       let value = body(worker)
       worker.link.execute {
         state.value.values.append(value)
