@@ -8,7 +8,7 @@ import Testing
 @Suite("Pairing requests with responses")
 struct HTTPExchangeHandlerTests {
   /// Keeps the channel open after a close, as TLS does until the peer's close_notify.
-  private final class LingeringClose: ChannelOutboundHandler {
+  private final class LingeringClose: ChannelOutboundHandler, RemovableChannelHandler {
     typealias OutboundIn = HTTPClientRequestPart
 
     func close(context: ChannelHandlerContext, mode: CloseMode, promise: EventLoopPromise<Void>?) {
