@@ -22,9 +22,8 @@ select_build() {
     unoptimized) build_flags+=(--configuration debug) ;;
     asan) build_flags+=(--configuration release --sanitize address) ;;
     tsan) build_flags+=(--configuration release --sanitize thread) ;;
-    quick-tsan) build_flags+=(--configuration debug --sanitize thread --disable-index-store) ;;
   esac
-  if [[ $build_variant == *tsan ]]; then
+  if [[ $build_variant == tsan ]]; then
     local flag
     for flag in "${tsan_cxx_flags[@]}"; do build_flags+=(-Xcxx "$flag"); done
   fi
@@ -107,7 +106,7 @@ precompiled_header() {
   [[ -z ${CC:-} && $build_variant != asan ]] || return
   case $build_variant in
     unoptimized) ;;
-    *tsan) options+=(-fsanitize=thread "${tsan_cxx_flags[@]}") ;;
+    tsan) options+=(-fsanitize=thread "${tsan_cxx_flags[@]}") ;;
     *) options+=(-O2) ;;
   esac
   # Rebuild the precompiled header if it is missing or a system upgrade has invalidated it.
@@ -172,7 +171,7 @@ mark_built() {
 link_programs() {
   touch "$programs/.began"
   # tsan_mutex.c can only wrap the functions of a shared runtime.
-  if [[ $build_variant != *tsan ]] && has_static_runtime; then local -x QUOIN_STATIC_RUNTIME=1; fi
+  if [[ $build_variant != tsan ]] && has_static_runtime; then local -x QUOIN_STATIC_RUNTIME=1; fi
   QUOIN_EXECUTABLES=$* swift_build
   copy_out "$@"
   mark_built "$programs/.began" "$@"
