@@ -30,7 +30,8 @@ labelled otherwise. Single rounds differ by up to a quarter.
   Lists page at a fixed revision, and only complete lists count.
 - **JSON** uses `wrk` with one thread, against etcd's gateway or Quoin's `/v1`. After the bulk load
   of those keys, it starts at once and runs for 6 s. With many connections, timing starts after a
-  second for the handshakes, which CPU times include.
+  second for the handshakes, which CPU times include. On a virtual machine, pauses that hit all
+  nodes' disk writes at once can set the p99 of one connection.
 - **The replica thread** of a release without I/O threads is its event loop. When it is pinned,
   the client and all other threads share the remaining cores. The **projection** is the rate that
   would saturate it: an upper bound, not a measurement.
