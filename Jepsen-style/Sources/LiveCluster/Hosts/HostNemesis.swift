@@ -109,7 +109,11 @@ struct HostNemesis {
   private mutating func loadSavedRules() async throws {
     let flushes = random.chance(2, in: 3)
     steps.append(flushes ? "after a flush" : "over the present rules")
-    let save = "(echo '\(flushes ? "flush ruleset" : "")'; timeout 8 nft list ruleset) >saved.nft"
+    // Each attempt writes a new file, which a listing that timed out cannot reach.
+    let save = """
+      rm -f saved.nft
+      (echo '\(flushes ? "flush ruleset" : "")'; timeout 8 nft list ruleset) >saved.nft
+      """
     do { try runScript(save) } catch {
       // nft starts over after each renewal, so a slow listing never ends (FIREWALLS.md).
       steps.append("saved with vipguard paused")
