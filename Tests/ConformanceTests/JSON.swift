@@ -19,8 +19,14 @@ enum JSON: Equatable, Sendable, Decodable {
     let value = try decoder.singleValueContainer()
     self =
       (try? .string(value.decode(String.self))) ?? (try? .flag(value.decode(Bool.self)))
-      ?? (try? .number(value.decode(Int.self))) ?? (try? .array(value.decode([JSON].self)))
+      ?? Self.number(in: value) ?? (try? .array(value.decode([JSON].self)))
       ?? (try? .object(value.decode([String: JSON].self))) ?? .null
+  }
+
+  /// /v1 shows the negative lease IDs of etcd's API as unsigned numbers.
+  private static func number(in value: any SingleValueDecodingContainer) -> JSON? {
+    if let signed = try? value.decode(Int.self) { return .number(signed) }
+    return try? .number(Int(bitPattern: value.decode(UInt.self)))
   }
 
   static func encode(_ members: [String: Any]) throws -> [UInt8] {

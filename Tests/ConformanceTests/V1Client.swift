@@ -129,7 +129,9 @@ struct V1Client: APIClient {
     try await call("GET", "/v1/leases").leases.list.map(\.lease.int)
   }
 
-  func revoke(_ lease: Int) async throws { try await call("DELETE", "/v1/leases/\(lease)") }
+  func revoke(_ lease: Int) async throws {
+    try await call("DELETE", "/v1/leases/\(UInt(bitPattern: lease))")
+  }
 
   func lock(_ name: String) async throws -> LockHandle {
     let held = try await call("POST", "/v1/locks/\(name)", ["ttl": "60s", "wait": "60s"])
