@@ -47,11 +47,13 @@ struct ReplicaLinkTests {
     var tags: [UInt64] = []
     var staleHeaders = 0
     var updates = 0
+    var rejected: [UInt64] = []
 
     init(_ link: ReplicaLink) { self.link = link }
 
     func deliver(_ reply: ClientReply, tag: UInt64) {
       tags.append(tag)
+      if reply.body == .failed(CallBacklog.rejection) { rejected.append(tag) }
       if link.header.revision < reply.stamp.revision { staleHeaders += 1 }
     }
 
@@ -101,6 +103,23 @@ struct ReplicaLinkTests {
     }
     #expect(updates == 2)
     #expect(open == 2)
+  }
+
+  @Test("calls are rejected while too many bytes wait for the replica thread")
+  func callBacklog() async throws {
+    let command = [UInt8](repeating: 0, count: NodeRuntime.Limits.callBacklogBytes / 100)
+    let call = ClientCall(.write(command[...]), timeoutMilliseconds: 1000)
+    let (replies, rejected): (Int, [UInt64]) = try await run { client, _, result in
+      // Less than a full batch, so the replica thread takes none of them meanwhile.
+      for tag in 0..<UInt64(102) { client.link.submit(call, from: client, tag: tag) }
+      func afterRoundTrip(_ body: @escaping (Int) -> Void) { client.link.perform({ $0(0) }, body) }
+      afterRoundTrip { _ in
+        client.link.submit(call, from: client, tag: 102)
+        afterRoundTrip { _ in result.succeed((client.tags.count, client.rejected)) }
+      }
+    }
+    #expect(replies == 103)
+    #expect(rejected == [100, 101])
   }
 
   @Test("an idle link receives the latest revision")

@@ -37,9 +37,11 @@ package struct LinkMailboxes: Sendable {
   let requests: LoopMailbox<Request>
   let responses: LoopMailbox<Response>
   let events = WatchEventBacklog()
+  let calls: CallBacklog
   let node: NodeID
 
-  init(node: NodeID) throws {
+  init(node: NodeID, calls: CallBacklog) throws {
+    self.calls = calls
     (requests, responses, self.node) = try (LoopMailbox(), LoopMailbox(), node)
   }
 }

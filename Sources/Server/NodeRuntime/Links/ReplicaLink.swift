@@ -11,6 +11,7 @@ package final class ReplicaLink: ClientCallPort {
   private let responses: LoopMailbox<LinkMailboxes.Response>
   private let requests: BatchingSender<LinkMailboxes.Request>
   private let events: WatchEventBacklog
+  private let calls: CallBacklog
   private var channel: (any Channel)?
   /// The completions of `perform`. They stay here, so that no other thread releases them.
   private var completions: [UInt64: (any Sendable) -> Void] = [:]
@@ -22,6 +23,7 @@ package final class ReplicaLink: ClientCallPort {
     port = ReplicaPort(node: mailboxes.node)
     responses = mailboxes.responses
     events = mailboxes.events
+    calls = mailboxes.calls
     requests = BatchingSender(to: mailboxes.requests, on: loop)
     port.send = { [requests] in requests.send(.input($0)) }
   }
@@ -46,7 +48,12 @@ package final class ReplicaLink: ClientCallPort {
   package var isReplayingLog: Bool { port.isReplayingLog }
 
   package func submit(_ call: ClientCall, from receiver: any ClientReplyReceiver, tag: UInt64) {
-    port.submit(call, from: receiver, tag: tag)
+    if calls.admit(call) { return port.submit(call, from: receiver, tag: tag) }
+    // Deferred, so that a receiver that submits its next call does not recurse.
+    loop.assumeIsolated().execute { [self] in
+      guard !isClosed else { return }
+      receiver.deliver(ClientReply(stamp: header, body: .failed(CallBacklog.rejection)), tag: tag)
+    }
   }
 
   package func subscribe(_ call: ClientCall, for subscriber: any SubscriptionConsumer)

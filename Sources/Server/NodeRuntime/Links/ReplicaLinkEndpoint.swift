@@ -18,9 +18,9 @@ final class ReplicaLinkEndpoint: ClientReplyReceiver {
   private var subscriptions: [UInt64: any Subscription] = [:]
   private var channel: (any Channel)?
 
-  init(to port: any ClientCallPort, on loop: any EventLoop) throws {
+  init(to port: any ClientCallPort, calls: CallBacklog, on loop: any EventLoop) throws {
     self.port = port
-    mailboxes = try LinkMailboxes(node: port.header.node)
+    mailboxes = try LinkMailboxes(node: port.header.node, calls: calls)
     responses = BatchingSender(to: mailboxes.responses, on: loop)
   }
 
@@ -63,9 +63,13 @@ final class ReplicaLinkEndpoint: ClientReplyReceiver {
   }
 
   private func receive(_ batch: [LinkMailboxes.Request]) {
+    var callBytes = 0
+    defer { mailboxes.calls.remove(bytes: callBytes) }
     for request in batch {
       switch request {
-      case .input(.call(let call, let tag)): port.submit(call, from: self, tag: tag)
+      case .input(.call(let call, let tag)):
+        callBytes += CallBacklog.size(of: call)
+        port.submit(call, from: self, tag: tag)
       case .input(.subscribe(let call, let tag)):
         subscriptions[tag] = port.subscribe(call, for: Subscriber(tag, of: self))
       case .input(.requestNext(let tag)): subscriptions[tag]?.next()

@@ -17,7 +17,9 @@ package final class ReplicaLinkRouter {
 
   package init(links: Int, to port: any ClientCallPort, on loop: any EventLoop) throws {
     (self.port, self.loop) = (port, loop)
-    endpoints = try (0..<links).map { _ in try ReplicaLinkEndpoint(to: port, on: loop) }
+    let calls = CallBacklog()
+    endpoints = try (0..<links).map { _ in try ReplicaLinkEndpoint(to: port, calls: calls, on: loop)
+    }
     for endpoint in endpoints { endpoint.onBarrierPassed = { [weak self] in self?.liftBarrier() } }
   }
 
