@@ -104,7 +104,7 @@ package struct FaultTestRun: Sendable {
     await load.readAll()
     violations += nodes.unexpectedExits.map { "\($0.id) died by itself: \($0.ending)" }
     violations += statusChecker.violations + nemesis.problems + load.problems
-    violations += etcd?.problems(after: recoveredFrom) ?? []
+    violations += await etcd?.finish() ?? []
     if violations.isEmpty {
       violations += await ClusterHealthCheck(nodes, client).convergenceProblems()
     }

@@ -44,15 +44,18 @@ struct EtcdctlWorkload: Sendable {
     await nativeTask
   }
 
-  /// Returns the violations found in the history.
-  /// - Parameter end: The time at which the last fault was healed.
-  func problems(after end: UInt64) -> [String] {
-    let (history, verdict) = (recording.history, check(recording.history, as: .register))
-    guard case .holds = verdict else { return ["etcdctl and /v1: \(verdict)"] }
-    let isServed = history.operations.contains {
-      $0.process == etcdctl.process && $0.outcome == .ok && $0.invokedAt ?? 0 >= end
+  /// Reads through every node, and returns the violations found. Call it after `run`.
+  func finish() async -> [String] {
+    var problems: [String] = []
+    for node in nodes.ids {
+      // A restarted node hashes the password again, which takes seconds on a busy machine.
+      do { _ = try await run(["get", keySet.keys()[0]], at: node, dialSeconds: 10) } catch {
+        problems.append("etcdctl failed at \(node) after the faults: \(error.message)")
+      }
     }
-    return recording.harnessErrors + (isServed ? [] : ["etcdctl got no response after the faults"])
+    let verdict = check(recording.history, as: .register)
+    guard case .holds = verdict else { return ["etcdctl and /v1: \(verdict)"] + problems }
+    return recording.harnessErrors + problems
   }
 
   var succeeded: Int {
@@ -103,10 +106,10 @@ struct EtcdctlWorkload: Sendable {
 
   /// Runs etcdctl and returns its output lines. Every failure counts as an unknown outcome.
   private func run(
-    _ arguments: [String], input: String = "", at node: NodeID
+    _ arguments: [String], input: String = "", at node: NodeID, dialSeconds: Int = 1
   ) async throws(ClientError) -> [String] {
     let (script, log) = (directory + "/etcdctl.in", directory + "/etcdctl.out")
-    var options = ["--dial-timeout", "1s", "--command-timeout", "2s", "--endpoints"]
+    var options = ["--dial-timeout", "\(dialSeconds)s", "--command-timeout", "2s", "--endpoints"]
     options.append((nodes.security == nil ? "http://" : "https://") + "\(nodes.endpoint(node))")
     if let file = nodes.security?.caFile {
       options += [
@@ -120,7 +123,7 @@ struct EtcdctlWorkload: Sendable {
     defer { close(descriptor) }
     let process = try? ChildProcess(
       ["etcdctl"] + options + arguments, log: log, input: descriptor, variables: ["ETCDCTL_API=3"])
-    let exitStatus = await process?.exitStatus(within: .seconds(5))
+    let exitStatus = await process?.exitStatus(within: .seconds(dialSeconds + 4))
     let output = TextFile.read(log)
     guard exitStatus == .exit(0) else {
       // The test user's credentials and permissions are valid, so a denial must fail the run
