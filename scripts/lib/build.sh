@@ -170,7 +170,7 @@ mark_built() {
 
 link_programs() {
   touch "$programs/.began"
-  # tsan_mutex.c can only wrap the functions of a shared runtime.
+  # tsan_runtime.c can only wrap the functions of a shared runtime.
   if [[ $build_variant != tsan ]] && has_static_runtime; then local -x QUOIN_STATIC_RUNTIME=1; fi
   QUOIN_EXECUTABLES=$* swift_build
   copy_out "$@"
