@@ -48,6 +48,7 @@ struct ReplicaLinkTests {
     var staleHeaders = 0
     var updates = 0
     var rejected: [UInt64] = []
+    var rejectedWatches = 0
 
     init(_ link: ReplicaLink) { self.link = link }
 
@@ -57,7 +58,10 @@ struct ReplicaLinkTests {
       if link.header.revision < reply.stamp.revision { staleHeaders += 1 }
     }
 
-    func receive(_ update: WatchUpdate) { updates += 1 }
+    func receive(_ update: WatchUpdate) {
+      updates += 1
+      if update == .end(CallBacklog.rejection) { rejectedWatches += 1 }
+    }
   }
 
   /// Runs `body` on the I/O thread of a new link, and returns the value of its promise.
@@ -120,6 +124,24 @@ struct ReplicaLinkTests {
     }
     #expect(replies == 103)
     #expect(rejected == [100, 101])
+  }
+
+  @Test("canceled watches count until the replica thread has received them")
+  func watchBacklog() async throws {
+    let key = [UInt8](repeating: 0, count: NodeRuntime.Limits.callBacklogBytes / 100)
+    let query = WatchQuery(range: KeyRange(start: key[...], end: .before([1])))
+    let call = ClientCall(.watch(query), timeoutMilliseconds: 1000)
+    let (updates, rejected): (Int, Int) = try await run { client, _, result in
+      for _ in 0..<101 { client.link.subscribe(call, for: client).cancel() }
+      client.link.subscribe(call, for: client).next()
+      func afterRoundTrip(_ body: @escaping (Int) -> Void) { client.link.perform({ $0(0) }, body) }
+      afterRoundTrip { _ in
+        client.link.subscribe(call, for: client).next()
+        afterRoundTrip { _ in result.succeed((client.updates, client.rejectedWatches)) }
+      }
+    }
+    #expect(updates == 2)
+    #expect(rejected == 1)
   }
 
   @Test("an idle link receives the latest revision")

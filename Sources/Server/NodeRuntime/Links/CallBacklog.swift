@@ -1,8 +1,8 @@
 internal import ClientProtocol
 internal import Synchronization
 
-/// Bounds the calls in all mailboxes of a node. The APIs' budgets stop counting a call when its
-/// client cancels it, and the replica's limits apply only once it has arrived.
+/// Bounds the calls and new watches in all mailboxes of a node. The APIs' budgets stop counting one
+/// when its client cancels it, and the replica's limits apply only once it has arrived.
 final class CallBacklog: Sendable {
   static let rejection = ClientError(
     .overloaded, "too many requests are queued on this node; use another node, or retry later",
@@ -23,7 +23,8 @@ final class CallBacklog: Sendable {
     let payload =
       switch call.request {
       case .write(let command): command.count
-      case .read(let query, _): size(of: query.range)
+      case .read(let query, _), .awaitChange(let query, _): size(of: query.range)
+      case .watch(let query): size(of: query.range)
       case .examine(.keys(let keys), _): keys.reduce(0) { $0 + $1.count }
       case _: 0
       }

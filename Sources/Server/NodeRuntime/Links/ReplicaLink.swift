@@ -59,7 +59,19 @@ package final class ReplicaLink: ClientCallPort {
   package func subscribe(_ call: ClientCall, for subscriber: any SubscriptionConsumer)
     -> any Subscription
   {
-    port.subscribe(call, for: subscriber)
+    if calls.admit(call) { return port.subscribe(call, for: subscriber) }
+    let rejected = RejectedSubscription()
+    loop.assumeIsolated().execute { [self] in
+      if !isClosed, !rejected.isCanceled { subscriber.receive(.end(CallBacklog.rejection)) }
+    }
+    return rejected
+  }
+
+  private final class RejectedSubscription: Subscription {
+    private(set) var isCanceled = false
+
+    func next() {}
+    func cancel() { isCanceled = true }
   }
 
   /// Runs `task` on the replica thread, in order with this link's requests.

@@ -71,6 +71,7 @@ final class ReplicaLinkEndpoint: ClientReplyReceiver {
         callBytes += CallBacklog.size(of: call)
         port.submit(call, from: self, tag: tag)
       case .input(.subscribe(let call, let tag)):
+        callBytes += CallBacklog.size(of: call)
         subscriptions[tag] = port.subscribe(call, for: Subscriber(tag, of: self))
       case .input(.requestNext(let tag)): subscriptions[tag]?.next()
       case .input(.requestProgress(let tag)): subscriptions[tag]?.requestProgress()
