@@ -55,6 +55,30 @@ struct HTTP2Tests {
     #expect(try client.closeReason() != nil)
   }
 
+  @Test("trailers that do not end the request reset the stream")
+  func trailers() throws {
+    let (valid, invalid) = (client.open("/grpc.health.v1.Health/Check"), client.open(watch))
+    client.add(.data, GRPCMessageDecoder.prefix(length: 0), on: valid)
+    client.add(.headers, [0x90], flags: 5, on: valid)
+    client.add(.headers, [0x90], flags: 4, on: invalid)
+    let frames = try client.exchange()
+    #expect(frames.filter { $0.stream == valid }.map(\.type) == [.headers, .data, .headers])
+    let reset = frames.first { $0.stream == invalid && $0.type == .reset }
+    #expect(reset?.payload == RawHTTP2Client.bytes(HTTP2ErrorCode.protocolError.rawValue))
+    #expect(client.server.services.openContexts == 0)
+  }
+
+  @Test("a request that ends within a message fails and is not applied", arguments: [3, 6])
+  func truncatedMessage(length: Int) throws {
+    let put = GRPCMessageDecoder.prefix(length: 3) + [10, 1, 107]
+    let revision = client.port.header.revision
+    client.add(.data, put + put[..<length], flags: 1, on: client.open("/etcdserverpb.KV/Put"))
+    client.add(.data, Array(put[..<length]), flags: 1, on: client.open(watch))
+    #expect(try client.exchange().map(\.type) == [.headers, .headers])
+    #expect(client.port.header.revision == revision)
+    #expect(client.server.services.openContexts == 0)
+  }
+
   @Test("CONTINUATION frames are limited", arguments: [1, Int.max])
   func continuations(readSize: Int) throws {
     let id = client.open(watch, flags: 0)

@@ -139,6 +139,8 @@ final class GRPCConnection: ChannelInboundHandler, HTTP2SessionDelegate {
     streams[id]?.frameEnded(isLast: isLast)
   }
 
+  func requestIsMalformed(on id: HTTP2Session.StreamID) { reset(id, .protocolError) }
+
   private func reject(_ id: HTTP2Session.StreamID, status: String) {
     finish(id, with: HTTP2Headers([(":status", status)]))
   }

@@ -133,6 +133,7 @@ final class GRPCStream: RPCResponseSink {
     guard !isFinished, accountForInput(isBounded ? 0 : requestBytes + decoder.count) else { return }
     guard !isInputPaused, !hasDeliveredEnd else { return }
     hasDeliveredEnd = hasInputEnded
+    if hasInputEnded, decoder.count > 0 { return fail(.truncatedMessage) }
     if hasInputEnded, isLongLived {
       call?.inputEnded()
     } else if hasInputEnded {

@@ -158,6 +158,7 @@ final class HTTP2Session {
     switch nghttp2_frame_type(UInt32(header.type)) {
     case NGHTTP2_HEADERS where frame.pointee.headers.cat == NGHTTP2_HCAT_REQUEST:
       delegate?.headersEnded(on: header.stream_id, isLast: isLast)
+    case NGHTTP2_HEADERS where !isLast: delegate?.requestIsMalformed(on: header.stream_id)
     case NGHTTP2_HEADERS, NGHTTP2_DATA: delegate?.frameEnded(on: header.stream_id, isLast: isLast)
     case NGHTTP2_PING:
       let payload = withUnsafeBytes(of: frame.pointee.ping.opaque_data) {

@@ -9,6 +9,8 @@ protocol HTTP2SessionDelegate: AnyObject {
   func receivedData(_ bytes: UnsafeRawBufferPointer, on stream: HTTP2Session.StreamID)
   /// A DATA frame or the request's trailers are complete.
   func frameEnded(on stream: HTTP2Session.StreamID, isLast: Bool)
+  /// Trailers did not end the request (RFC 9113, section 8.1). The delegate must reset the stream.
+  func requestIsMalformed(on stream: HTTP2Session.StreamID)
   func streamClosed(_ stream: HTTP2Session.StreamID)
   /// The delegate must acknowledge the ping.
   func receivedPing(_ payload: UInt64)

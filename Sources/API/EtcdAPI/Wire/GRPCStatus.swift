@@ -42,6 +42,7 @@ struct GRPCStatus: Error, Hashable {
   var cancelReason: String { "rpc error: code = \(code.name) desc = \(message)" }
 
   static let ok = GRPCStatus(.ok, "")
+  static let truncatedMessage = GRPCStatus(.internalError, "unexpected EOF")
 
   /// Returns a status with etcd's `etcdserver:` message prefix.
   static func etcd(_ code: Code, _ text: String) -> GRPCStatus {
