@@ -65,6 +65,17 @@ struct LongLockQueueTests {
     node.apply(.rights(changes))
   }
 
+  @Test("waiters keep their positions if an overloaded node rejects their watches")
+  func overload() {
+    let clients = fill(3)
+    node.endWatches(ClientError(.overloaded, "", outcome: .notApplied, retryable: true))
+    node.advance(.seconds(5))
+    revoke(1)
+    node.advance(.seconds(5))
+    #expect(clients.map(\.error) == [nil, nil, nil])
+    #expect(clients.map { $0.grant != nil } == [true, true, false])
+  }
+
   @Test("joining, an outage, a grant and canceling each take constant work per waiter")
   func linearWork() {
     let (count, each) = (150, 25)

@@ -1,6 +1,7 @@
 import BinaryCodec
 import ClientProtocol
 import ClientServices
+import Determinism
 import LoopEnvironment
 import NIOEmbedded
 import RaftTypes
@@ -58,11 +59,11 @@ private final class RecordingSink: RPCResponseSink {
 final class StreamOrderTests {
   private let port = ScriptedPort()
   private let sink = RecordingSink()
+  private let loop = EmbeddedEventLoop()
   private let server: EtcdServer
   private let call: ActiveRPC
 
   init() throws {
-    let loop = EmbeddedEventLoop()
     let services = ClientRequestDispatcher(
       port: port, environment: EventLoopTimeAndRandomSource(loop))
     server = EtcdServer(on: loop, port: port.node, services: services)
@@ -164,6 +165,57 @@ final class StreamOrderTests {
     for page in pages { update(2, .changes([page])) }
     #expect(try responses() == Array(repeating: "2 event event event event", count: 2))
     #expect(server.eventBudget.used == 0)
+  }
+
+  @Test("overload rejects a new watch, but only delays one that has waited for memory")
+  func overload() throws {
+    defer { call.stop() }
+    for _ in 0..<2 { create() }
+    let page = [change(2, bytes: 4 << 20)]
+    for watch in 0..<2 { update(watch, .changes(page), reads: false) }
+    sink.read()
+    request(1)
+    let overloaded = ClientError(.overloaded, "", outcome: .notApplied, retryable: true)
+    for consumer in port.consumers[2...3] { consumer.receive(.end(overloaded)) }
+    loop.advanceTime(by: .seconds(5))
+    try #require(port.consumers.count == 5)
+    update(4, .watching(from: Revision(1)))
+    update(4, .changes(page))
+    #expect(try responses() == ["2 event", "1 created canceled", "2 event"])
+  }
+
+  @Test("a progress response does not precede a watch's start")
+  func progressBeforeStart() throws {
+    defer { call.stop() }
+    request(1) { $0.write(3, Int64(9)) }
+    update(0, .watching(from: Revision(8)))
+    sink.messages = []
+    request(3)
+    for revision: UInt64 in [5, 6, 8] { update(0, .progress(Revision(revision))) }
+    #expect(try responses() == ["8"])
+  }
+
+  @Test("a canceled call keeps nothing of its request while it awaits the node's reply")
+  func canceledCall() throws {
+    call.stop()
+    final class Request {}
+    let context = RequestContext(server.services, caller: nil, timeout: .seconds(1))
+    var (replies, retained): ([Int], [() -> Bool]) = ([], [])
+    for number in 0..<4 {
+      let request = Request()
+      retained.append { [weak request] in request != nil }
+      context.submit(.clusterStatus) { _ in withExtendedLifetime(request) { replies += [number] } }
+    }
+    for number in [1, 3] { port.calls[number]() }
+    #expect(retained.map { $0() } == [true, false, true, false])
+    context.end()
+    #expect(retained.map { $0() } == [false, false, false, false])
+    for number in [0, 2] { port.calls[number]() }
+    #expect(replies == [1, 3])
+
+    let message = Bytes(repeating: 0x61, count: 100)
+    let range = try KeySpan(key: message[10..<11], end: message[20..<22]).range()
+    #expect(range.start.startIndex == 0)
   }
 
   @Test("complete revisions do not wait for an incomplete one", arguments: [false, true])

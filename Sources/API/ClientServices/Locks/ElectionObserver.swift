@@ -21,7 +21,7 @@ package final class ElectionObserver {
   }
 
   private let context: RequestContext
-  private let options: WatchSubscription.Options
+  private var options: WatchSubscription.Options
   private let queue: LockQueue
   private var candidates: LockQueueIndex
   private var watch: WatchSubscription?
@@ -34,6 +34,7 @@ package final class ElectionObserver {
     self.queue = queue
     candidates = LockQueueIndex(queue)
     self.options = options
+    self.options.outlastsOverload = options.waitsForLeader
     self.context = context
   }
 

@@ -7,8 +7,8 @@ internal import RaftTypes
 /// and a change wakes only the waiters that it admits.
 ///
 /// The copy may lag, and is read with the cluster's permissions. A waiter therefore uses it only
-/// together with linearizable calls of its own. Any error ends the monitor; the first waiter to
-/// retry starts the next.
+/// together with linearizable calls of its own. Any error other than overload ends the monitor;
+/// the first waiter to retry starts the next.
 final class LockQueueMonitor {
   struct ID: Comparable {
     fileprivate let name: LockQueueIndex.Key
@@ -93,9 +93,12 @@ final class LockQueueMonitor {
         (index, revision) = (try LockQueueIndex(queue, page), page.readRevision)
         notify()
         let query = WatchQuery(range: queue.query.range, from: page.readRevision.next)
-        follow(WatchSubscription(.watch(query), .init(), minIndex: reply.stamp.index, in: context))
+        follow(
+          WatchSubscription(
+            .watch(query), .init(outlastsOverload: true), minIndex: reply.stamp.index, in: context))
       } catch {
-        fail(error)
+        guard error.code == .overloaded else { return fail(error) }
+        context.scheduleRetry { self.read(queue) }
       }
     }
   }

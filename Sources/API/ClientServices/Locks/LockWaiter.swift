@@ -149,7 +149,8 @@ package final class LockWaiter {
     }
     // This watch is the caller's own, so it also ends when the caller's permission is revoked.
     let deletion = WatchQuery(range: .key(entry.key), from: revision.next, wantsPuts: false)
-    Self.awaitEvent(of: WatchSubscription(.watch(deletion), .init(), in: waiting), wake)
+    let watch = WatchSubscription(.watch(deletion), .init(outlastsOverload: true), in: waiting)
+    Self.awaitEvent(of: watch, wake)
     monitor.awaitTurn(of: entry, in: waiting, wake)
   }
 

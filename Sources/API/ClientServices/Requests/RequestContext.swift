@@ -26,6 +26,7 @@ package final class RequestContext {
   private var lastHeader: ReplyHeader?
   private var cleanups: [(() -> Void)?] = []
   private var freeSlots: [Int] = []
+  private var newestCall: PendingCall?
 
   package init(_ services: ClientRequestDispatcher, caller: Caller?, timeout: TimeSpan) {
     self.services = services
@@ -51,6 +52,7 @@ package final class RequestContext {
     isEnded = true
     services.openContexts -= 1
     interruptHandler = nil
+    while let call = newestCall { _ = remove(call) }
     let pending = cleanups
     cleanups = []
     for cleanup in pending { cleanup?() }
@@ -151,16 +153,41 @@ package final class RequestContext {
       return completion(ClientReply(stamp: header, body: .failed(.deadlineExceeded)))
     }
     services.pendingCalls += 1
-    let handler = ReplyHandler { reply in
-      self.services.pendingCalls -= 1
-      guard !self.isEnded else { return }
-      self.lastHeader = reply.stamp
-      completion(reply)
-    }
+    let call = PendingCall(of: self, completion)
+    call.older = newestCall
+    newestCall?.newer = call
+    newestCall = call
     services.submit(
       request, as: caller, timeout: remaining, minIndex: minIndex ?? self.minIndex,
-      transactionConsistency: transactionConsistency, to: handler,
-      tag: 0)
+      transactionConsistency: transactionConsistency, to: call, tag: 0)
+  }
+
+  /// A call that awaits its reply. A context lists its calls, so that ending it frees their
+  /// completions: those hold the client's whole request, and a stalled node may not reply for long.
+  private final class PendingCall: ClientReplyReceiver {
+    let context: RequestContext
+    var completion: ((ClientReply) -> Void)?
+    var older: PendingCall?
+    var newer: PendingCall?
+
+    init(of context: RequestContext, _ completion: @escaping (ClientReply) -> Void) {
+      (self.context, self.completion) = (context, completion)
+    }
+
+    func deliver(_ reply: ClientReply, tag: UInt64) {
+      context.services.pendingCalls -= 1
+      guard !context.isEnded else { return }
+      context.lastHeader = reply.stamp
+      context.remove(self)?(reply)
+    }
+  }
+
+  /// Unlinks a call, and returns its completion.
+  private func remove(_ call: PendingCall) -> ((ClientReply) -> Void)? {
+    let (older, newer) = (call.older.take(), call.newer.take())
+    older?.newer = newer
+    if let newer { newer.older = older } else { newestCall = older }
+    return call.completion.take()
   }
 
   /// Copies the latest reply header from a related context.

@@ -14,10 +14,15 @@ package final class WatchSubscription: SubscriptionConsumer {
     /// Whether to fail, instead of waiting, if the start revision is greater than the store's next
     /// revision.
     package var rejectsFutureRevision = false
+    /// Whether to retry while the node is overloaded. For a watch that continues a request which
+    /// has already been accepted, and would otherwise lose its position.
+    package var outlastsOverload = false
 
     package init(
-      duration: TimeSpan? = nil, waitsForLeader: Bool = false, rejectsFutureRevision: Bool = false
+      duration: TimeSpan? = nil, waitsForLeader: Bool = false, rejectsFutureRevision: Bool = false,
+      outlastsOverload: Bool = false
     ) {
+      self.outlastsOverload = outlastsOverload
       self.duration = duration
       self.waitsForLeader = waitsForLeader
       self.rejectsFutureRevision = rejectsFutureRevision
@@ -27,6 +32,7 @@ package final class WatchSubscription: SubscriptionConsumer {
   private let context: RequestContext
   private var call: ClientCall
   private let rejectsFutureRevision: Bool
+  private let outlastsOverload: Bool
   private var subscription: (any Subscription)?
   private var consumer: ((WatchUpdate) -> Void)?
   /// The end-of-watch update, saved for the next call to `next` if it arrived while no consumer was
@@ -50,6 +56,7 @@ package final class WatchSubscription: SubscriptionConsumer {
       timeoutMilliseconds: options.duration?.callTimeout ?? .max, caller: parent.caller)
     call.waitsForLeader = options.waitsForLeader
     rejectsFutureRevision = options.rejectsFutureRevision
+    outlastsOverload = options.outlastsOverload
     context.onEnd {
       self.subscription?.cancel()
       (self.subscription, self.consumer) = (nil, nil)
@@ -141,6 +148,11 @@ package final class WatchSubscription: SubscriptionConsumer {
   }
 
   private func finish(_ error: ClientError?) {
+    // A watch is rejected for overload only before its first event, so a retry repeats none.
+    if error?.code == .overloaded, outlastsOverload {
+      subscription.take()?.cancel()
+      return context.scheduleRetry(subscribe)
+    }
     if let error, context.services.isSpuriousDenial(.failed(error), for: call.caller) {
       return finish(.usersNotLoaded)
     }

@@ -30,13 +30,17 @@ final class Watcher {
     self.request = request
     self.stream = stream
     self.query = query
-    subscription = Self.subscribe(query, on: stream)
+    subscription = Self.subscribe(query, on: stream, isResumed: false)
   }
 
-  private static func subscribe(_ query: WatchQuery, on stream: WatchStream) -> WatchSubscription {
+  private static func subscribe(_ query: WatchQuery, on stream: WatchStream, isResumed: Bool)
+    -> WatchSubscription
+  {
     // Keep the watch open while the cluster has no leader. A client that would rather switch to
     // another node sets etcd's `hasleader` metadata, and `GRPCConnection` then fails its stream.
-    WatchSubscription(.watch(query), .init(waitsForLeader: true), in: stream.context.request)
+    WatchSubscription(
+      .watch(query), .init(waitsForLeader: true, outlastsOverload: isResumed),
+      in: stream.context.request)
   }
 
   func pull() { subscription.next(receive) }
@@ -86,7 +90,8 @@ final class Watcher {
   private func report(_ revision: Revision, _ template: WatchResponse, on stream: WatchStream) {
     completeRevision = revision
     if stream.isAwaitingProgress(id) {
-      if isReportStale {
+      // The client would resume after a reported revision, even one before the watch's start.
+      if isReportStale || Int64(clamping: revision.next.number) < request.start {
         isReportStale = false
         subscription.requestProgress()
       } else {
@@ -170,7 +175,7 @@ final class Watcher {
 
   private func resume() {
     guard let stream else { return }
-    subscription = Self.subscribe(query, on: stream)
+    subscription = Self.subscribe(query, on: stream, isResumed: true)
     if stream.isAwaitingProgress(id) { requestProgress() }
     pull()
   }

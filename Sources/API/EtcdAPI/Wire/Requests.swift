@@ -18,8 +18,10 @@ struct KeySpan: Hashable {
     guard key.count <= (end.isEmpty ? SizeLimits.keyBytes : SizeLimits.boundBytes) else {
       throw .tooLarge
     }
-    if end.isEmpty { return .key(key) }
-    return KeyRange(start: key, end: end == [0] ? .unbounded : .before(end))
+    // Copies, because a slice would keep the whole message for as long as the call is queued.
+    let start = Array(key)[...]
+    if end.isEmpty { return .key(start) }
+    return KeyRange(start: start, end: end == [0] ? .unbounded : .before(Array(end)[...]))
   }
 
   /// Whether the range cannot contain any key.
