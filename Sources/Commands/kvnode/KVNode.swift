@@ -56,6 +56,7 @@ enum KVNode {
         _ = write(STDERR_FILENO, line, line.count)
       }
       FileDescriptorLimit.raiseLimit()
+      try FileDescriptorLimit.check(for: configuration)
       try await run(configuration)
     } catch {
       terminate(1, "kvnode: \(error)")

@@ -164,7 +164,7 @@ final class Node: RunningNode {
       self.log.notice(
         """
         serves clients at \(self.configuration.client) and peers at \
-        \(self.configuration.peer)
+        \(self.configuration.peer); io.threads is \(self.configuration.ioThreads)
         """)
     }.nonisolated()
   }

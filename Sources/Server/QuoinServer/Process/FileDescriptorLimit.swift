@@ -5,6 +5,8 @@ package enum FileDescriptorLimit {
   /// Descriptors reserved for the log, snapshots, peers, the runtime, and the connections above
   /// the connection limit.
   private static let reserved = 640
+  /// The part of `reserved` without which a node cannot start.
+  private static let minimum = 32
   /// Three for the event loop, and three for each direction of its link.
   private static let perIOThread = 9
 
@@ -15,6 +17,16 @@ package enum FileDescriptorLimit {
     guard getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit) == 0 else { return }
     limit.rlim_cur = limit.rlim_max
     _ = setrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit)
+  }
+
+  /// Fails if the node would run out of descriptors while it starts its threads.
+  package static func check(for configuration: NodeConfiguration) throws {
+    let needed = minimum + configuration.ioThreads * perIOThread
+    guard let limit, limit < needed else { return }
+    throw StartError.unusable(
+      "io.threads: \(configuration.ioThreads)",
+      reason: "it needs an open-file limit of at least \(needed), not \(limit); lower it, or "
+        + "raise the limit (ulimit -n, or LimitNOFILE in the systemd unit)")
   }
 
   /// The number of client connections that the limit allows, at least 64.

@@ -48,7 +48,7 @@ struct NodeMetricsSample: Sendable {
     }
     page.gauge(
       "quoin_requests_open",
-      "Streams, lock waiters and multi-step requests in progress, including their cleanup.",
+      "Tasks of streams, lock waiters and multi-step requests. One request can have several.",
       Double(workers.reduce(replica.openContexts) { $0 + $1.openContexts }))
     writeEtcdMetrics(memoryLimit: replica.memoryLimit, to: &page)
     return NodeMetrics(page, http: http)
