@@ -98,7 +98,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The p99 {{ $labels.kind }} latency exceeds 500 ms."
-          action: "See docs/reference/PERFORMANCE.md for common bottlenecks."
+          action: "See Sizing in docs/reference/PERFORMANCE.md."
 
       - alert: QuoinConnectionsRefused
         expr: increase(quoin_http_connections_refused_total[5m]) > 0
