@@ -3,6 +3,7 @@ import ClientProtocol
 import ClientServices
 import Determinism
 import LoopEnvironment
+import NIOCore
 import NIOEmbedded
 import RaftTypes
 import Testing
