@@ -493,9 +493,9 @@ if let executables = names(in: "QUOIN_EXECUTABLES") {
 
 // Only tests use swift-nio-http2. Without them SwiftPM warns that it is unused, and removing it
 // would rewrite Package.resolved. A dependency for another platform counts as a use and builds
-// nothing.
+// nothing. MutantHost is built without any package.
 if !package.targets.contains(where: { $0.name == "EtcdAPITests" }) {
-  package.targets.first { $0.type == .executable }?.dependencies.append(
+  package.targets.first { $0.type == .executable && $0.name != "MutantHost" }?.dependencies.append(
     .product(name: "NIOHTTP2", package: "swift-nio-http2", condition: .when(platforms: [.wasi])))
 }
 
