@@ -219,6 +219,21 @@ final class StreamOrderTests {
     #expect(range.start.startIndex == 0)
   }
 
+  @Test("a port that drops its calls frees their contexts")
+  func abandonedCall() {
+    call.stop()
+    weak var abandoned: RequestContext?
+    do {
+      let context = RequestContext(server.services, caller: nil, timeout: .seconds(1))
+      abandoned = context
+      for _ in 0..<3 { context.submit(.clusterStatus) { _ in context.end() } }
+    }
+    _ = port.calls.remove(at: 1)
+    #expect(abandoned != nil)
+    port.calls = []
+    #expect(abandoned == nil)
+  }
+
   @Test("complete revisions do not wait for an incomplete one", arguments: [false, true])
   func splitPage(fragments: Bool) throws {
     defer { call.stop() }

@@ -26,7 +26,7 @@ package final class RequestContext {
   private var lastHeader: ReplyHeader?
   private var cleanups: [(() -> Void)?] = []
   private var freeSlots: [Int] = []
-  private var newestCall: PendingCall?
+  private unowned(unsafe) var newestCall: PendingCall?
 
   package init(_ services: ClientRequestDispatcher, caller: Caller?, timeout: TimeSpan) {
     self.services = services
@@ -164,15 +164,20 @@ package final class RequestContext {
 
   /// A call that awaits its reply. A context lists its calls, so that ending it frees their
   /// completions: those hold the client's whole request, and a stalled node may not reply for long.
+  ///
+  /// Only the port owns a call, so a port that stops frees everything that waits for it. A call is
+  /// in the list exactly while it has a completion.
   private final class PendingCall: ClientReplyReceiver {
     let context: RequestContext
     var completion: ((ClientReply) -> Void)?
-    var older: PendingCall?
-    var newer: PendingCall?
+    unowned(unsafe) var older: PendingCall?
+    unowned(unsafe) var newer: PendingCall?
 
     init(of context: RequestContext, _ completion: @escaping (ClientReply) -> Void) {
       (self.context, self.completion) = (context, completion)
     }
+
+    deinit { if completion != nil { _ = context.remove(self) } }
 
     func deliver(_ reply: ClientReply, tag: UInt64) {
       context.services.pendingCalls -= 1
@@ -184,9 +189,8 @@ package final class RequestContext {
 
   /// Unlinks a call, and returns its completion.
   private func remove(_ call: PendingCall) -> ((ClientReply) -> Void)? {
-    let (older, newer) = (call.older.take(), call.newer.take())
-    older?.newer = newer
-    if let newer { newer.older = older } else { newestCall = older }
+    call.older?.newer = call.newer
+    if let newer = call.newer { newer.older = call.older } else { newestCall = call.older }
     return call.completion.take()
   }
 
