@@ -2,7 +2,7 @@
 
 import pathlib
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from nspawn import Failed, Machine
 
@@ -16,13 +16,15 @@ PASSWORD = "correct-horse"
 
 
 class Runbook:
-    def __init__(self, docs: pathlib.Path, machines: dict[str, Machine]) -> None:
+    def __init__(
+        self, docs: pathlib.Path, machines: dict[str, Machine], pages: Iterable[str] = _PAGES
+    ) -> None:
         self._machines = machines
         self._sections: dict[str, list[tuple[str, str]]] = {}
         self._listings: dict[str, list[str]] = {}
         self._done: set[str] = set()
         self._printed: list[str] = []
-        for page in _PAGES:
+        for page in pages:
             self._read((docs / page).read_text())
 
     def _read(self, text: str) -> None:
