@@ -4,6 +4,10 @@ FROM docker.io/library/swift:6.3-bookworm AS build
 COPY . /src
 RUN /src/scripts/package --image-root /image
 
+# The image's binaries are stripped. To save their symbols, add: --target symbols --output DIR
+FROM scratch AS symbols
+COPY --from=build /image/symbols/ /
+
 FROM scratch
 LABEL org.opencontainers.image.title="Quoin" org.opencontainers.image.licenses="Apache-2.0"
 COPY --from=build /image/root/ /
