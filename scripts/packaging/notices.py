@@ -95,7 +95,6 @@ VENDORED: dict[str, dict[str, Source]] = {
     },
     "swift-service-lifecycle": {},
     "swift-system": {},
-    "yams": {"libyaml": lambda _: read(pathlib.Path("/usr/share/doc/libyaml-0-2/copyright"))},
 }
 # Packages that only tests use, each with a symbol that a binary would have if it linked them.
 TEST_ONLY = {"swift-nio-http2": "8NIOHPACK"}
