@@ -23,8 +23,8 @@ let linking: [LinkerSetting] =
   ? []
   : [
     .unsafeFlags([
-      "-static-stdlib", "-use-ld=lld", "-lCoreFoundation", "-l_FoundationICU",
-      "-l_FoundationCShims", "-l_FoundationCollections", "-lstdc++",
+      "-static-stdlib", "-use-ld=lld", "-l_FoundationCShims", "-l_FoundationCollections",
+      "-lstdc++",
     ])
   ]
 
@@ -75,7 +75,6 @@ let arguments: [Target.Dependency] = [
 let signals: [Target.Dependency] = [
   .product(name: "UnixSignals", package: "swift-service-lifecycle")
 ]
-let yaml: [Target.Dependency] = [.product(name: "Yams", package: "Yams")]
 
 let base = ["RaftTypes", "Determinism", "BinaryCodec"]
 
@@ -121,6 +120,7 @@ let deterministicTargets: [Target] = [
 ]
 
 let ioTargets: [Target] = [
+  .systemLibrary(name: "CYAML", path: "Sources/Base/CYAML", providers: [.apt(["libyaml-dev"])]),
   .systemLibrary(
     name: "CNghttp2", path: "Sources/Base/CNghttp2", providers: [.apt(["libnghttp2-dev"])]),
   .target(name: "CProcess", path: "Sources/Base/CProcess"),
@@ -183,8 +183,10 @@ let ioTargets: [Target] = [
     ],
     external: nio + crypto),
   library("Sources/Server/LoopEnvironment", ["ClientServices", "Determinism"], external: nio),
-  library("Sources/Server/NodeConfig", base + ["NetworkTypes"], external: yaml),
-  library("Sources/Server/Certificates", ["LoopEnvironment"], external: certificates + tls + nio),
+  library("Sources/Server/NodeConfig", base + ["NetworkTypes"], external: ["CYAML"]),
+  library(
+    "Sources/Server/Certificates", ["DurableFiles", "LoopEnvironment"],
+    external: certificates + tls + nio),
   library("Sources/Server/ChildProcesses", external: ["CProcess"]),
   library("Sources/Server/LineOutput", external: ["CProcess"]),
   library(
@@ -217,7 +219,7 @@ let ioTargets: [Target] = [
     base + [
       "AddressDefinition", "AdminSupport", "ClientProtocol", "JSONText", "KeyValueClient",
       "KeyValueStore", "NetworkTypes", "NodeConfig",
-    ], external: yaml),
+    ]),
   library(
     "Sources/Admin/DataTransfer",
     base + ["AdminSupport", "ClientProtocol", "JSONText", "KeyValueClient"], external: system),
@@ -457,7 +459,6 @@ let package = Package(
     .package(url: "https://github.com/apple/swift-system", from: "1.8.0"),
     .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.0"),
     .package(url: "https://github.com/swift-server/swift-service-lifecycle", from: "2.13.0"),
-    .package(url: "https://github.com/jpsim/Yams", from: "6.2.0"),
   ],
   targets: deterministicTargets + ioTargets + harnessTargets + testTargets
 )

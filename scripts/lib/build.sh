@@ -41,7 +41,7 @@ has_lld() { [[ -x $(toolchain_resources)/../../bin/ld.lld ]]; }
 has_static_runtime() {
   local resources library
   resources=$(toolchain_resources)
-  for library in swiftCore CoreFoundation _FoundationICU _FoundationCShims _FoundationCollections; do
+  for library in swiftCore _FoundationCShims _FoundationCollections; do
     [[ -e ${resources}_static/linux/lib$library.a ]] || return 1
   done
   has_lld

@@ -5,8 +5,8 @@ set -euo pipefail
 root=$(cd -- "$(dirname -- "$(realpath -- "${BASH_SOURCE[0]}")")/../.." && pwd)
 
 # Debian packages required in addition to Swift: git to fetch dependencies, lz4 and zlib for
-# compression, nghttp2 for gRPC, and jemalloc as kvnode's allocator.
-packages=(git liblz4-dev zlib1g-dev libnghttp2-dev libjemalloc-dev)
+# compression, nghttp2 for gRPC, libyaml for configuration, and jemalloc as kvnode's allocator.
+packages=(git liblz4-dev zlib1g-dev libnghttp2-dev libyaml-dev libjemalloc-dev)
 # Optional packages for tests that use real networks, skewed clocks or etcdctl. Without them, those
 # tests are reported as skipped.
 lab_packages=(iproute2 nftables iptables libfaketime etcd-client curl jq)
@@ -82,7 +82,7 @@ require_conda_tools() {
 # Installs the packages that a build needs.
 install_missing() {
   if ! command -v dpkg-query >/dev/null; then
-    say "not a Debian system: git and the headers of lz4, zlib, nghttp2 and jemalloc are required"
+    say "not Debian: git and the headers of lz4, zlib, nghttp2, libyaml and jemalloc are required"
     return
   fi
   require_packages "${packages[@]}"

@@ -1,7 +1,5 @@
-internal import Yams
-
-// The Yams library drops comments when it serializes YAML, so these methods edit the original text
-// at the positions reported by the parser.
+// Serializing a document would drop its comments, so these methods edit the original text at the
+// positions reported by the parser.
 extension ConfigurationFile {
   /// Returns a copy of the file with `key` set to `value`, preserving comments, layout and all
   /// other keys.
@@ -9,14 +7,16 @@ extension ConfigurationFile {
   /// - Returns: nil if the key is missing, or its value spans lines or is shared through a YAML
   ///   alias.
   package func setting(_ key: ConfigurationKey, to value: String) -> ConfigurationFile? {
-    guard let old = node(for: key)?.scalar, let mark = old.mark else { return nil }
+    guard let old = node(for: key), case .scalar(let oldValue, let style) = old.content else {
+      return nil
+    }
     var lines = Array(text.unicodeScalars).split(separator: "\n", omittingEmptySubsequences: false)
-    guard lines.indices.contains(mark.line - 1) else { return nil }
-    var line = Array(lines[mark.line - 1])
-    let written = Array(Self.source(of: old.string, old.style).unicodeScalars)
+    guard lines.indices.contains(old.line - 1) else { return nil }
+    var line = Array(lines[old.line - 1])
+    let written = Array(Self.source(of: oldValue, style).unicodeScalars)
     // Search forward from the parser's position, because a YAML anchor or tag may precede the
     // value.
-    let start = (0...line.count).dropFirst(mark.column - 1).first {
+    let start = (0...line.count).dropFirst(old.column - 1).first {
       line[$0...].starts(with: written)
     }
     guard let start else { return nil }
@@ -24,12 +24,15 @@ extension ConfigurationFile {
     let new =
       (written.isEmpty ? " " : "") + Self.source(of: value, isPlain ? .plain : .doubleQuoted)
     line.replaceSubrange(start..<start + written.count, with: new.unicodeScalars)
-    lines[mark.line - 1] = line[...]
+    lines[old.line - 1] = line[...]
     let edited = String(String.UnicodeScalarView(lines.joined(separator: ["\n"])))
     guard let file = try? ConfigurationFile(text: edited, path: path), file[key] == value,
-      file.entries.elementsEqual(entries, by: { $0.key == key.rawValue || $0 == $1 })
+      file.entries.count == entries.count
     else { return nil }
-    return file
+    let keepsOthers = zip(file.entries, entries).allSatisfy { new, old in
+      new.key == key.rawValue || new.key == old.key && new.value.hasSameValue(as: old.value)
+    }
+    return keepsOthers ? file : nil
   }
 
   /// Returns a copy of the file with the given values set. Missing keys are appended.
@@ -39,7 +42,7 @@ extension ConfigurationFile {
     var (file, added, open) = (self, "", "")
     for (key, value) in values where self[key] != value {
       if let old = node(for: key) {
-        let items = old.sequence?.compactMap { $0.scalar?.string }
+        let items = old.sequence?.compactMap(\.string)
         if items?.joined(separator: ",") == value.filter({ $0 != " " }) { continue }
         guard let edited = file.setting(key, to: value) else { return nil }
         file = edited
@@ -57,11 +60,11 @@ extension ConfigurationFile {
   }
 
   /// Returns `value` as single-line YAML source text in the given quoting style.
-  private static func source(of value: String, _ style: Yams.Node.Scalar.Style) -> String {
+  private static func source(of value: String, _ style: YAMLNode.Style) -> String {
     switch style {
     case .singleQuoted: "'" + value.flatMap { $0 == "'" ? "''" : "\($0)" } + "'"
     case .doubleQuoted: "\"" + value.flatMap { "\"\\".contains($0) ? "\\\($0)" : "\($0)" } + "\""
-    case _: value
+    case .plain, .block: value
     }
   }
 }

@@ -1,5 +1,4 @@
-internal import Foundation
-internal import Yams
+internal import Glibc
 
 /// A parsed node.yaml. All scalars are kept as strings, so `on`, for example, is not converted to a
 /// Boolean.
@@ -10,16 +9,18 @@ package struct ConfigurationFile {
   package let path: String
   package let text: String
   /// All values in the file by dotted key, such as `log.level`, including unrecognized keys.
-  let entries: [(key: String, value: Yams.Node)]
-  private let root: Yams.Node.Mapping
+  let entries: [(key: String, value: YAMLNode)]
+  private let root: [(key: YAMLNode, value: YAMLNode)]
 
   package init(path: String) throws(ConfigurationError) {
-    let bytes: Data
-    do {
-      let handle = try FileHandle(forReadingFrom: URL(filePath: path))
-      defer { try? handle.close() }
-      bytes = try handle.read(upToCount: Limits.fileBytes + 1) ?? Data()
-    } catch {
+    guard let stream = fopen(path, "re") else {
+      throw .unreadable(file: path, reason: Self.whyUnreadable(path))
+    }
+    defer { fclose(stream) }
+    let bytes = [UInt8](unsafeUninitializedCapacity: Limits.fileBytes + 1) { buffer, count in
+      count = fread(buffer.baseAddress, 1, Limits.fileBytes + 1, stream)
+    }
+    guard ferror(stream) == 0 else {
       throw .unreadable(file: path, reason: Self.whyUnreadable(path))
     }
     guard bytes.count <= Limits.fileBytes else {
@@ -34,29 +35,12 @@ package struct ConfigurationFile {
     return errno == EACCES ? "permission denied; run as its owner, or as root" : "it does not exist"
   }
 
-  /// Describes an error of the YAML parser without quoting the file.
-  package static func syntaxProblem(_ error: any Error) -> String {
-    switch error as? YamlError {
-    case .scanner(_, let problem, let mark, _), .parser(_, let problem, let mark, _),
-      .composer(_, let problem, let mark, _):
-      "invalid YAML at line \(mark.line), column \(mark.column): \(problem.trimmingPrefix("but "))"
-    case .duplicatedKeysInMapping(let keys, let context):
-      "invalid YAML at line \(context.mark.line): the key \(keys.first ?? "") is repeated"
-    default: "invalid YAML: \(error)"
-    }
-  }
-
   /// - Parameter path: names the file in errors.
   package init(text: String, path: String = name) throws(ConfigurationError) {
     let bounds = YAMLBounds(values: Limits.values, bytes: Limits.fileBytes, depth: Limits.depth)
-    if let line = bounds.firstExceedingLine(in: text) {
-      throw .unreadable(file: path, reason: "line \(line): \(bounds.problem)")
-    }
-    let document: Yams.Node?
-    do {
-      document = try Yams.compose(yaml: text)
-    } catch {
-      throw .unreadable(file: path, reason: Self.syntaxProblem(error))
+    let document: YAMLNode?
+    do { document = try YAMLComposer.compose(text, within: bounds) } catch {
+      throw .unreadable(file: path, reason: error.description)
     }
     guard let root = document?.mapping else {
       throw .unreadable(
@@ -66,9 +50,9 @@ package struct ConfigurationFile {
     self.text = text
     self.root = root
     // Flatten only two levels. No valid key is nested deeper.
-    let top = root.map { (key: $0.key.scalar?.string ?? "?", value: $0.value) }
+    let top = root.map { (key: $0.key.string ?? "?", value: $0.value) }
     let nested = top.flatMap { section, value in
-      (value.mapping ?? [:]).map { (key: "\(section).\($0.scalar?.string ?? "?")", value: $1) }
+      (value.mapping ?? []).map { (key: "\(section).\($0.key.string ?? "?")", value: $0.value) }
     }
     entries =
       top.filter { $0.value.mapping == nil } + nested.filter { $0.value.mapping?.isEmpty != true }
@@ -83,12 +67,12 @@ package struct ConfigurationFile {
         throw .unknownKey(name, file: path)
       }
       guard key.isList || value.sequence == nil else { throw .unexpectedList(name, file: path) }
-      let items = value.sequence.map(Array.init) ?? [value]
+      let items = value.sequence ?? [value]
       values[key] = try items.map { item throws(ConfigurationError) in
-        guard let scalar = item.scalar else {
+        guard let text = item.string else {
           throw .unreadable(file: path, reason: "\(name) must be a list of plain values")
         }
-        return scalar.string
+        return text
       }
     }
     return values
@@ -99,16 +83,16 @@ package struct ConfigurationFile {
   /// version.
   package subscript(key: ConfigurationKey) -> String? {
     guard let value = node(for: key) else { return nil }
-    let items = value.sequence.map(Array.init) ?? [value]
-    return items.count == 1 ? items[0].scalar?.string : nil
+    let items = value.sequence ?? [value]
+    return items.count == 1 ? items[0].string : nil
   }
 
   /// Whether the file has this section, nested or as dotted keys.
   package func hasSection(_ name: String) -> Bool {
-    root.contains { $0.key.scalar?.string.prefix { $0 != "." } == name[...] }
+    root.contains { $0.key.string?.prefix { $0 != "." } == name[...] }
   }
 
-  func node(for key: ConfigurationKey) -> Yams.Node? {
+  func node(for key: ConfigurationKey) -> YAMLNode? {
     entries.last { $0.key == key.rawValue }?.value
   }
 }

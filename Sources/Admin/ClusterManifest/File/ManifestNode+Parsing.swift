@@ -1,7 +1,6 @@
 internal import BinaryCodec
 internal import JSONText
 internal import NodeConfig
-internal import Yams
 
 extension ManifestNode {
   /// Parses YAML, of which JSON is a subset, and expands aliases and merge keys.
@@ -19,14 +18,10 @@ extension ManifestNode {
     }
     let text = String(decoding: bytes, as: UTF8.self)
     let bounds = YAMLBounds(values: Limits.values, bytes: Limits.fileBytes, depth: Limits.depth)
-    if let line = bounds.firstExceedingLine(in: text) {
-      throw ManifestError(bounds.problem, line: line)
-    }
-    let root: Yams.Node?
-    do {
-      root = try Yams.compose(yaml: text, .basic)
-    } catch {
-      throw ManifestError(ConfigurationFile.syntaxProblem(error) + Self.hint(for: error, bytes))
+    let root: YAMLNode?
+    do { root = try YAMLComposer.compose(text, within: bounds) } catch {
+      if case .exceeds(_, let line) = error { throw ManifestError(bounds.problem, line: line) }
+      throw ManifestError(error.description + Self.hint(for: error, bytes))
     }
     guard let root else { throw ManifestError("the file is empty; kvctl dump prints a valid one") }
     try self.init(expanding: root)
@@ -43,14 +38,9 @@ extension ManifestNode {
   }
 
   /// Names a common cause that the parser's message hides. It may notice one a few lines late.
-  private static func hint(for error: any Error, _ bytes: Bytes) -> String {
-    let end: Int
-    switch error as? YamlError {
-    case .scanner(_, _, let mark, _), .parser(_, _, let mark, _): end = mark.line
-    case .composer(_, let problem, _, _) where problem.contains("another document"):
-      return "; the file must be one document, so delete this ---"
-    default: return ""
-    }
+  private static func hint(for error: YAMLError, _ bytes: Bytes) -> String {
+    if case .secondDocument = error { return "; the file must be one document, so delete this ---" }
+    guard case .syntax(_, let end, _) = error else { return "" }
     let hints = [
       ("\u{a0}", "replace the no-break space"), ("```", "delete the Markdown fence"),
       (" //", "start the comment with #"), ("\\ud8", "write the character, not its surrogates,"),
@@ -73,23 +63,23 @@ extension ManifestNode {
     }
   }
 
-  private init(expanding node: Yams.Node) throws(ManifestError) {
-    let line = node.mark?.line
-    if let scalar = node.scalar {
-      let isNull =
-        scalar.style == .plain && ["", "~", "null", "Null", "NULL"].contains(scalar.string)
-      self.init(isNull ? .null : .text(scalar.string), line: line)
-    } else if let sequence = node.sequence {
+  private init(expanding node: YAMLNode) throws(ManifestError) {
+    let line = node.line
+    switch node.content {
+    case .scalar(let text, let style):
+      let isNull = style == .plain && ["", "~", "null", "Null", "NULL"].contains(text)
+      self.init(isNull ? .null : .text(text), line: line)
+    case .sequence(let sequence):
       var items: [ManifestNode] = []
       for item in sequence { items.append(try Self(expanding: item)) }
       self.init(.list(items), line: line)
-    } else {
+    case .mapping(let pairs):
       var (own, merged, seen) = ([Member](), [Member](), Set<String>())
-      for pair in node.mapping ?? [:] {
+      for pair in pairs {
         let key = try Self(expanding: pair.key).text("a key")
         var value = try Self(expanding: pair.value)
-        value.line = pair.key.mark?.line
-        guard seen.insert(key).inserted else { throw value.error("the key \(key) is repeated") }
+        value.line = pair.key.line
+        seen.insert(key)
         if key == "<<" { merged = try value.mergedMembers() } else { own.append((key, value)) }
       }
       self.init(.mapping(own + merged.filter { seen.insert($0.key).inserted }), line: line)

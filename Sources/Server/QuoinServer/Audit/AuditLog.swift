@@ -1,6 +1,6 @@
 import BinaryCodec
 internal import ClientServices
-import Foundation
+import FoundationEssentials
 import Glibc
 import JSONText
 import Logging

@@ -5,7 +5,7 @@ import Certificates
 import ClientProtocol
 import ClusterBootstrap
 import Determinism
-import Foundation
+import FoundationEssentials
 import KeyValueClient
 import KeyValueStore
 import Logging

@@ -1,4 +1,3 @@
-import Foundation
 import Glibc
 import NodeConfig
 import RaftTypes
@@ -55,12 +54,7 @@ enum DataDirectory {
 
   /// The directory's inode and device numbers.
   private static func fileID(_ directory: String) -> [UInt64]? {
-    let path = URL(filePath: directory).resolvingSymlinksInPath().path
-    let attributes = try? FileManager.default.attributesOfItem(atPath: path)
-    return attributes.map { attributes in
-      [FileAttributeKey.systemFileNumber, .systemNumber].compactMap {
-        (attributes[$0] as? NSNumber)?.uint64Value
-      }
-    }
+    var status = stat()
+    return stat(directory, &status) == 0 ? [UInt64(status.st_ino), UInt64(status.st_dev)] : nil
   }
 }

@@ -1,5 +1,5 @@
 import Certificates
-import Foundation
+import FoundationEssentials
 import NodeConfig
 
 // The node refuses to start rather than silently ignore a security setting. Whether a setting

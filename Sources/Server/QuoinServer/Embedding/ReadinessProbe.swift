@@ -1,7 +1,7 @@
 import AdminSupport
 import Certificates
 import ClusterBootstrap
-import Foundation
+import FoundationEssentials
 import KeyValueClient
 import NIOCore
 import NIOPosix

@@ -2,7 +2,7 @@ import Certificates
 import ClientServices
 import Credentials
 import EtcdAPI
-import Foundation
+import FoundationEssentials
 import HTTPAPI
 import LoopEnvironment
 import NIOCore

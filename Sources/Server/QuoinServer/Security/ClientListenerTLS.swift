@@ -1,6 +1,6 @@
 import Certificates
 import ClientProtocol
-import Foundation
+import FoundationEssentials
 import HTTPAPI
 import NIOCore
 import NIOPosix

@@ -1,5 +1,5 @@
 import Certificates
-import Foundation
+import FoundationEssentials
 
 /// The TLS modes and certificates as read from disk. Loading blocks, so after startup it must not
 /// run on an event loop.

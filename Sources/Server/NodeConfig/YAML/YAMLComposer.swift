@@ -1,0 +1,134 @@
+internal import CYAML
+
+/// Builds a document from libyaml's events, and checks its bounds after each event.
+package struct YAMLComposer {
+  private typealias Size = (values: Int, bytes: Int, depth: Int)
+
+  private struct OpenCollection {
+    let anchor: String?
+    let start: yaml_mark_t
+    var children: [YAMLNode] = []
+    var size: Size = (1, 0, 0)
+  }
+
+  private let bounds: YAMLBounds
+  private var anchors: [String: (node: YAMLNode, size: Size)] = [:]
+  private var open: [OpenCollection] = []
+  private var root: YAMLNode?
+
+  /// Returns nil if the text has no document.
+  package static func compose(_ text: String, within bounds: YAMLBounds) throws(YAMLError)
+    -> YAMLNode?
+  {
+    // libyaml keeps pointers to the parser and the input, so both need a stable address.
+    let input = UnsafeMutableBufferPointer<UInt8>.allocate(capacity: text.utf8.count + 1)
+    let parser = UnsafeMutablePointer<yaml_parser_t>.allocate(capacity: 1)
+    yaml_parser_initialize(parser)
+    defer {
+      yaml_parser_delete(parser)
+      parser.deallocate()
+      input.deallocate()
+    }
+    yaml_parser_set_encoding(parser, YAML_UTF8_ENCODING)
+    yaml_parser_set_input_string(parser, input.baseAddress, input.initialize(from: text.utf8).1)
+    var composer = YAMLComposer(bounds: bounds)
+    var event = yaml_event_t()
+    while yaml_parser_parse(parser, &event) == 1 {
+      defer { yaml_event_delete(&event) }
+      guard event.type != YAML_STREAM_END_EVENT else { return composer.root }
+      try composer.handle(event)
+      try composer.checkBounds(at: event.start_mark)
+    }
+    throw failure(of: parser.pointee, in: text)
+  }
+
+  private static func failure(of parser: yaml_parser_t, in text: String) -> YAMLError {
+    let problem = parser.problem.map { String(cString: $0) } ?? "out of memory"
+    guard parser.error == YAML_READER_ERROR else {
+      let mark = parser.problem_mark
+      return .syntax(problem, line: mark.line + 1, column: mark.column + 1)
+    }
+    let breaks = text.utf8.prefix(parser.problem_offset).count { $0 == UInt8(ascii: "\n") }
+    return .forbiddenCharacter(problem, line: breaks + 1)
+  }
+
+  private mutating func handle(_ event: yaml_event_t) throws(YAMLError) {
+    func name(_ anchor: UnsafePointer<UInt8>?) -> String? { anchor.map { String(cString: $0) } }
+    let mark = event.start_mark
+    switch event.type {
+    case YAML_DOCUMENT_START_EVENT where root != nil:
+      throw .secondDocument(line: mark.line + 1, column: mark.column + 1)
+    case YAML_SEQUENCE_START_EVENT:
+      open.append(OpenCollection(anchor: name(event.data.sequence_start.anchor), start: mark))
+    case YAML_MAPPING_START_EVENT:
+      open.append(OpenCollection(anchor: name(event.data.mapping_start.anchor), start: mark))
+    case YAML_SEQUENCE_END_EVENT, YAML_MAPPING_END_EVENT:
+      let closed = open.removeLast()
+      let content =
+        event.type == YAML_SEQUENCE_END_EVENT
+        ? .sequence(closed.children) : try Self.mapping(of: closed.children)
+      add(content, at: closed.start, closed.size, as: closed.anchor)
+    case YAML_SCALAR_EVENT:
+      let scalar = event.data.scalar
+      let bytes = UnsafeBufferPointer(start: scalar.value, count: scalar.length)
+      let content = YAMLNode.Content.scalar(
+        String(decoding: bytes, as: UTF8.self), Self.style(scalar.style))
+      add(content, at: mark, (1, scalar.length, 0), as: name(scalar.anchor))
+    case YAML_ALIAS_EVENT:
+      guard let anchor = name(event.data.alias.anchor), let (node, size) = anchors[anchor] else {
+        throw .undefinedAlias(line: mark.line + 1, column: mark.column + 1)
+      }
+      add(node, size)
+    default: break
+    }
+  }
+
+  private static func style(_ style: yaml_scalar_style_t) -> YAMLNode.Style {
+    switch style {
+    case YAML_PLAIN_SCALAR_STYLE: .plain
+    case YAML_SINGLE_QUOTED_SCALAR_STYLE: .singleQuoted
+    case YAML_DOUBLE_QUOTED_SCALAR_STYLE: .doubleQuoted
+    default: .block
+    }
+  }
+
+  private static func mapping(of children: [YAMLNode]) throws(YAMLError) -> YAMLNode.Content {
+    let pairs = stride(from: 1, to: children.count, by: 2).map {
+      (key: children[$0 - 1], value: children[$0])
+    }
+    var lines: [String: Int] = [:]
+    for (key, _) in pairs {
+      guard let text = key.string, let first = lines.updateValue(key.line, forKey: text) else {
+        continue
+      }
+      throw .repeatedKey(text, line: first)
+    }
+    return .mapping(pairs)
+  }
+
+  private mutating func add(
+    _ content: YAMLNode.Content, at mark: yaml_mark_t, _ size: Size, as anchor: String?
+  ) {
+    let node = YAMLNode(content: content, line: mark.line + 1, column: mark.column + 1)
+    if let anchor { anchors[anchor] = (node, size) }
+    add(node, size)
+  }
+
+  private mutating func add(_ node: YAMLNode, _ size: Size) {
+    guard let last = open.indices.last else {
+      root = node
+      return
+    }
+    open[last].children.append(node)
+    open[last].size.values += size.values
+    open[last].size.bytes += size.bytes
+    open[last].size.depth = max(open[last].size.depth, size.depth + 1)
+  }
+
+  private func checkBounds(at mark: yaml_mark_t) throws(YAMLError) {
+    guard let size = open.last?.size else { return }
+    guard size.values <= bounds.values, size.bytes <= bounds.bytes,
+      open.count - 1 + size.depth <= bounds.depth
+    else { throw .exceeds(bounds, line: mark.line + 1) }
+  }
+}
