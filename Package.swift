@@ -121,6 +121,7 @@ let deterministicTargets: [Target] = [
 
 let ioTargets: [Target] = [
   .systemLibrary(name: "CYAML", path: "Sources/Base/CYAML", providers: [.apt(["libyaml-dev"])]),
+  library("Sources/Base/DurableFiles"),
   .systemLibrary(
     name: "CNghttp2", path: "Sources/Base/CNghttp2", providers: [.apt(["libnghttp2-dev"])]),
   .target(name: "CProcess", path: "Sources/Base/CProcess"),
@@ -128,7 +129,8 @@ let ioTargets: [Target] = [
     name: "CBuildInfo", dependencies: ["CProcess"], path: "Sources/Base/CBuildInfo",
     cSettings: commit),
   .target(name: "CHeap", path: "Sources/Base/CHeap", linkerSettings: [.linkedLibrary("jemalloc")]),
-  library("Sources/Storage/PosixStorage", base + ["WriteAheadLog"], external: system),
+  library(
+    "Sources/Storage/PosixStorage", base + ["DurableFiles", "WriteAheadLog"], external: system),
   library(
     "Sources/API/HTTPAPI",
     base + [
@@ -165,7 +167,7 @@ let ioTargets: [Target] = [
     "Sources/Addresses/AddressRuntime",
     base + [
       "AddressHosting", "ChildProcesses", "ClientProtocol", "GuardProtocol", "LinuxNetwork",
-      "NetworkTypes", "NodeRuntime", "PeerProtocol",
+      "NetworkTypes", "NodeRuntime", "PeerProtocol", "DurableFiles",
     ], external: nio + tls + log + ["CProcess"]),
   library(
     "Sources/Server/PeerSockets", base + ["NetworkTypes", "PeerProtocol"], external: nio + log),
@@ -197,14 +199,14 @@ let ioTargets: [Target] = [
       "GuardProtocol", "HTTPAPI", "JSONText", "KeyValueClient", "KeyValueStore", "LinuxNetwork",
       "LoopEnvironment", "NetworkTypes", "NodeConfig", "NodeRuntime", "PeerProtocol", "PeerSockets",
       "PosixStorage", "RaftCore", "Replica", "VirtualIP", "WriteAheadLog", "AddressHosting",
-      "AddressRuntime",
+      "AddressRuntime", "DurableFiles",
     ], external: nio + tls + concurrency + log + ["CProcess"]),
   library("Sources/Admin/AdminSupport", base + ["ClientProtocol"], external: system),
   library(
     "Sources/Admin/ClusterBootstrap",
     base + [
       "AdminSupport", "Backups", "Certificates", "ClientProtocol", "Credentials", "KeyValueStore",
-      "NetworkTypes", "NodeConfig", "PosixStorage", "Replica", "WriteAheadLog",
+      "NetworkTypes", "NodeConfig", "PosixStorage", "Replica", "WriteAheadLog", "DurableFiles",
     ], external: system),
   library(
     "Sources/Admin/ClusterAdmin",
@@ -212,7 +214,7 @@ let ioTargets: [Target] = [
       "AdminSupport", "GuardProtocol", "JSONText", "Certificates", "ChildProcesses",
       "ClientProtocol", "ClusterBootstrap", "KeyValueClient", "KeyValueStore", "LinuxNetwork",
       "NetworkTypes", "NodeConfig", "PosixStorage", "Replica", "WriteAheadLog", "AddressGuard",
-      "UnitSupervision",
+      "UnitSupervision", "DurableFiles",
     ], external: nio + system + ["CProcess"]),
   library(
     "Sources/Admin/ClusterManifest",
@@ -222,7 +224,8 @@ let ioTargets: [Target] = [
     ]),
   library(
     "Sources/Admin/DataTransfer",
-    base + ["AdminSupport", "ClientProtocol", "JSONText", "KeyValueClient"], external: system),
+    base + ["AdminSupport", "ClientProtocol", "DurableFiles", "JSONText", "KeyValueClient"],
+    external: system),
   library(
     "Sources/Admin/Benchmark", base + ["AdminSupport", "KeyValueClient"],
     external: nio + ["CProcess"]),
@@ -312,6 +315,7 @@ let testTargets: [Target] = [
   tests("Tests/ClientServicesTests", base + ["ClientProtocol", "ClientServices", "KeyValueStore"]),
   tests("Tests/GuardProtocolTests", base + ["NetworkTypes", "GuardProtocol"]),
   tests("Tests/ChildProcessesTests", ["ChildProcesses"]),
+  tests("Tests/DurableFilesTests", ["DurableFiles"]),
   tests("Tests/LineOutputTests", ["LineOutput"]),
   tests(
     "Tests/LinuxNetworkTests",

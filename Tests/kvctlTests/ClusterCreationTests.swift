@@ -199,13 +199,32 @@ struct ClusterCreationTests {
     let temporary = try TemporaryDirectory()
     let directory = temporary.path + "/c"
     try prepare(directory)
-    try ClusterCreation.finish(directory + "/n1")
+    try ClusterCreation.finish(directory + "/n1", in: directory)
     try ClusterCreation.finishInterrupted(directory)
     #expect(try LocalCluster(directory: directory).nodes.count == 3)
     let clusters = try (1...3).map { number in
       try LogContents.identity(PosixFileSystem(root: "\(directory)/n\(number)")).cluster
     }
     #expect(Set(clusters).count == 1)
+  }
+
+  @Test("root's password appears exactly when an interrupted creation is completed", .optimized)
+  func interruptedPassword() throws {
+    let temporary = try TemporaryDirectory()
+    let directory = temporary.path + "/c"
+    let password = RootPassword(in: directory)
+    try prepare(directory)
+    try password.stage("abandoned")
+    try ClusterCreation.finishInterrupted(directory)
+    try creation(directory).run()
+    #expect(try LocalCluster.names(in: directory).sorted() == ["n1", "n2", "n3"])
+    try DirectoryRemoval.remove(directory)
+
+    try prepare(directory)
+    try password.stage("kept")
+    #expect(rename(directory + "/n1/epoch-1.new/node.yaml", directory + "/n1/node.yaml") == 0)
+    try ClusterCreation.finishInterrupted(directory)
+    #expect(password.exists)
   }
 
   @Test("a failed creation leaves no files behind")

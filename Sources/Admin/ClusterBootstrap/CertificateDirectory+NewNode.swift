@@ -23,10 +23,12 @@ extension CertificateDirectory {
     with ca: CertificateAuthority, for node: BasicNodeConfiguration, since: UInt64
   ) throws(CommandFailure) {
     do {
+      // The CA certificate marks the directory as complete, so the modes must precede it.
+      try SecretFile.makeDirectory(path)
+      try setDesiredModes(.on)
       try write(
         ca, for: .node(node.id, since: since), hosts: [node.client.host, node.peer.host],
         at: Date())
-      try setDesiredModes(.on)
     } catch {
       throw CommandFailure("\(path): \(error)")
     }

@@ -1,4 +1,5 @@
 package import AdminSupport
+internal import DurableFiles
 internal import Glibc
 internal import NodeConfig
 internal import PosixStorage
@@ -20,12 +21,14 @@ extension ClusterCreation {
         activated.append(cluster)
       }
     }
-    for (path, cluster) in staged where activated.contains(cluster) { try finish(path) }
+    for (path, cluster) in staged where activated.contains(cluster) {
+      try finish(path, in: directory)
+    }
   }
 
   /// Moves a node's data from its staging directory into its final place. Idempotent.
-  static func finish(_ path: String) throws(CommandFailure) {
-    do throws(LogError) {
+  static func finish(_ path: String, in directory: String) throws(CommandFailure) {
+    do {
       guard let change = try RecoveryEpochMigration.found(on: PosixFileSystem(root: path)) else {
         return
       }
@@ -33,9 +36,8 @@ extension ClusterCreation {
       // directory that has node.yaml but no data shows that the move was started and must be
       // finished.
       let file = "\(path)/\(change.prepared)/\(BasicNodeConfiguration.name)"
-      guard rename(file, "\(path)/\(BasicNodeConfiguration.name)") == 0 || errno == ENOENT else {
-        throw LogError.file(.io(path: file, operation: "rename", code: errno))
-      }
+      try DurableFile.move(file, to: "\(path)/\(BasicNodeConfiguration.name)")
+      try RootPassword(in: directory).activate()
       try change.complete()
       rmdir("\(path)/\(change.prepared)")
       rmdir("\(path)/\(change.aside)")

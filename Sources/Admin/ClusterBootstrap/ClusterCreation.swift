@@ -1,7 +1,7 @@
 package import AdminSupport
 package import Certificates
+internal import DurableFiles
 internal import FoundationEssentials
-internal import Glibc
 internal import NetworkTypes
 package import NodeConfig
 package import PosixStorage
@@ -71,7 +71,8 @@ package struct ClusterCreation {
       case .password(let given): given
       }
     let command = try password.map(RootPassword.enablingCommand)
-    try run(epoch: cluster.epoch) { (file, staging) throws(CommandFailure) in
+    let saved: String? = if case .generatedPassword = authentication { password } else { nil }
+    try run(epoch: cluster.epoch, rootPassword: saved) { (file, staging) throws(CommandFailure) in
       guard let member = members.first(where: { $0.id.number == file.id }) else {
         preconditionFailure("ClusterCreation: node \(file.id) is no member")
       }
@@ -84,13 +85,12 @@ package struct ClusterCreation {
         throw CommandFailure("cannot format \(directory)/n\(file.id): \(error)")
       }
     }
-    guard case .generatedPassword = authentication, let password else { return }
-    try RootPassword(in: directory).write(password)
   }
 
   /// Creates the cluster, calling `format` to fill each node's staging directory.
+  /// - Parameter rootPassword: saved as a `RootPassword`.
   package func run(
-    epoch: UInt64,
+    epoch: UInt64, rootPassword: String? = nil,
     _ format: (BasicNodeConfiguration, StagingDirectory) throws(CommandFailure) -> Void
   ) throws(CommandFailure) {
     try checkIsFree()
@@ -102,6 +102,7 @@ package struct ClusterCreation {
       try checkIsFree()
       for path in nodes.map(path) { try Self.clear(path) }
       for node in nodes { try prepare(node, epoch, format) }
+      try RootPassword(in: directory).stage(rootPassword)
     } catch {
       // Remove the partly staged data and its directories, so that a failed creation leaves nothing
       // behind.
@@ -109,7 +110,7 @@ package struct ClusterCreation {
       try? DirectoryRemoval.removeDirectory(directory)
       throw error
     }
-    for path in nodes.map(path) { try Self.finish(path) }
+    for path in nodes.map(path) { try Self.finish(path, in: directory) }
   }
 
   private func path(_ node: BasicNodeConfiguration) -> String { "\(directory)/n\(node.id)" }
@@ -143,6 +144,7 @@ package struct ClusterCreation {
     let known = paths.compactMap { FilePath($0).lastComponent?.string }
     let foreign = try LocalCluster.names(in: directory).filter {
       !known.contains($0) && $0 != NodeDirectory.lostAndFound && !$0.hasPrefix(asidePrefix)
+        && !RootPassword.isLeftover($0)
     }
     return foreign.isEmpty ? .free : .foreign(foreign.sorted())
   }
@@ -221,20 +223,8 @@ package struct ClusterCreation {
     UInt64(max(0, Date().timeIntervalSince1970) * 1000)
   }
 
-  /// Writes and syncs a configuration file.
+  /// Creates or replaces a configuration file, atomically and durably.
   package static func write(_ text: String, to path: String) throws(CommandFailure) {
-    do {
-      let file = try FileDescriptor.open(
-        FilePath(path), .writeOnly, options: [.create, .truncate, .closeOnExec],
-        permissions: [.ownerReadWrite, .groupRead, .otherRead])
-      try file.closeAfter {
-        let directory = FilePath(path).removingLastComponent().string
-        FileOwnership.follow(directory, descriptor: file.rawValue)
-        try file.writeAll(text.utf8)
-        guard fsync(file.rawValue) == 0 else { throw Errno(rawValue: errno) }
-      }
-    } catch {
-      throw CommandFailure("cannot write \(path): \(error)")
-    }
+    do { try DurableFile.update(path, to: text) } catch { throw CommandFailure(error.description) }
   }
 }

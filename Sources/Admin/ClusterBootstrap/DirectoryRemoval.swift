@@ -19,7 +19,9 @@ package enum DirectoryRemoval {
       }
     }
     for path in paths { try removeNode(path) }
-    if !paths.isEmpty { try empty(directory) { $0 == RootPassword.name } }
+    if !paths.isEmpty {
+      try empty(directory) { $0 == RootPassword.name || RootPassword.isLeftover($0) }
+    }
     try removeDirectory(directory)
   }
 

@@ -1,6 +1,6 @@
 package import AdminSupport
 internal import Certificates
-internal import Glibc
+internal import DurableFiles
 internal import NetworkTypes
 internal import NodeConfig
 
@@ -9,7 +9,10 @@ extension LocalCluster {
   /// derived from the other nodes' consecutive ports.
   package func emptyNode(_ id: UInt64) throws(CommandFailure) -> Node {
     let path = "\(directory)/n\(id)"
-    let known = [BasicNodeConfiguration.name, "kvnode.log", "lock", CertificateDirectory.name]
+    let known = [
+      BasicNodeConfiguration.name, "kvnode.log", "lock", CertificateDirectory.name,
+      BasicNodeConfiguration.name + DurableFile.partialSuffix,
+    ]
     guard try Self.names(in: path).allSatisfy(known.contains) else {
       throw CommandFailure(
         "\(path) already contains data; omit --empty, or move the directory away")
@@ -21,11 +24,12 @@ extension LocalCluster {
           + "template",
         status: .usage)
     }
-    guard mkdir(path, 0o755) == 0 || errno == EEXIST else {
-      throw CommandFailure("cannot create \(path): \(String(cString: strerror(errno)))")
+    do { try DurableFile.makeDirectory(path, mode: 0o755) } catch {
+      throw CommandFailure(error.description)
     }
-    try ClusterCreation.write(file.text, to: "\(path)/\(BasicNodeConfiguration.name)")
+    // A node with a configuration can be started, so its certificates come first.
     try enroll(file, in: path)
+    try ClusterCreation.write(file.text, to: "\(path)/\(BasicNodeConfiguration.name)")
     return Node(directory: path, data: path, file: file)
   }
 

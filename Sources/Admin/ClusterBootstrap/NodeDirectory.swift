@@ -1,12 +1,14 @@
 internal import Certificates
+internal import DurableFiles
 internal import NodeConfig
 
 /// Classifies the entries of a node's directory by name.
 enum NodeDirectory {
-  /// Whether the entry does not count as node data: the lock file, certificates, `lost+found`, or
-  /// staged data that was never activated.
+  /// Whether the entry does not count as node data: the lock file, certificates, `lost+found`, an
+  /// unfinished configuration file, or staged data that was never activated.
   static func isNonData(_ name: String) -> Bool {
     ["lock", CertificateDirectory.name, lostAndFound].contains(name) || isStaging(name)
+      || name == BasicNodeConfiguration.name + DurableFile.partialSuffix
   }
 
   /// Whether kvnode or kvctl creates an entry with this name.
@@ -15,7 +17,7 @@ enum NodeDirectory {
       "identity", "identity.partial", "ballot", "reserve", "wal", "snapshots",
       BasicNodeConfiguration.name,
       "kvnode.log", "addresses", "users-sign-in", "founding", "claims", "epochs", "epochs.partial",
-      "shutdown", "shutdown.partial",
+      "shutdown", "shutdown.partial", "users-sign-in.partial",
     ]
     return isNonData(name) || names.contains(name) || name.hasPrefix("before-epoch-")
   }

@@ -2,16 +2,27 @@ package import AdminSupport
 package import BinaryCodec
 internal import ClientProtocol
 internal import Credentials
+internal import DurableFiles
 internal import Glibc
-internal import SystemPackage
 
 /// The generated password of root, in a file beside the nodes' directories.
 package struct RootPassword {
   static let name = "root-password"
+  /// Holds the password of a cluster that is being created, so that no cluster exists without it.
+  private static let stagedName = name + ".new"
 
   package let file: String
+  private let stagedFile: String
 
-  package init(in directory: String) { file = "\(directory)/\(Self.name)" }
+  package init(in directory: String) {
+    (file, stagedFile) = ("\(directory)/\(Self.name)", "\(directory)/\(Self.stagedName)")
+  }
+
+  /// Whether the directory entry is what an interrupted write has left behind.
+  static func isLeftover(_ entry: String) -> Bool {
+    [stagedName, stagedName + DurableFile.partialSuffix, name + DurableFile.partialSuffix]
+      .contains(entry)
+  }
 
   package var exists: Bool { access(file, F_OK) == 0 }
 
@@ -34,23 +45,26 @@ package struct RootPassword {
 
   /// Writes the password file, replacing any existing one.
   package func replace(with password: String) throws(CommandFailure) {
-    unlink(file)
-    try write(password)
+    do { try Self.write(password, to: file) } catch {
+      throw CommandFailure("root's new password is lost: \(error)")
+    }
   }
 
-  func write(_ password: String) throws(CommandFailure) {
-    do {
-      let descriptor = try FileDescriptor.open(
-        file, .writeOnly, options: [.create, .exclusiveCreate, .closeOnExec],
-        permissions: .ownerReadWrite)
-      try descriptor.closeAfter {
-        try descriptor.writeAll("\(password)\n".utf8)
-        guard fsync(descriptor.rawValue) == 0 else { throw Errno(rawValue: errno) }
-      }
+  /// Stores the password for `activate`. Nil discards that of an earlier attempt.
+  func stage(_ password: String?) throws(CommandFailure) {
+    do throws(DurableFileError) {
+      try DurableFile.remove(stagedFile)
+      if let password { try Self.write(password, to: stagedFile) }
     } catch {
-      throw CommandFailure(
-        "the cluster was created, but root's password is lost: cannot write \(file): \(error)")
+      throw CommandFailure(error.description)
     }
+  }
+
+  /// Does nothing unless a password is staged.
+  func activate() throws(DurableFileError) { try DurableFile.move(stagedFile, to: file) }
+
+  private static func write(_ password: String, to path: String) throws(DurableFileError) {
+    try DurableFile.write("\(password)\n".utf8, to: path, mode: 0o600, owner: .process)
   }
 
   /// Lines to print after the cluster is created or started.

@@ -1,6 +1,5 @@
 internal import Crypto
 internal import FoundationEssentials
-internal import Glibc
 internal import X509
 
 /// A message sent to a node during CA rotation. It lists the CAs to trust and may include a new CA
@@ -68,8 +67,9 @@ extension CertificateDirectory {
     try SecretFile.write(
       try CertificateKeyPair.text(certificates), to: caFile, isSecret: false)
     guard let next, next.certificate != current.certificate else { return }
-    try SecretFile.write(next.keyText, to: caKeyFile, isSecret: true)
+    // Revoke first: once the key is replaced, a repeated update does nothing.
     try revokeTokens()
+    try SecretFile.write(next.keyText, to: caKeyFile, isSecret: true)
   }
 
   /// Replaces all trusted CAs with `ca`. The node must be restarted to close connections
@@ -106,7 +106,7 @@ extension CertificateDirectory {
   /// Stores the pending rotation, or clears it if nil.
   package func record(_ rotation: PendingCARotation?) throws(CertificateManagementError) {
     guard let rotation else {
-      _ = unlink(rotationFile)
+      try SecretFile.remove(rotationFile)
       return
     }
     let kind = rotation.isCompromised ? "compromised" : "planned"

@@ -94,7 +94,7 @@ extension CertificateDirectory {
   }
 
   func revokeTokens() throws(CertificateManagementError) {
-    for (name, _) in try outstanding() { unlink("\(tokens)/\(name)") }
+    for (name, _) in try outstanding() { try SecretFile.remove("\(tokens)/\(name)") }
   }
 
   /// The IDs of nodes with an unused, unexpired token.
@@ -107,9 +107,8 @@ extension CertificateDirectory {
   package func redeem(_ secret: [UInt8], at now: Date) throws(CertificateManagementError) -> UInt64?
   {
     let file = "\(tokens)/\(Self.name(secret))"
-    guard let token = try Self.token(in: file), unlink(file) == 0, token.end >= now else {
-      return nil
-    }
+    guard let token = try Self.token(in: file), try SecretFile.remove(file), token.end >= now
+    else { return nil }
     return token.node
   }
 

@@ -1,3 +1,4 @@
+internal import DurableFiles
 internal import Glibc
 
 /// Reads and writes the small files of certificates and keys.
@@ -53,42 +54,29 @@ package enum SecretFile {
     return (groups.prefix(Int(max(0, count))) + [getegid()]).contains(status.st_gid)
   }
 
-  /// Replaces a file atomically. The new file has the same owner as its directory, so that root can
-  /// write files on behalf of the node's user.
+  /// Replaces a file atomically and durably. The new file has the same owner as its directory, so
+  /// that root can write files on behalf of the node's user.
   package static func write(
     _ text: String, to path: String, isSecret: Bool
   ) throws(CertificateManagementError) {
-    let partial = path + ".partial"
-    unlink(partial)
-    let file = open(partial, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, isSecret ? 0o600 : 0o644)
-    guard file >= 0 else { throw failure("cannot write \(partial)") }
-    defer { close(file) }
-    inheritOwner(path, file)
-    let bytes = Array(text.utf8)
-    guard Glibc.write(file, bytes, bytes.count) == bytes.count, fsync(file) == 0,
-      rename(partial, path) == 0
-    else { throw failure("cannot write \(path)") }
+    do { try DurableFile.write(text.utf8, to: path, mode: isSecret ? 0o600 : 0o644) } catch {
+      throw CertificateManagementError(error.description)
+    }
   }
 
   /// Makes a directory that its owner alone may enter.
   package static func makeDirectory(_ path: String) throws(CertificateManagementError) {
-    if mkdir(path, 0o700) != 0 {
-      guard errno == EEXIST else { throw failure("cannot create \(path)") }
-      return
+    do { try DurableFile.makeDirectory(path, mode: 0o700) } catch {
+      throw CertificateManagementError(error.description)
     }
-    let file = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-    guard file >= 0 else { throw failure("cannot open \(path)") }
-    defer { close(file) }
-    inheritOwner(path, file)
   }
 
-  /// When running as root, changes a new file's owner to the owner of its parent directory. Failure
-  /// is ignored, because in some containers that user does not exist and the change is unnecessary.
-  private static func inheritOwner(_ path: String, _ file: Int32) {
-    let parent = path.lastIndex(of: "/").map { String(path[..<$0]) } ?? "."
-    var status = stat()
-    guard geteuid() == 0, stat(parent, &status) == 0 else { return }
-    _ = fchown(file, status.st_uid, status.st_gid)
+  /// - Returns: false if the file did not exist.
+  @discardableResult
+  static func remove(_ path: String) throws(CertificateManagementError) -> Bool {
+    do { return try DurableFile.remove(path) } catch {
+      throw CertificateManagementError(error.description)
+    }
   }
 
   static func failure(_ context: String) -> CertificateManagementError {

@@ -1,3 +1,4 @@
+internal import DurableFiles
 internal import Glibc
 internal import SystemPackage
 public import WriteAheadLog
@@ -161,7 +162,7 @@ public struct PosixFileSystem: FileSystem, Sendable {
   /// Returns true if the directory was created, false if it already existed.
   private func makeDirectory(_ path: FilePath) throws(FileSystemError) -> Bool {
     guard mkdir(path.string, 0o700) != 0 else {
-      FileOwnership.follow(path.removingLastComponent().string, path: path.string)
+      DirectoryOwner(of: path.removingLastComponent().string)?.assign(to: path.string)
       return true
     }
     guard errno == EEXIST else {

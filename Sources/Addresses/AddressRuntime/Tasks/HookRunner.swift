@@ -2,7 +2,9 @@ internal import AddressHosting
 internal import ChildProcesses
 internal import ClientProtocol
 internal import Determinism
-internal import Foundation
+internal import DurableFiles
+internal import FoundationEssentials
+internal import Glibc
 internal import Logging
 internal import NIOCore
 internal import NIOPosix
@@ -32,7 +34,8 @@ struct HookRunner {
   }
 
   var unreleased: [AssignmentHook] {
-    names.compactMap { FileManager.default.contents(atPath: "\(directory)/\($0)") }
+    names.filter { !$0.hasSuffix(DurableFile.partialSuffix) }
+      .compactMap { FileManager.default.contents(atPath: "\(directory)/\($0)") }
       .compactMap { try? JSONDecoder().decode(AssignmentHook.self, from: $0) }
       .filter { ServiceAddress.isName($0.hook) }
   }
@@ -108,18 +111,17 @@ struct HookRunner {
   private func deleteRecord(of claim: AssignmentHook) -> EventLoopFuture<Void> {
     let path = "\(directory)/\(claim.address)"
     return NIOThreadPool.singleton.runIfActive(eventLoop: loop) {
-      if unlink(path) != 0, errno != ENOENT { throw IOError(errnoCode: errno, reason: "unlink") }
+      _ = try DurableFile.remove(path)
     }.recover {
-      log.warning(
-        "cannot delete \(path): \($0); delete it, or kvnode's next start repeats the release hook")
+      log.warning("\($0); delete it, or kvnode's next start repeats the release hook")
     }
   }
 
   private func record(_ claim: AssignmentHook) -> EventLoopFuture<Void> {
     NIOThreadPool.singleton.runIfActive(eventLoop: loop) {
-      let file = URL(filePath: "\(directory)/\(claim.address)")
-      try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
-      try JSONEncoder().encode(claim).write(to: file, options: .atomic)
+      try DurableFile.makeDirectory(directory, mode: 0o755)
+      try DurableFile.write(
+        JSONEncoder().encode(claim), to: "\(directory)/\(claim.address)", mode: 0o644)
     }.recover {
       log.warning("cannot record the claim of \(claim.address) in \(directory): \($0)")
     }

@@ -2,6 +2,7 @@ internal import AdminSupport
 package import Certificates
 package import ClientProtocol
 internal import ClusterBootstrap
+internal import DurableFiles
 internal import FoundationEssentials
 internal import Glibc
 package import KeyValueClient
@@ -133,12 +134,12 @@ extension MachineSetup {
     defer { withExtendedLifetime(lock) {} }
     let before = try LocalCluster.dataDirectories(directory).filter { $0 != existing.data }
     let aside = "\(directory)/\(ClusterCreation.asidePrefix)n\(existing.id)-\(time(nil))"
-    guard rename(existing.data, aside) == 0 else {
+    do { try DurableFile.move(existing.data, to: aside) } catch {
       throw CommandFailure(
-        "cannot move \(existing.data) aside (\(String(cString: strerror(errno)))); move its "
+        "cannot move \(existing.data) aside (\(String(cString: strerror(error.code)))); move its "
           + "contents elsewhere manually, and repeat the command")
     }
-    _ = rename(RootPassword(in: directory).file, RootPassword(in: aside).file)
+    _ = try? DurableFile.move(RootPassword(in: directory).file, to: RootPassword(in: aside).file)
     transaction.onUndo { try moveBack(aside, to: existing.data, keeping: before) }
     transaction.report("moved \(existing.data) to \(aside)")
     monitor.warn("the old data is in \(aside); it may have writes that the joined cluster lacks")
@@ -157,11 +158,11 @@ extension MachineSetup {
       try NodeSetupUndoLog.emptyNode(path)
       rmdir(path)
     }
-    guard rename(aside, data) == 0 else {
+    do { try DurableFile.move(aside, to: data) } catch {
       throw CommandFailure(
-        "cannot move \(aside) back to \(data): \(String(cString: strerror(errno)))")
+        "cannot move \(aside) back to \(data): \(String(cString: strerror(error.code)))")
     }
-    _ = rename(RootPassword(in: data).file, RootPassword(in: directory).file)
+    _ = try? DurableFile.move(RootPassword(in: data).file, to: RootPassword(in: directory).file)
     monitor.warn("the old data is back in \(data)")
   }
 

@@ -95,7 +95,7 @@ extension NodeEnrollment {
         "\(directory) contains a node of another cluster; specify a different directory with "
           + "--data; the token was not used")
     }
-    let response = try await redeem(token, dialer: dialer)
+    let response = try await redeem(token, orReuse: directory, dialer: dialer)
     let path = "\(directory)/n\(response.node)"
     let file = BasicNodeConfiguration(
       response.node, on: own, clientPort: ports.client, peerPort: ports.peer)

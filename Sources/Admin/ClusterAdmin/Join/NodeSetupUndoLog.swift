@@ -1,6 +1,7 @@
 package import AdminSupport
 internal import Certificates
 internal import ClusterBootstrap
+internal import DurableFiles
 internal import Glibc
 internal import PosixStorage
 internal import SystemPackage
@@ -76,7 +77,9 @@ package final class NodeSetupUndoLog {
     guard (try? TextFileReader.contents(of: path)) != text else { return }
     let directory = FilePath(path).removingLastComponent().string
     recordDirectory(directory)
-    mkdir(directory, 0o755)
+    do { try DurableFile.makeDirectory(directory, mode: 0o755) } catch {
+      throw CommandFailure(error.description)
+    }
     try recordFile(path)
     try ClusterCreation.write(text, to: path)
     report("wrote \(path)")
@@ -84,19 +87,14 @@ package final class NodeSetupUndoLog {
 
   func remove(_ path: String) throws(CommandFailure) {
     try recordFile(path)
-    guard unlink(path) == 0 else {
-      throw CommandFailure("cannot remove \(path): \(Errno(rawValue: errno))")
-    }
+    do { try DurableFile.remove(path) } catch { throw CommandFailure(error.description) }
     report("removed \(path)")
   }
 
   /// Records a file's state for rollback. Call before writing or removing the file.
   private func recordFile(_ path: String) throws(CommandFailure) {
     guard let permissions = SavedFilePermissions(of: path) else {
-      return onUndo {
-        guard access(path, F_OK) == 0, unlink(path) != 0 else { return }
-        throw CommandFailure("cannot remove \(path): \(Errno(rawValue: errno))")
-      }
+      return onUndo { if access(path, F_OK) == 0 { try DurableFile.remove(path) } }
     }
     let text = try TextFileReader.contents(of: path)
     onUndo {

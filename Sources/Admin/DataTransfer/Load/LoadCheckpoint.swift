@@ -1,17 +1,14 @@
 package import AdminSupport
 internal import BinaryCodec
-internal import Glibc
+internal import DurableFiles
 internal import JSONText
 internal import KeyValueClient
 internal import RaftTypes
-internal import SystemPackage
 
 /// Records the input prefix that a cluster has acknowledged, so that an interrupted load can
 /// resume.
 ///
-/// The JSON is written to a temporary file, synced and renamed, so a crash leaves either the old or
-/// the new state. It includes the cluster ID, because a different or recreated cluster does not
-/// have the records.
+/// It includes the cluster ID, because a different or recreated cluster does not have the records.
 package struct LoadCheckpoint: Equatable {
   var cluster: ClusterID
   var prefix: InputPosition
@@ -28,20 +25,8 @@ package struct LoadCheckpoint: Equatable {
   }
 
   func write(_ path: String) throws(CommandFailure) {
-    let temporary = FilePath(path + ".new")
-    do {
-      let file = try FileDescriptor.open(
-        temporary, .writeOnly, options: [.create, .truncate, .closeOnExec],
-        permissions: [.ownerReadWrite, .groupRead, .otherRead])
-      try file.closeAfter {
-        try file.writeAll(document)
-        guard fsync(file.rawValue) == 0 else { throw Errno(rawValue: errno) }
-      }
-    } catch {
-      throw CommandFailure("cannot write \(path).new: \(error)")
-    }
-    guard rename(path + ".new", path) == 0 else {
-      throw CommandFailure("cannot rename \(path).new: \(Errno(rawValue: errno))")
+    do { try DurableFile.write(document, to: path, mode: 0o644, owner: .process) } catch {
+      throw CommandFailure(error.description)
     }
   }
 

@@ -1,7 +1,8 @@
 internal import ClientServices
 internal import Credentials
 internal import Determinism
-internal import Foundation
+internal import DurableFiles
+internal import FoundationEssentials
 internal import Glibc
 internal import KeyValueStore
 internal import Logging
@@ -22,6 +23,8 @@ final class AuthenticationState {
   private let loop: any EventLoop
   private let log: Logger
   private var isMarked: Bool
+  /// Each change of the marker waits for the previous one, so that the last one stands.
+  private var markerWritten: EventLoopFuture<Void>
   private var isEnabled: Bool
   /// Whether this node's auth table is up to date. An outdated table is not trusted to turn
   /// authentication off.
@@ -37,6 +40,7 @@ final class AuthenticationState {
     self.log = log
     marker = directory + "/users-sign-in"
     isMarked = access(marker, F_OK) == 0
+    markerWritten = loop.makeSucceededVoidFuture()
     isUpToDate = !isMarked
     isEnabled = permissions.isEnabled
     authenticator = UserAuthenticator(on: loop, cache: workers.credentials) {
@@ -86,21 +90,14 @@ final class AuthenticationState {
     isMarked = isEnabled
     log.notice("authentication is \(isEnabled ? "enabled" : "disabled")")
     // Write the marker file on the thread pool, so that disk I/O does not block the event loop.
-    NIOThreadPool.singleton.submit { [marker, log, isEnabled] _ in
-      guard !Self.write(marker, isEnabled) else { return }
-      log.error(
-        """
-        cannot write \(marker), which records whether authentication is enabled: \
-        \(String(cString: strerror(errno)))
-        """)
+    markerWritten = markerWritten.flatMap { [marker, loop, log, isEnabled] in
+      NIOThreadPool.singleton.runIfActive(eventLoop: loop) {
+        if isEnabled {
+          try DurableFile.write([], to: marker, mode: 0o600)
+        } else {
+          try DurableFile.remove(marker)
+        }
+      }.recover { log.error("\($0); that file records whether authentication is enabled") }
     }
-  }
-
-  private static func write(_ marker: String, _ isEnabled: Bool) -> Bool {
-    guard isEnabled else { return unlink(marker) == 0 || errno == ENOENT }
-    let file = open(marker, O_CREAT | O_WRONLY | O_CLOEXEC, 0o600)
-    guard file >= 0 else { return false }
-    defer { close(file) }
-    return fsync(file) == 0
   }
 }
