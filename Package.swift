@@ -128,6 +128,7 @@ let ioTargets: [Target] = [
   .target(
     name: "CBuildInfo", dependencies: ["CProcess"], path: "Sources/Base/CBuildInfo",
     cSettings: commit),
+  .target(name: "CCrashReport", path: "Sources/Base/CCrashReport"),
   .target(name: "CHeap", path: "Sources/Base/CHeap", linkerSettings: [.linkedLibrary("jemalloc")]),
   library(
     "Sources/Storage/PosixStorage", base + ["DurableFiles", "WriteAheadLog"], external: system),
@@ -236,7 +237,9 @@ let ioTargets: [Target] = [
   executable(
     "Sources/Commands/kvnode",
     base + ["HTTPAPI", "JSONText", "LineOutput", "NodeConfig", "QuoinServer"],
-    external: nio + concurrency + log + signals + ["CBuildInfo", "CProcess", "CHeap"]),
+    external: nio + concurrency + log + signals + [
+      "CBuildInfo", "CCrashReport", "CProcess", "CHeap",
+    ]),
   executable(
     "Sources/Commands/kvctl",
     base + [

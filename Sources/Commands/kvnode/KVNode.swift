@@ -1,4 +1,5 @@
 import CBuildInfo
+import CCrashReport
 import CProcess
 import FoundationEssentials
 import Glibc
@@ -21,6 +22,7 @@ enum KVNode {
     // A write to a closed connection must fail rather than kill the process.
     signal(SIGPIPE, SIG_IGN)
     process_ignore_reload_signals()
+    crash_report_install()
     ProcessMetadata.recordStartTime()
     if CommandLine.arguments.dropFirst().first == "join" { join() }
     if CommandLine.arguments.contains(where: { $0 == "--help" || $0 == "-h" }) {
@@ -57,6 +59,7 @@ enum KVNode {
       }
       FileDescriptorLimit.raiseLimit()
       try FileDescriptorLimit.check(for: configuration)
+      FileDescriptorLimit.growTable(for: configuration)
       try await run(configuration)
     } catch {
       terminate(1, "kvnode: \(error)")

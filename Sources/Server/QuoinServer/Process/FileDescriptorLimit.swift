@@ -1,4 +1,5 @@
 import Glibc
+import HTTPAPI
 
 /// How many files and sockets this process may have open.
 package enum FileDescriptorLimit {
@@ -17,6 +18,15 @@ package enum FileDescriptorLimit {
     guard getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit) == 0 else { return }
     limit.rlim_cur = limit.rlim_max
     _ = setrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit)
+  }
+
+  /// Grows the kernel's descriptor table to its final size, 256 KiB. Otherwise it doubles during
+  /// the first burst of connections, and each time blocks every thread that opens a descriptor for
+  /// an RCU grace period: 10 to 20 ms on a busy host.
+  package static func growTable(for configuration: NodeConfiguration) {
+    let needed = HTTPAPI.Limits().connections + reserved + configuration.ioThreads * perIOThread
+    let highest = fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, Int32(min(needed, limit ?? needed) - 1))
+    if highest >= 0 { close(highest) }
   }
 
   /// Fails if the node would run out of descriptors while it starts its threads.

@@ -1,0 +1,37 @@
+// Swift's own backtracer is a separate program of 10 MB, and keeps a crashed node's connections
+// open while it runs, which delays the election.
+#include "CCrashReport.h"
+
+#include <execinfo.h>
+#include <signal.h>
+#include <stddef.h>
+#include <unistd.h>
+
+enum { most_frames = 64 };
+
+static void report(int number) {
+  static const char heading[] = "fatal signal; backtrace:\n";
+  void *frames[most_frames];
+  // A full log pipe or a corrupt stack must not keep the process alive.
+  alarm(1);
+  if (write(STDERR_FILENO, heading, sizeof heading - 1) > 0) {
+    backtrace_symbols_fd(frames, backtrace(frames, most_frames), STDERR_FILENO);
+  }
+  alarm(0);
+  raise(number);
+}
+
+void crash_report_install(void) {
+  // The first call loads the unwinder, which is not safe in a signal handler.
+  void *frame;
+  backtrace(&frame, 1);
+  static const int numbers[] = {SIGILL, SIGTRAP, SIGABRT, SIGBUS, SIGFPE, SIGSEGV};
+  const struct sigaction action = {.sa_handler = report, .sa_flags = SA_RESETHAND};
+  for (size_t index = 0; index < sizeof numbers / sizeof *numbers; index++) {
+    // A sanitizer or Swift's backtracer may have a better report.
+    struct sigaction old;
+    if (sigaction(numbers[index], NULL, &old) == 0 && old.sa_handler == SIG_DFL) {
+      sigaction(numbers[index], &action, NULL);
+    }
+  }
+}
