@@ -67,7 +67,7 @@ package final class FailoverTestRunner {
       failoverReport.problems.append("\(kind.rawValue) \(number): the nodes did not become equal")
       return nil
     }
-    let open = try await openClients()
+    let open = try await openClients(at: holder.leader)
     // Wait a random time, so that the fault does not always start at the same point in the
     // heartbeat, VIP renewal or ARP announcement cycle.
     try await Task.sleep(for: .milliseconds(100 + random.below(200)))
@@ -104,10 +104,23 @@ package final class FailoverTestRunner {
     return round
   }
 
-  private func openClients() async throws(HarnessError) -> LongLivedClientsProcess? {
+  /// Connects the long-lived clients, and waits until the next holder can know of them. A fixed
+  /// pause would not do: the kernel completes a connection before a busy node accepts it.
+  private func openClients(at holder: Int) async throws -> LongLivedClientsProcess? {
     guard clients > 0 else { return nil }
-    return try await LongLivedClientsProcess(
+    let open = try await LongLivedClientsProcess(
       idle: clients, to: "\(lab.plan.endpoint)", output: directory + "/clients.txt", reaper: reaper)
+    let deadline = ContinuousClock.now + .seconds(20)
+    while await statusClient.openConnections(holder) ?? 0 < open.count {
+      guard ContinuousClock.now < deadline else {
+        throw HarnessError("h\(holder) did not accept \(open.count) connections within 20 s")
+      }
+      try await Task.sleep(for: .milliseconds(20))
+    }
+    // The holder sends its connections once per heartbeat, in the same queue as the log entries.
+    try await Task.sleep(for: .milliseconds(300))
+    _ = await statusClient.waitForConvergence()
+    return open
   }
 
   /// Returns how long the long-lived clients took to be disconnected when the VIP first moved after

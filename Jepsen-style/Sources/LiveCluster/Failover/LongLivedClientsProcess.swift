@@ -5,10 +5,9 @@ final class LongLivedClientsProcess {
 
   private let process: ChildProcess
   private let output: String
-  private let count: Int
+  let count: Int
 
-  /// Starts the process and waits until all clients are connected and the VIP holder has had time
-  /// to send its list of client connections to its peers.
+  /// Starts the process and waits until all clients are connected.
   init(
     idle: Int, to endpoint: String, output: String, reaper: ProcessGroupReaper
   ) async throws(HarnessError) {
@@ -28,9 +27,6 @@ final class LongLivedClientsProcess {
     guard process.exitStatus() == nil else {
       throw HarnessError("the clients ended: \(TextFile.read(output).suffix(300))")
     }
-    // The VIP holder sends its list of client connections to its peers once per heartbeat. Wait
-    // several heartbeats, so that the next holder can reset these connections.
-    try? await Task.sleep(for: .milliseconds(300))
   }
 
   /// Waits up to two seconds for the remaining clients to be disconnected.

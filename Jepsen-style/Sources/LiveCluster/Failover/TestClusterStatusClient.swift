@@ -28,6 +28,13 @@ final class TestClusterStatusClient: Sendable {
   /// Returns the cluster status reported by `host`, or nil if the request fails.
   func status(_ host: Int) async -> ClusterStatus? { try? await clients[host]?.status() }
 
+  /// The number of client connections that `host` serves, or nil if the request fails.
+  func openConnections(_ host: Int) async -> Int? {
+    let page = await RawHTTPRequest.get("/metrics", of: TestNetworkTopology.node(host), nil)
+    let line = page?.body.split(separator: "\n").first { $0.hasPrefix("quoin_http_connections ") }
+    return line?.split(separator: " ").last.flatMap { Int($0) }
+  }
+
   /// Queries `hosts` for the leader that holds the VIP. If they disagree, returns the answer with
   /// the highest term.
   func holder(querying hosts: [Int]) async -> LeaderAndTerm? {
