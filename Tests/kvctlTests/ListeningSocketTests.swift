@@ -56,6 +56,12 @@ struct ListeningSocketTests {
     #expect(
       ConnectionOptions.defaultEndpoints([try socket("0.0.0.0", 7379)])
         == [Endpoint(host: "127.0.0.1", port: 7379)])
+    // The installed node is restarting.
+    let configured = Endpoint(host: "10.0.0.1", port: 7379)
+    #expect(ConnectionOptions.defaultEndpoints([], configured: configured) == [configured])
+    #expect(
+      ConnectionOptions.defaultEndpoints([try socket("127.0.0.1", 7382)], configured: configured)
+        == local)
     // The address of another local cluster.
     #expect(ConnectionOptions.defaultEndpoints([try socket("127.0.0.101", 7379)]) == local)
   }

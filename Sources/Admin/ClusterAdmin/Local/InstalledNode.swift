@@ -1,4 +1,5 @@
 internal import Glibc
+package import KeyValueClient
 internal import NetworkTypes
 internal import NodeConfig
 internal import SystemPackage
@@ -12,6 +13,12 @@ package enum InstalledNode {
   /// Returns the installed node's configuration, or nil if it is missing or unreadable.
   static func find() -> BasicNodeConfiguration? {
     (try? ConfigurationFile(path: configuration)).flatMap(BasicNodeConfiguration.init)
+  }
+
+  /// Where the installed node serves clients, and its data directory, even while it is stopped.
+  package static var location: (endpoint: Endpoint, data: String)? {
+    guard let node = find(), let data = node.data else { return nil }
+    return (Endpoint(node.client), data)
   }
 
   /// Finds the node when it runs as a container replica. The configuration of such a node has no

@@ -45,11 +45,16 @@ struct ConnectionOptions: ParsableArguments {
   {
     let sockets = ListeningSocket.all()
     let explicit = try parseEndpoints(endpoints ?? Environment.current["QUOIN_ENDPOINTS"])
-    let found = explicit ?? Self.defaultEndpoints(sockets)
+    let installed = explicit == nil ? InstalledNode.location : nil
+    let found = explicit ?? Self.defaultEndpoints(sockets, configured: installed?.endpoint)
     // Select certificates by the nodes' own addresses, because the VIP may be held by another
     // cluster with a different CA.
     let nodes = explicit ?? VIPHolderCheck(found, sockets: sockets).nodes
     dialer.encrypt(asNodesAt: nodes.isEmpty ? found : nodes, sockets)
+    // A node that is restarting has no socket by which to find its certificates.
+    if let installed, found == [installed.endpoint] {
+      dialer.encrypt(asRunningNodeIn: installed.data)
+    }
     if explicit == nil, !dialer.isEncrypted, InstalledNode.isAccessDenied {
       ExitHandler.hint.withLock { $0 = "on a member, run kvctl as root, or use kvctl login URL" }
     }
@@ -76,7 +81,11 @@ struct ConnectionOptions: ParsableArguments {
 
   /// Returns the endpoints of this machine's cluster, used when none are specified. The list never
   /// mixes two clusters, because a write could then fail over to the wrong cluster.
-  static func defaultEndpoints(_ sockets: [ListeningSocket]) -> [Endpoint] {
+  /// - Parameter configured: The installed node's endpoint, at which nothing listens while it
+  ///   restarts.
+  static func defaultEndpoints(_ sockets: [ListeningSocket], configured: Endpoint? = nil)
+    -> [Endpoint]
+  {
     let isLocal = Endpoint.localCluster.contains { endpoint in
       sockets.contains { socket in
         let isNode = socket.address.isUnspecified && socket.port != 7379
@@ -94,7 +103,8 @@ struct ConnectionOptions: ParsableArguments {
     let installed = addresses.map { address in
       Endpoint(host: address.isUnspecified ? "127.0.0.1" : "\(address)", port: 7379)
     }
-    return installed.isEmpty ? Endpoint.localCluster : installed
+    guard installed.isEmpty else { return installed }
+    return configured.map { [$0] } ?? Endpoint.localCluster
   }
 
   func configuration(dialer: Dialer) throws(CommandFailure) -> ClientConfiguration {
