@@ -60,7 +60,7 @@ extension QueryParameter {
   static let term = QueryParameter("term", "snapshot term")
   static let index = QueryParameter("index", "snapshot index")
   static let offset = QueryParameter("offset", "byte offset to resume from")
-  static let exclude = QueryParameter("exclude", "an etcd alarm to ignore; Quoin has no alarms")
+  static let exclude = QueryParameter("exclude", "an etcd alarm to ignore; has no effect")
   static let serializable = QueryParameter(
     "serializable", "`true` checks only this node, not its leader")
 }

@@ -55,7 +55,7 @@ struct SetupCommand: AsyncParsableCommand {
       "Virtual IP (VIP) that follows the leader: an unused address in this subnet, or none.",
       valueName: "address"))
   var vip: String?
-  @Flag(help: "With --join: vote, but never become leader or hold a VIP.") var witness = false
+  @Flag(help: "With --join: vote, but never stay leader or hold a VIP.") var witness = false
   @Option(
     help: ArgumentHelp(
       "Networks for service addresses and backends, or none. Default: this host's subnet.",
