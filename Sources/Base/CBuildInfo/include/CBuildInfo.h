@@ -3,7 +3,7 @@
 #ifndef CBUILDINFO_H
 #define CBUILDINFO_H
 
-/// The version, followed by the commit ID if the build defines it: `0.2.0 (67a7e5d)`.
+/// The version, followed by the commit ID if the build defines it: `0.3.0 (4a80089c)`.
 const char *build_version(void);
 
 #endif
