@@ -24,6 +24,21 @@ struct TornWriteTests {
       ])
   }
 
+  @Test("only the last batch of appends can be torn, whatever repairs follow it")
+  func lastBatch() throws {
+    let (disk, log) = try LogFixtures.log()
+    try log.append(LogFixtures.entries(1, 2...3))
+    try log.sync()
+    try log.append([LogFixtures.entry(2, 4), LogFixtures.entry(3, 5)])
+    try log.sync()
+    disk.flip("wal/1.log", bit: (offsets(disk)[1] + 64 + 40) * 8)
+    let (reopened, recovery) = try LogFixtures.open(disk)
+    #expect(recovery.lastBatchStart == LogIndex(4))
+    try reopened.fill(LogFixtures.entries(1, 2...3))
+    try reopened.sync()
+    #expect(try LogFixtures.open(disk).recovery.lastBatchStart == LogIndex(4))
+  }
+
   @Test("pitfall 67: the last record's slots survive the loss of its whole sector")
   func lastSector() throws {
     let (disk, log) = try LogFixtures.log()

@@ -372,6 +372,9 @@ package struct Replica: Sendable {
     for send in rare.snapshotSends { state.effects.snapshots.append(.send(send)) }
     for request in rare.recalls { state.effects.snapshots.append(.readLog(request)) }
     if !rare.restored.isEmpty { state.rewrite(rare.restored) }
+    if let first = rare.discardedTornWrite {
+      state.effects.events.append(.discardedTornWrite(first))
+    }
     if let index = rare.compactThrough { state.effects.storage.append(.compact(index)) }
     if rare.stateWanted { snapshots.proposeMark(&state) }
     if rare.snapshotWanted { snapshots.captureNow(&state) }

@@ -79,6 +79,8 @@ package enum ReplicaEvent: Hashable, Sendable {
   case changedLevel(FeatureLevel)
   /// This node's state differs from the quorum's, so it waits for a snapshot.
   case quarantined(StateHashMismatch)
+  /// The entries from this one on were discarded, because no voter has them intact.
+  case discardedTornWrite(LogPosition)
   /// This leader cannot acquire the virtual IP. Repeated while the problem lasts.
   case lacksAddress(reason: String)
   /// This node is transferring leadership, because it is unfit to lead and a follower can take

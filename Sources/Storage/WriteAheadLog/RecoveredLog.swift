@@ -16,11 +16,15 @@ struct RecoveredLog<Files: FileSystem> {
   private var needsFullReplay = false
   /// Whether the log's last sector is unreadable, so that no record can be appended in it.
   private(set) var endIsUnreadable = false
+  /// The last batch that appended entries: where it begins on disk, and its lowest index.
+  private var lastAppend: (sequence: UInt64, offset: Int, first: LogIndex)?
   /// Segments that became obsolete when a snapshot replaced the log, but that a crash prevented
   /// from being recycled. Oldest first.
   let obsoleteSegments: [LogSegment]
 
   var last: LogPosition { replay.last }
+
+  var lastBatchStart: LogIndex? { lastAppend?.first }
 
   var faulty: SortedMap<LogIndex, Term> {
     SortedMap(
@@ -171,6 +175,7 @@ struct RecoveredLog<Files: FileSystem> {
     _ record: SegmentScanner.ScannedRecord, _ path: String, _ notes: inout [LogRecoveryDiagnostic]
   ) throws(LogError) {
     let header = record.header
+    if header.kind == .append { recordAppend(header) }
     if header.kind == .append, replayStart.isAfter(header) {
       needsFullReplay = !replay.skip(header)
     } else {
@@ -186,6 +191,16 @@ struct RecoveredLog<Files: FileSystem> {
       let offset = record.headIsValid ? header.copyOffset : header.offset
       notes.append(.identityRestored(path: path, offset: offset))
     }
+  }
+
+  // The records of one batch have the same synced offset.
+  private mutating func recordAppend(_ header: RecordHeader) {
+    var first = header.first
+    if let lastAppend, (lastAppend.sequence, lastAppend.offset) == (header.sequence, header.durable)
+    {
+      first = min(first, lastAppend.first)
+    }
+    lastAppend = (header.sequence, header.durable, first)
   }
 
   private mutating func replayRecord(_ record: SegmentScanner.ScannedRecord, _ path: String)

@@ -15,6 +15,9 @@ public struct Recovery: Equatable, Sendable {
   public let slots: [LogSlot]
   /// Repairs and warnings from recovery, in order, to be shown to the operator.
   public let notes: [LogRecoveryDiagnostic]
+  /// The first index of the last batch of appends. Nothing on the disk proves that this batch was
+  /// synced, so its faulty slots may be a torn write rather than corruption.
+  package var lastBatchStart: LogIndex?
 
   /// The snapshot to restore the state machine from. Nil if the log is replayed from entry 1, or if
   /// the required snapshot is corrupt.

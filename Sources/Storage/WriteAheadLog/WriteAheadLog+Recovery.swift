@@ -61,7 +61,8 @@ extension WriteAheadLog {
       Recovery(
         identity: identity, ballot: hardStateFile.hardState, state: state,
         damaged: snapshotDirectory.damaged.filter(\.isRepairable).map(\.position),
-        slots: continuity == .contiguous ? opened.replay.slots : [], notes: notes))
+        slots: continuity == .contiguous ? opened.replay.slots : [], notes: notes,
+        lastBatchStart: opened.lastBatchStart))
   }
 
   /// Durably deletes the hard state but keeps the log. The next `open` then gives the disk a new

@@ -15,16 +15,17 @@ struct SingleNodeHarness {
   init(
     voters: Int = 3, log terms: [UInt64] = [], hardState: HardState = .blank,
     settings: Settings = .lan,
-    faulty: [UInt64] = []
+    faulty: [UInt64] = [], possiblyTornFrom: UInt64? = nil
   ) {
     var slots = [LogSlot.entry(SingleNodeHarness.genesis(voters))]
     for (offset, term) in terms.enumerated() {
       let entry = SingleNodeHarness.entry(term, UInt64(offset) + 2)
       slots.append(faulty.contains(entry.index.number) ? .faulty(entry.position) : .entry(entry))
     }
-    let recovered = RecoveredRaftState(
+    var recovered = RecoveredRaftState(
       ballot: hardState, incarnation: DiskIncarnation(100), snapshot: nil, base: .origin,
       slots: slots)
+    recovered.possiblyTornFrom = possiblyTornFrom.map { LogIndex($0) }
     node = RaftNode(id: n1, settings: settings, recovered: recovered, seed: 1, at: now)
     now = now + settings.electionLeast
   }

@@ -232,6 +232,8 @@ extension Effects {
     /// Intact copies, received from peers, of entries that are corrupt on the local disk. The
     /// caller must rewrite those records.
     public var restored: [Entry] = []
+    /// The first entry of a torn write that was discarded because no voter has it intact.
+    package var discardedTornWrite: LogPosition?
     /// The log may be compacted through this index. A delay only costs disk space.
     public var compactThrough: LogIndex?
 

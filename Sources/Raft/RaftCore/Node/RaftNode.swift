@@ -69,6 +69,10 @@ public struct RaftNode: Hashable, Sendable {
   var repairRequestedAt: Instant?
   /// For each corrupt log index, the peers that reported never having stored that entry.
   var denials: SortedMap<LogIndex, [NodeID]> = SortedMap()
+  /// For each corrupt log index, the peers that requested the same entry in the current round of
+  /// repair requests. Nil before the first round.
+  var corruptPeers: SortedMap<LogIndex, [NodeID]>?
+  let possiblyTornFrom: LogIndex?
 
   /// The start of the leader lease: the send time of the latest heartbeat that a quorum
   /// acknowledged (§6.4.1, pitfall 19). Nil unless this node is the leader, has committed an entry
@@ -108,6 +112,7 @@ public struct RaftNode: Hashable, Sendable {
     ballot = recovered.effectiveHardState
     durableHardState = recovered.ballot
     stateIsSound = recovered.stateIsSound
+    possiblyTornFrom = recovered.possiblyTornFrom
     log = RaftLog(base: recovered.base, slots: recovered.slots)
     snapshot = recovered.stateIsSound ? recovered.snapshot : nil
     configurations = MembershipHistory(recovered)

@@ -14,6 +14,8 @@ public struct RecoveredRaftState: Hashable, Sendable {
   /// The commit index, if the node recorded it together with this log. Entries up to here are
   /// applied without waiting for a leader.
   public var commit: LogIndex?
+  /// Corrupt slots from this index on may come from a write that a crash interrupted.
+  package var possiblyTornFrom: LogIndex?
 
   public init(
     ballot: HardState, incarnation: DiskIncarnation, snapshot: SnapshotDescriptor?,

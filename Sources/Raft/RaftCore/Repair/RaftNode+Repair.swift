@@ -8,6 +8,9 @@ internal import RaftTypes
 // A member may instead reply that it never stored the entry, which is called a denial. If a
 // majority sends denials, each from a later term than this node's, no commit depended on this
 // node's copy. The node can then discard the entry.
+//
+// A power failure can tear the same write on a majority, so that too few members are left to deny
+// it. A node therefore also discards an entry of its last write if no voter has an intact copy.
 extension RaftNode {
   /// Whether this node has corrupt entries that it must fetch from peers.
   var wantsRepair: Bool { !log.faulty.isEmpty && membership?.members[id] != nil }
@@ -16,8 +19,34 @@ extension RaftNode {
   mutating func startRepair() {
     rejectForwardedReads()
     role = .follower(Follower(leader: nil, deadline: nextElectionDeadline()))
-    denials = SortedMap()
+    if let position = unrecoverableTornEntry {
+      effects.discardedTornWrite = position
+      return discard(from: position.index)
+    }
+    (denials, corruptPeers) = (SortedMap(), SortedMap())
     for peer in membership?.members.keys ?? [] where peer != id { requestRepair(from: peer) }
+  }
+
+  /// The first corrupt entry, if it may be a torn write and, in the round that has just ended,
+  /// every other voter denied it or requested it too.
+  ///
+  /// A torn entry was never acknowledged. If the entry was committed nevertheless, then the last
+  /// write of a majority was corrupted, and waiting could not bring it back.
+  private var unrecoverableTornEntry: LogPosition? {
+    guard let index = log.faulty.first, let possiblyTornFrom, index >= possiblyTornFrom,
+      index > commit, let corruptPeers, let term = log.term(at: index),
+      let membership = configurations.at(index)
+    else { return nil }
+    let lacking = [id] + (denials[index] ?? []) + (corruptPeers[index] ?? [])
+    let voters = membership.voters + (membership.outgoing ?? [])
+    return voters.allSatisfy(lacking.contains) ? LogPosition(term: term, index: index) : nil
+  }
+
+  private mutating func recordCorruptCopy(of index: LogIndex, at peer: NodeID) {
+    guard index == log.faulty.first, let peers = corruptPeers.map({ $0[index] ?? [] }),
+      !peers.contains(peer)
+    else { return }
+    corruptPeers?[index] = peers + [peer]
   }
 
   mutating func requestRepair(from peer: NodeID) {
@@ -37,7 +66,7 @@ extension RaftNode {
       case .entry(let entry)? where entry.position == position:
         weight += entry.weight
         if weight <= settings.limits.appendBytes || found.isEmpty { found.append(entry) }
-      case .faulty(position)?: break
+      case .faulty(position)?: recordCorruptCopy(of: position.index, at: peer)
       case .onDisk(position)?: onDisk.append(position)
       case .entry?, .onDisk?, .faulty?: absent.append(position)
       case nil: if position.index > log.last.index { absent.append(position) }
@@ -104,8 +133,12 @@ extension RaftNode {
     // This node once stored the entry, so exclude it from the majority that never stored it.
     let tally = Quorum.tally(in: membership) { $0 != id && deniers.contains($0) ? true : nil }
     guard tally == .won else { return }
-    log.abandon(from: position.index)
-    configurations.truncate(from: position.index)
-    denials = SortedMap()
+    discard(from: position.index)
+  }
+
+  private mutating func discard(from index: LogIndex) {
+    log.abandon(from: index)
+    configurations.truncate(from: index)
+    (denials, corruptPeers) = (SortedMap(), nil)
   }
 }
