@@ -37,6 +37,27 @@ struct TornTailTests {
     #expect(harness.node.log.last == at(1, 3))
   }
 
+  @Test("a sole voter waits for its learner, which the entry may have promoted")
+  func soleVoter() throws {
+    let membership = Membership(
+      members: SortedMap([(n1, RaftTestCluster.member(1)), (n2, RaftTestCluster.member(2))]),
+      voters: [n1])
+    let genesis = Entry(
+      position: at(0, 1), logTime: .zero, payload: .genesis(ClusterID(7, epoch: 1), membership))
+    var recovered = RecoveredRaftState(
+      ballot: HardState(term: Term(1), vote: nil), incarnation: DiskIncarnation(100), snapshot: nil,
+      base: .origin,
+      slots: [.entry(genesis), .entry(SingleNodeHarness.entry(1, 2)), .faulty(at(1, 3))])
+    recovered.possiblyTornFrom = LogIndex(3)
+    var harness = SingleNodeHarness()
+    harness.node = RaftNode(id: n1, settings: .lan, recovered: recovered, seed: 1, at: harness.now)
+    for _ in 0..<3 { try harness.advanceToDeadline() }
+    #expect(harness.node.log.last == at(1, 3))
+    try harness.receive(Self.denial, from: n2, term: 2)
+    try harness.advanceToDeadline()
+    #expect(harness.node.log.last == at(1, 2))
+  }
+
   @Test("a peer's request counts for one round, because the peer may be repaired afterwards")
   func staleRequest() throws {
     var harness = try node(voters: 3)

@@ -39,7 +39,10 @@ extension RaftNode {
     else { return nil }
     let lacking = [id] + (denials[index] ?? []) + (corruptPeers[index] ?? [])
     let voters = membership.voters + (membership.outgoing ?? [])
-    return voters.allSatisfy(lacking.contains) ? LogPosition(term: term, index: index) : nil
+    // A sole voter must hear from the learners too. One faulty disk could otherwise drop an entry
+    // that they have applied, or the very entry that made one of them a voter.
+    let holders = voters.count == 1 ? Array(membership.members.keys) : voters
+    return holders.allSatisfy(lacking.contains) ? LogPosition(term: term, index: index) : nil
   }
 
   private mutating func recordCorruptCopy(of index: LogIndex, at peer: NodeID) {
