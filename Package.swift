@@ -121,7 +121,8 @@ let deterministicTargets: [Target] = [
 
 let ioTargets: [Target] = [
   .systemLibrary(name: "CYAML", path: "Sources/Base/CYAML", providers: [.apt(["libyaml-dev"])]),
-  library("Sources/Base/DurableFiles"),
+  .systemLibrary(name: "CXattr", path: "Sources/Base/CXattr"),
+  library("Sources/Base/DurableFiles", external: ["CXattr"]),
   .systemLibrary(
     name: "CNghttp2", path: "Sources/Base/CNghttp2", providers: [.apt(["libnghttp2-dev"])]),
   .target(name: "CProcess", path: "Sources/Base/CProcess"),

@@ -41,6 +41,14 @@ final class DurableFileTests {
     #expect(try FileManager.default.destinationOfSymbolicLink(atPath: link) == "file")
   }
 
+  @Test("an update reaches every name of a file")
+  func hardLink() throws {
+    try DurableFile.write("the old text".utf8, to: file, mode: 0o644)
+    try FileManager.default.linkItem(atPath: file, toPath: file + "2")
+    try DurableFile.update(file, to: "new")
+    #expect(try text(file + "2") == "new")
+  }
+
   @Test("a failed write names the file, and leaves nothing")
   func failedWrite() throws {
     try DurableFile.makeDirectory(file, mode: 0o700)

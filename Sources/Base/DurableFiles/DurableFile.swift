@@ -1,3 +1,4 @@
+internal import CXattr
 internal import Glibc
 
 /// Changes small files and their names so that each change is atomic, and survives a power failure
@@ -20,7 +21,8 @@ package enum DurableFile {
   /// Creates or replaces a file that the operator maintains too. Follows symbolic links, and keeps
   /// the owner and mode of an existing file.
   ///
-  /// A file that cannot be renamed over, such as a bind mount, is overwritten, which is not atomic.
+  /// A file for which a new one cannot stand in is overwritten, which is not atomic: a bind mount,
+  /// another user's file, or one with an ACL or a second name.
   package static func update(_ path: String, to text: String) throws(DurableFileError) {
     var old = stat()
     guard stat(path, &old) == 0, let resolved = realpath(path, nil) else {
@@ -28,18 +30,26 @@ package enum DurableFile {
     }
     let target = String(cString: resolved)
     free(resolved)
-    guard access(target, W_OK) == 0 else { throw DurableFileError("write", path) }
+    let isOwn = geteuid() == 0 || (old.st_uid, old.st_gid) == (geteuid(), getegid())
+    guard isOwn, old.st_nlink == 1, access(target, W_OK) == 0,
+      getxattr(target, "system.posix_acl_access", nil, 0) < 0
+    else { return try overwrite(path, with: text) }
     do {
       try replace(target, with: Array(text.utf8), mode: 0o600) { file in
         _ = fchown(file, old.st_uid, old.st_gid)
         fchmod(file, old.st_mode & 0o7777)
       }
-    } catch  where [EBUSY, EACCES, EPERM, EROFS].contains(error.code) {
-      let file = open(target, O_WRONLY | O_TRUNC | O_CLOEXEC)
-      guard file >= 0 else { throw DurableFileError("write", path) }
-      defer { close(file) }
-      try fill(file, with: Array(text.utf8), path)
+    } catch {
+      guard [EBUSY, EACCES, EPERM, EROFS].contains(error.code) else { throw error }
+      try overwrite(path, with: text)
     }
+  }
+
+  private static func overwrite(_ path: String, with text: String) throws(DurableFileError) {
+    let file = open(path, O_WRONLY | O_TRUNC | O_CLOEXEC)
+    guard file >= 0 else { throw DurableFileError("write", path) }
+    defer { close(file) }
+    try fill(file, with: Array(text.utf8), path)
   }
 
   /// - Returns: false if the file did not exist. Of concurrent callers, only one gets true.

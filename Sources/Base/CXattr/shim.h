@@ -1,0 +1,2 @@
+// Swift's Glibc module omits this header.
+#include <sys/xattr.h>
