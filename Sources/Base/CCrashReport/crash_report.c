@@ -9,10 +9,20 @@
 
 enum { most_frames = 64 };
 
+static volatile sig_atomic_t fatal_signal;
+
+// The default action would not do: the kernel ignores it for a container's first process.
+static void give_up(int unused) {
+  (void)unused;
+  _exit(128 + fatal_signal);
+}
+
 static void report(int number) {
   static const char heading[] = "fatal signal; backtrace:\n";
   void *frames[most_frames];
   // A full log pipe or a corrupt stack must not keep the process alive.
+  fatal_signal = number;
+  signal(SIGALRM, give_up);
   alarm(1);
   if (write(STDERR_FILENO, heading, sizeof heading - 1) > 0) {
     backtrace_symbols_fd(frames, backtrace(frames, most_frames), STDERR_FILENO);
