@@ -12,12 +12,14 @@ final class MaintenanceChecker {
 
   private unowned let world: SimulatedCluster
   private let firstTerm: Term
+  private let began: Instant
   private var isSending = true
   private var pending = 0
   private var failure: String?
 
   init(_ world: SimulatedCluster) {
     (self.world, firstTerm) = (world, world.leader?.process?.view.term ?? .zero)
+    began = world.now
   }
 
   /// - Precondition: all faults are healed, and all nodes have converged.
@@ -73,8 +75,9 @@ final class MaintenanceChecker {
     in context: RequestContext, _ listener: SimulatedListener, at address: String,
     then next: @escaping () -> Void
   ) {
+    let isRead = world.clientRandom.chance(1, in: 4)
     let task: SimulatedClient.OperationKind =
-      world.clientRandom.chance(1, in: 4) ? .read(key: 0) : .write(key: 0, value: world.newValue())
+      isRead ? .read(key: 0) : .write(key: 0, value: world.newValue())
     pending += 1
     let start = world.now
     let answered = listener.track { [self] in
@@ -86,7 +89,8 @@ final class MaintenanceChecker {
       answered()
       pending -= 1
       if case .failed(let error) = reply.body,
-        !(hasHardStateStalled(since: start) && isFromFailedElection(error))
+        !(hasHardStateStalled(since: start) && isFromFailedElection(error)),
+        !isRead || !isFromLaggingNode(error, reply.stamp.node)
       {
         return fail("a request at \(address) fails: \(error)")
       }
@@ -113,6 +117,13 @@ final class MaintenanceChecker {
   private func isFromFailedElection(_ error: ClientError) -> Bool {
     error.code == .noQuorum && error.outcome == .notApplied
       && world.nodes.contains { $0.process?.view.term ?? .zero > firstTerm.next }
+  }
+
+  /// With the smallest append limits, a follower may never make up for such a stall. If it is
+  /// stopping, it then cannot apply enough entries for a read before its drain times out.
+  private func isFromLaggingNode(_ error: ClientError, _ id: NodeID) -> Bool {
+    error.code == .stopping && world.node(id).hardStateStallEnd ?? began > began
+      && world.leader?.process?.replica.state.core.votersInStep.contains(id) == false
   }
 
   private func fail(_ description: String) { failure = failure ?? description }
