@@ -102,9 +102,10 @@ final class SimulationBatch: Sendable {
         for repairs, \(total.recalledToApply) to apply; \(total.vainRecalls) times in vain
         \(total.operations) operations: \(total.answered) answered, \(total.unknown) unknown; \
         \(total.leaseReads) reads from a lease
-        \(total.reinforced) quorums reinforced, \(total.blocked) runs blocked by torn records
+        \(total.reinforced) quorums reinforced, \(total.blocked) runs blocked by faulty disks
         \(total.offices) leaders brought everybody into step without an election; \
         \(total.promisesTried) times as many failed as a status had allowed; \
+        \(total.degradedPeriods) runs served beside degraded nodes; \
         \(total.raised) clusters were raised to a newer level
         \(total.leasesEnded) leases ended, \(total.locks) locks granted; \(total.revisionsWatched) \
         revisions told to watches, which went on at another node \(total.watchesResumed) times

@@ -26,7 +26,7 @@ extension SimulatedCluster {
     let mean = parameters.syncMean.nanoseconds
     var span = mean / 2 + diskRandom.below(mean + 1)
     if diskRandom.chance(1, in: 200) { span *= 20 }
-    return max(now, node.stalledUntil) + .nanoseconds(span)
+    return max(now, node.stalledUntil) + .nanoseconds(span) + node.syncDelay
   }
 
   /// Injects the node's pending crash, if any, and returns whether it did.

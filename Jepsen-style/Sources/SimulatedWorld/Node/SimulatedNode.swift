@@ -22,6 +22,8 @@ final class SimulatedNode {
   /// Events deferred while the process is suspended.
   var backlog: [SimulationEvent] = []
   var stalledUntil = Instant(nanoseconds: 0)
+  /// Added to every disk operation of a degraded node.
+  var syncDelay = TimeSpan.zero
   var syncEnd = Instant(nanoseconds: 0)
   /// The end of the latest slow sync that delayed the hard state, and so every Raft message.
   var hardStateStallEnd: Instant?

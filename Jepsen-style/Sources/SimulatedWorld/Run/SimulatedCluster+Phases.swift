@@ -11,7 +11,7 @@ internal import SimulatedHosts
 
 // A simulation has two phases. In the safety phase, clients send requests while faults are
 // injected. In the liveness phase, faults are healed on a random quorum of nodes only, and that
-// quorum must make progress.
+// quorum must make progress, whether the other nodes are degraded or down.
 extension SimulatedCluster {
   func runSafetyPhase() throws(SimulationViolation) {
     try run(until: now + parameters.safety)
@@ -25,6 +25,9 @@ extension SimulatedCluster {
   /// None of these stages may go ten election timeouts without progress. Then checks the client
   /// histories.
   func runLivenessPhase() throws(SimulationViolation) {
+    if diskRandom.chance(1, in: 2) {
+      try requireProgressBesideDegradedNodes(pickQuorum(isMinimal: true))
+    }
     var quorum = try healQuorum()
     if !canElect(quorum) {
       statistics.reinforced += 1
@@ -33,7 +36,12 @@ extension SimulatedCluster {
     // A node with corrupt entries needs time to query its peers for them.
     if !canElect(quorum) { try run(until: now + timeout) { self.canElect(quorum) } }
     guard canElect(quorum) else {
-      note("!!", "blocked" + quorum.map { "\n  " + describe($0) }.joined())
+      let report = "blocked" + quorum.map { "\n  " + describe($0) }.joined()
+      // Crashes alone must never do this, whatever they tear.
+      guard parameters.weights.hasDecay || nodes.contains(where: hasUnreliableDisk) else {
+        throw SimulationViolation("liveness: \(report)")
+      }
+      note("!!", report)
       statistics.blocked += 1
       return try checkHistories()
     }
@@ -195,19 +203,25 @@ extension SimulatedCluster {
 
   var areClientsIdle: Bool { clients.allSatisfy { $0.operation == nil } }
 
-  /// Picks random nodes that form a quorum in every configuration that may be in effect, ends their
-  /// faults, and stops all other nodes. Nodes whose disks must be replaced are never picked.
-  private func healQuorum() throws(SimulationViolation) -> [SimulatedNode] {
+  /// Picks random nodes that form a quorum in every configuration that may be in effect. Nodes
+  /// whose disks must be replaced are never picked.
+  private func pickQuorum(isMinimal: Bool = false) throws(SimulationViolation) -> [SimulatedNode] {
     // Exclude nodes that have lost synced data. A disk that ignored a sync loses data only if the
     // machine also lost power.
     let candidates = nodes.filter {
       !$0.mustReplaceDisk && !($0.lostPower && $0.disk.hasIgnoredSync)
     }
-    guard let quorum = randomQuorum(from: candidates) else {
+    guard let quorum = randomQuorum(from: candidates, isMinimal: isMinimal) else {
       throw SimulationViolation(
         "no quorum is left of \(describeVoters(possibleMemberships()))"
           + nodes.map { "\n  " + describe($0) }.joined())
     }
+    return quorum
+  }
+
+  /// Ends the faults of a random quorum, and stops all other nodes.
+  private func healQuorum() throws(SimulationViolation) -> [SimulatedNode] {
+    let quorum = try pickQuorum()
     note("!!", "heals \(quorum.map(\.id)) for good; the others stay dead")
     let memberships = possibleMemberships()
     for node in nodes where !quorum.contains(where: { $0 === node }) {

@@ -76,11 +76,11 @@ extension SimulatedCluster {
 
   /// A random subset of `candidates` that is a quorum in every possible configuration, or nil if
   /// none exists.
-  func randomQuorum(from candidates: [SimulatedNode]) -> [SimulatedNode]? {
+  func randomQuorum(from candidates: [SimulatedNode], isMinimal: Bool = false) -> [SimulatedNode]? {
     let memberships = possibleMemberships()
     let order = candidates.shuffled(&diskRandom)
     guard !order.isEmpty else { return nil }
-    var size = 1 + Int(diskRandom.below(UInt64(order.count)))
+    var size = isMinimal ? 1 : 1 + Int(diskRandom.below(UInt64(order.count)))
     while size <= order.count {
       let chosen = order.prefix(size).sorted { $0.nodeIndex < $1.nodeIndex }
       if memberships.allSatisfy({ isQuorum(chosen, of: $0) }) { return chosen }

@@ -57,13 +57,15 @@ public struct SimulationStatistics: Hashable, Sendable, Codable {
   /// How often the liveness check had to restart stopped nodes because the chosen quorum could not
   /// make progress alone, for example when a torn log record looked corrupt.
   public var reinforced = 0
-  /// Runs in which corrupt or torn log records prevented any election, even with all nodes up.
+  /// Runs in which corrupt records or lost disks prevented any election, even with all nodes up.
   public var blocked = 0
   /// Runs in which one leader brought all nodes up to date with elections disabled.
   public var offices = 0
   /// How often the simulator tested the fault tolerance reported in the cluster status by crashing
   /// that number of voters.
   public var promisesTried = 0
+  /// Runs in which one leader served beside nodes with one-way links or slow disks.
+  package var degradedPeriods = 0
   /// The number of simulations that completed a rolling upgrade by raising the cluster's feature
   /// level under load.
   public var raised = 0
@@ -134,6 +136,7 @@ public struct SimulationStatistics: Hashable, Sendable, Codable {
     a.blocked += b.blocked
     a.offices += b.offices
     a.promisesTried += b.promisesTried
+    a.degradedPeriods += b.degradedPeriods
     a.raised += b.raised
     a.leasesEnded += b.leasesEnded
     a.locks += b.locks

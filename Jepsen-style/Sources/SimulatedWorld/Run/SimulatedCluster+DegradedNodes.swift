@@ -1,0 +1,105 @@
+internal import Determinism
+internal import Faults
+internal import RaftCore
+internal import RaftTypes
+internal import Replica
+
+// Checks that a healthy quorum works while the other nodes keep running with one-way links and slow
+// disks. Unlike a stopped node, such a node can campaign, lead, and be waited for.
+extension SimulatedCluster {
+  /// The number of observation periods within which one must be stable.
+  private static var stabilityAttempts: Int { 8 }
+
+  func requireProgressBesideDegradedNodes(_ quorum: [SimulatedNode]) throws(SimulationViolation) {
+    let degraded = nodes.filter { node in !quorum.contains { $0 === node } }
+    guard !degraded.isEmpty, !isChangingMembers else { return }
+    note("!!", "heals \(quorum.map(\.id)); the others keep running, degraded")
+    try heal(nodes)
+    // A connection needs both directions to open, and then survives the loss of one.
+    try run(until: now + diskRandom.span(from: .zero, to: network.maxRedialDelay * 2))
+    for node in degraded { degrade(node) }
+    defer { for node in degraded { node.syncDelay = .zero } }
+    let probe = makeProbe()
+    var problem = ""
+    for _ in 0..<Self.stabilityAttempts {
+      guard let found = try observeStability(probe, quorum) else {
+        statistics.degradedPeriods += 1
+        return
+      }
+      note("!!", found)
+      problem = found
+    }
+    // A promotion or a disk replacement can take the majority from the healthy nodes, and corrupt
+    // entries may have their only intact copies on the others.
+    guard possibleMemberships().allSatisfy({ isQuorum(quorum, of: $0) }),
+      quorum.allSatisfy(isIntact)
+    else { return }
+    throw SimulationViolation(
+      "liveness: beside the degraded nodes \(degraded.map(\.id)), \(problem)"
+        + nodes.map { "\n  " + describe($0) }.joined())
+  }
+
+  private func isIntact(_ node: SimulatedNode) -> Bool {
+    node.process.map { !$0.view.hasCorruptEntries && $0.view.isStateValid } ?? false
+  }
+
+  /// Cuts all links in one direction or random ones, and may slow the disk: to around an election
+  /// timeout, or beyond the time at which a leader gives up on it.
+  private func degrade(_ node: SimulatedNode) {
+    let pattern = diskRandom.below(4)
+    var cuts: [String] = []
+    for peer in nodes where peer !== node {
+      for (from, to) in [(peer, node), (node, peer)] {
+        let isCut =
+          switch pattern {
+          case 0: to === node
+          case 1: from === node
+          case 2: diskRandom.chance(1, in: 3)
+          default: false
+          }
+        guard isCut else { continue }
+        network[from.nodeIndex, to.nodeIndex].isPartitioned = true
+        cuts.append("\(from.id)>\(to.id)")
+      }
+    }
+    if cuts.isEmpty || diskRandom.chance(1, in: 2) {
+      let slowest = diskRandom.chance(1, in: 3) ? TimeSpan.seconds(4) : settings.electionMost * 2
+      node.syncDelay = diskRandom.span(from: settings.heartbeat, to: slowest)
+    }
+    note("\(node.id)", "degraded: syncs +\(node.syncDelay.milliseconds) ms, cut \(cuts)")
+  }
+
+  /// Writes through the healthy nodes for one period. Returns what went wrong, or nil if one leader
+  /// served throughout.
+  private func observeStability(_ probe: Int, _ quorum: [SimulatedNode])
+    throws(SimulationViolation) -> String?
+  {
+    let slowest = nodes.map(\.syncDelay).max() ?? .zero
+    let (first, term, committed) = (leader, leader?.process?.view.term, oracle.lastCommitted)
+    let end = now + timeout + slowest * 3
+    var acknowledged = 0
+    while now < end {
+      if try write(probe, end, quorum) { acknowledged += 1 }
+      try run(until: min(end, now + settings.electionMost))
+    }
+    guard let leader else { return "there is no leader" }
+    guard leader === first, leader.process?.view.term == term else { return "the leader changes" }
+    guard let membership = leader.process?.replica.state.core.membership else { return nil }
+    // Raft keeps a leader that any majority follows. That majority may need a slow disk, and may
+    // leave out healthy nodes. A follower that lags is served from the leader's disk.
+    let followers = nodes.filter {
+      network.canConnect($0.nodeIndex, leader.nodeIndex) && $0.syncDelay == .zero
+        && membership.members[$0.id] != nil && isIntact($0)
+        && (leader.syncDelay == .zero || $0.logEnd.index >= oracle.lastCommitted)
+    }
+    guard isQuorum(followers, of: membership) else {
+      return oracle.lastCommitted > committed ? nil : "nothing is committed"
+    }
+    guard acknowledged > 0 else { return "no write is acknowledged" }
+    for node in followers where quorum.contains(where: { $0 === node }) {
+      guard node.process?.view.applied ?? .zero > committed else { return "\(node.id) lags" }
+    }
+    let hasVIP = fencesStayOpen || isWitness(leader) || vipHolders == [leader.nodeIndex]
+    return hasVIP ? nil : "the leader lacks the VIP"
+  }
+}
