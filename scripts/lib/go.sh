@@ -1,8 +1,8 @@
 # shellcheck shell=bash
-# Go and etcd's Go client, from Debian. Sourced by common.sh, never run.
+# Go, etcd's Go client and go-fuse, from Debian. Sourced by common.sh, never run.
 
-go_packages=(golang-go golang-etcd-server-dev)
-go_sources=(docs/examples/go scripts/bench/compare_etcd/load scripts/trials/handover_trial)
+go_packages=(golang-go golang-etcd-server-dev golang-github-hanwen-go-fuse-dev)
+go_sources=(docs/examples/go scripts/bench/compare_etcd/load scripts/trials/{handover,power_loss}_trial)
 
 # GOPATH mode builds against Debian's source packages, so no module is downloaded.
 debian_go() (
