@@ -227,6 +227,16 @@ struct ClusterCreationTests {
     #expect(password.exists)
   }
 
+  @Test("an unfinished format is not data, but a log without an identity is")
+  func unfinishedFormat() throws {
+    let temporary = try TemporaryDirectory()
+    let directory = temporary.path + "/c"
+    try PosixFileSystem(root: directory + "/n4/wal").makeRoot()
+    #expect(try ClusterCreation.inspect(directory) == .occupied(full: ["n4"], empty: []))
+    try ClusterCreation.write("", to: directory + "/n4/identity.partial")
+    #expect(try ClusterCreation.inspect(directory) == .free)
+  }
+
   @Test("a failed creation leaves no files behind")
   func failed() throws {
     let temporary = try TemporaryDirectory()

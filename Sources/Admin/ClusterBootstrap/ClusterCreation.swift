@@ -136,7 +136,7 @@ package struct ClusterCreation {
     var full: [String] = []
     var empty: [String] = []
     for path in paths {
-      let isEmpty = try LocalCluster.names(in: path).allSatisfy(NodeDirectory.isNonData)
+      let isEmpty = try !LocalCluster.hasData(path)
       let name = FilePath(path).lastComponent?.string ?? path
       if isEmpty { empty.append(name) } else { full.append(name) }
     }

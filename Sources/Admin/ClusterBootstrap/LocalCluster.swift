@@ -73,10 +73,19 @@ package struct LocalCluster: Sendable {
   }
 
   /// Returns whether a node's directory contains data, meaning anything other than certificates,
-  /// the lock file and staged files. Data counts even if the node's identity file is missing or
-  /// unreadable.
+  /// the lock file, staged files and an unfinished format. Data counts even if the node's identity
+  /// file is missing or unreadable.
   package static func hasData(_ path: String) throws(CommandFailure) -> Bool {
-    try !names(in: path).allSatisfy(NodeDirectory.isNonData)
+    if try isPartlyFormatted(path) { return false }
+    return try !names(in: path).allSatisfy(NodeDirectory.isNonData)
+  }
+
+  /// Whether a joining node has begun to format the directory. Its next start would begin again.
+  /// A directory with its own node.yaml belongs to a local cluster, and still counts as data.
+  package static func isPartlyFormatted(_ path: String) throws(CommandFailure) -> Bool {
+    let names = try names(in: path)
+    return names.contains("identity.partial") && !names.contains("identity")
+      && !names.contains(BasicNodeConfiguration.name)
   }
 
   /// Returns the paths of all `n<ID>` entries in `directory`, or an empty array if it does not

@@ -92,6 +92,9 @@ func joinRound() {
 	o.reboot()
 	if errors.Is(err, errNoPower) {
 		root.awaitNodes(hosts[:1])
+		if joiner.node != nil {
+			root.insist(joiner, "GET", "/livez")
+		}
 		err = joiner.setUp("--join", token)
 		// The issuer consumes a token before the joining host can store what it got for it.
 		if err != nil && joiner.node == nil && strings.Contains(err.Error(), "kvctl member token") {

@@ -97,11 +97,10 @@ package struct MachineSetup {
   /// Waits up to 10 seconds for the formatting to finish.
   private static func awaitFormatting(in directory: String) async {
     for _ in 0..<100 {
-      guard case .occupied? = try? ClusterCreation.inspect(directory),
-        (try? LocalNode.all(in: directory))?.isEmpty == true,
-        let paths = try? LocalCluster.dataDirectories(directory),
-        paths.contains(where: { (try? NodeProcess.running(on: $0)) != nil })
-      else { return }
+      let isFormatting = try? LocalCluster.dataDirectories(directory).contains { path in
+        try LocalCluster.isPartlyFormatted(path) && NodeProcess.running(on: path) != nil
+      }
+      guard isFormatting == true else { return }
       try? await Task.sleep(for: .milliseconds(100))
     }
   }
