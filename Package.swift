@@ -14,7 +14,11 @@ let language: [SwiftSetting] = [
   .enableUpcomingFeature("InternalImportsByDefault"),
   .enableUpcomingFeature("MemberImportVisibility"),
 ]
-let settings = testable + language
+
+// scripts/fuzz instruments the project's modules, but not its dependencies.
+let isFuzzing = Context.environment["QUOIN_FUZZ"] != nil
+let fuzzerFlags = ["-sanitize=fuzzer,address"]
+let settings = testable + language + (isFuzzing ? [.unsafeFlags(fuzzerFlags)] : [])
 
 // The scripts link Swift's runtime statically. Foundation's archives need these libraries but do
 // not declare them.
@@ -433,6 +437,26 @@ let testTargets: [Target] = [
   tests("Jepsen-style/Tests/PropertiesTests", ["Determinism", "Histories", "Properties"]),
 ]
 
+// These import modules as testable, which a plain release build does not allow.
+let fuzzTargets: [Target] =
+  [
+    library(
+      "Tests/FuzzTargets",
+      base + [
+        "Certificates", "ClientProtocol", "EtcdAPI", "GuardProtocol", "HTTPAPI", "JSONText",
+        "KeyValueStore", "LinuxNetwork", "PeerProtocol", "ServedStore", "WriteAheadLog",
+      ], external: nio + embedded),
+    .testTarget(
+      name: "FuzzCorpusTests", dependencies: ["FuzzTargets"], exclude: ["Corpus"],
+      swiftSettings: settings),
+  ]
+  + (isFuzzing
+    ? [
+      .executableTarget(
+        name: "Fuzzer", dependencies: ["FuzzTargets"], path: "Tests/Fuzzer",
+        swiftSettings: settings, linkerSettings: [.unsafeFlags(fuzzerFlags)])
+    ] : [])
+
 let package = Package(
   name: "quoin",
   products: [
@@ -469,6 +493,7 @@ let package = Package(
     .package(url: "https://github.com/swift-server/swift-service-lifecycle", from: "2.13.0"),
   ],
   targets: deterministicTargets + ioTargets + harnessTargets + testTargets
+    + (testable.isEmpty ? [] : fuzzTargets)
 )
 
 // A deterministic module depends only on deterministic modules.

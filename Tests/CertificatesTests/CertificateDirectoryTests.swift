@@ -1,4 +1,5 @@
 import Foundation
+import TestTraits
 import Testing
 import X509
 
@@ -169,6 +170,7 @@ struct CertificateDirectoryTests {
       let (old, new) = (try #require(try directory.ca()), try CertificateAuthority(at: now))
       let both = [CACertificate(new), CACertificate(old)]
       let token = try directory.makeToken(for: 4, at: "a:1", now)
+      FuzzSeeds.record(Array(token.text.utf8), for: "token")
       // One update is signed by an untrusted CA; the other drops the CA that is still in use.
       for update in [
         try CARotationStep(trusting: both, by: new),

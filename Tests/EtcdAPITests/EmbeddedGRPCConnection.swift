@@ -4,6 +4,7 @@ import NIOCore
 import NIOEmbedded
 import NIOHPACK
 import NIOHTTP2
+import TestTraits
 import Testing
 
 @testable import EtcdAPI
@@ -89,6 +90,8 @@ final class EmbeddedGRPCConnection {
     var bytes = ByteBuffer(bytes: [isCompressed ? 1 : 0])
     bytes.writeInteger(UInt32(message.count))
     bytes.writeBytes(message)
+    FuzzSeeds.record(message, for: "protobuf")
+    FuzzSeeds.record(Array(bytes.readableBytesView), for: "grpc")
     let data = HTTP2Frame.FramePayload.data(.init(data: .byteBuffer(bytes), endStream: isLast))
     clientChannel.writeAndFlush(HTTP2Frame(streamID: id, payload: data), promise: nil)
   }

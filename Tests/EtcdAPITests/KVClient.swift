@@ -1,6 +1,7 @@
 import BinaryCodec
 import NIOEmbedded
 import RaftTypes
+import TestTraits
 
 @testable import EtcdAPI
 
@@ -40,6 +41,7 @@ final class KVClient: RPCResponseSink {
     let method = ["Range", "Put", "DeleteRange", "Txn"][kind - 1]
     status = nil
     call = try server.open("/etcdserverpb.KV/" + method, timeout: nil, to: self)
+    FuzzSeeds.record(writer.bytes, for: "protobuf")
     call?.receive(writer.bytes[...])
     call?.inputEnded()
     guard let status else { return "no response" }

@@ -16,6 +16,7 @@ struct WireFormatTests {
       #expect(try GuardRequest(packet: request.bytes[...]) == request)
       let reply = try generator.reply()
       #expect(try GuardReply(packet: reply.bytes[...]) == reply)
+      for packet in [request.bytes, reply.bytes] { FuzzSeeds.record(packet, for: "guard") }
     }
   }
 
@@ -77,6 +78,7 @@ struct WireFormatTests {
     for _ in 0..<2000 {
       var bytes = try GuardPacket.multiplexed((0..<2).map { .init(try generator.reply(), on: $0) })
         .encoded[0]
+      FuzzSeeds.record(bytes, for: "guard")
       bytes[Int(generator.random.below(UInt64(bytes.count)))] = generator.bytes(1)[0]
       if let packet = try? GuardPacket<GuardReply>(decoding: bytes[...]) {
         #expect(packet.encoded == [bytes])

@@ -4,6 +4,7 @@ import JSONText
 import NIOCore
 import NIOEmbedded
 import RaftTypes
+import TestTraits
 
 @testable import HTTPAPI
 
@@ -54,6 +55,7 @@ final class EmbeddedHTTPConnection {
   func send(_ text: String) throws { try send(Array(text.utf8)) }
 
   func send(_ bytes: [UInt8]) throws {
+    FuzzSeeds.record(bytes, for: "http")
     channel.pipeline.fireChannelRead(ByteBuffer(bytes: bytes))
     channel.pipeline.fireChannelReadComplete()
     loop.run()
@@ -68,6 +70,7 @@ final class EmbeddedHTTPConnection {
   /// Sends an HTTP/1.1 request, adding Host and, for a body, Content-Length.
   func request(_ method: String, _ target: String, _ headers: String..., body: [UInt8] = []) throws
   {
+    FuzzSeeds.record(body, for: "json")
     var text = "\(method) \(target) HTTP/1.1\r\nHost: quoin\r\n"
     for header in headers { text += header + "\r\n" }
     if !body.isEmpty { text += "Content-Length: \(body.count)\r\n" }

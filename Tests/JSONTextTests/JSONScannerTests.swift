@@ -1,10 +1,14 @@
 import Determinism
 import JSONText
+import TestTraits
 import Testing
 
 @Suite("Reading JSON")
 struct JSONScannerTests {
-  private func scanner(_ text: String) -> JSONScanner { JSONScanner(Array(text.utf8)) }
+  private func scanner(_ text: String) -> JSONScanner {
+    FuzzSeeds.record(Array(text.utf8), for: "json")
+    return JSONScanner(Array(text.utf8))
+  }
 
   @Test("an object is read member by member, skipping unknown members")
   func members() throws {

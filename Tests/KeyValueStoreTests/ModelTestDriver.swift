@@ -1,6 +1,7 @@
 import BinaryCodec
 import ClientProtocol
 import RaftTypes
+import TestTraits
 import Testing
 
 @testable import KeyValueStore
@@ -53,6 +54,8 @@ extension Store {
 
   /// Applies `command` as the next log entry.
   mutating func apply(next command: [UInt8], time: UInt64? = nil) -> CommandResult {
+    let length = withUnsafeBytes(of: UInt16(clamping: command.count).littleEndian) { Array($0) }
+    FuzzSeeds.record(length + command, for: "command")
     let index = appliedIndex.next
     return apply(
       command[...], at: index,
@@ -92,6 +95,7 @@ extension Store {
   }
 
   func restored() throws -> Store {
+    FuzzSeeds.record(snapshot, for: "snapshot")
     var decoder = SnapshotDecoder()
     for chunk in SnapshotEncoder(view()) { try decoder.consume(chunk[...]) }
     var store = try decoder.finish(stateHash: stateHash)

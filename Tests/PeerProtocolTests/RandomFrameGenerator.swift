@@ -5,6 +5,7 @@ import EntryFormat
 import NetworkTypes
 import PeerProtocol
 import RaftTypes
+import TestTraits
 
 /// Generates random peer frames from a seed.
 struct RandomFrameGenerator {
@@ -220,6 +221,7 @@ struct RandomFrameGenerator {
 func encoded(_ frames: [PeerFrame]) -> [UInt8] {
   var writer = ByteWriter()
   for frame in frames { frame.write(to: &writer) }
+  if frames.count == 1 { FuzzSeeds.record(writer.bytes, for: "peer") }
   return writer.bytes
 }
 

@@ -14,8 +14,8 @@ lab_packages=(iproute2 nftables iptables libfaketime etcd-client curl jq)
 count_packages=(valgrind binutils)
 
 swift_sources=(Package.swift Sources Tests Jepsen-style)
-shell_sources=(scripts/{address-trials,api-docs,apt-to-tsv,check,down,faultlab,fix,instructions}
-  scripts/{lab,package,test,up} scripts/packaging/{preinst,postinst,prerm,postrm}
+shell_sources=(scripts/{address-trials,api-docs,apt-to-tsv,check,down,faultlab,fix,fuzz}
+  scripts/{instructions,lab,package,test,up} scripts/packaging/{preinst,postinst,prerm,postrm}
   Jepsen-style/live-matrix .ci/run)
 
 say() { printf '==> %s\n' "$*"; }

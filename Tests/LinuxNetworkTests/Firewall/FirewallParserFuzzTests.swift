@@ -1,4 +1,5 @@
 import Determinism
+import TestTraits
 import Testing
 
 @testable import LinuxNetwork
@@ -39,6 +40,10 @@ extension KernelTests {
           let query = NFTablesReader.query(
             .element, .dump, of: NFTablesAttributes(set).text(2), in: table)
           let elements = try socket.dump(query, "list elements")
+          for reply in rules + [set] + elements {
+            let message = NetlinkMessage(reply.type, [], header: Array(reply.payload))
+            FuzzSeeds.record(message.encoded(1), for: "netlink")
+          }
           func corrupt(_ reply: NetlinkReply) -> NFTablesAttributes {
             NFTablesAttributes(Self.corrupt(reply.payload.dropFirst(4), &firewall.random))
           }

@@ -40,6 +40,7 @@ struct NetlinkReplyTests {
       }
     }
     message.attribute(3, [0, 0, 0, 0x30])
+    FuzzSeeds.record(message.encoded(1), for: "netlink")
     var (random, parsed) = (SeededRandom(seed: 18), 0)
     for _ in 0..<5000 {
       var bytes = message.encoded(1)

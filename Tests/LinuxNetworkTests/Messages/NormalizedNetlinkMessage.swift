@@ -1,3 +1,5 @@
+import TestTraits
+
 @testable import LinuxNetwork
 
 /// A netlink message rendered as text for comparison. Sequence numbers and the order of attributes,
@@ -8,6 +10,7 @@ struct NormalizedNetlinkMessage: Equatable, CustomStringConvertible {
   /// `headerLength` is the length of the family-specific header. `excluding` lists attributes to
   /// omit, each as a path of attribute types.
   init?(_ bytes: [UInt8], headerLength: Int, excluding: [[UInt16]] = []) {
+    FuzzSeeds.record(bytes, for: "netlink")
     guard let reply = NetlinkReply.all(in: bytes)?.first else { return nil }
     let header = Array(reply.payload.prefix(headerLength))
     let attributes = Self.text(reply.payload.dropFirst(headerLength), [], excluding)

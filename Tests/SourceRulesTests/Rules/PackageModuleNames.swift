@@ -16,7 +16,10 @@ extension SourceFile {
   /// Whether a test covers code that does I/O, or reads files itself.
   var needsOperatingSystem: Bool {
     imports.contains { PackageModuleNames.io.contains($0.module) }
-      || ["Tests/SourceRulesTests/", "Tests/ConformanceTests/", "Jepsen-style/Tests/MutantsTests/"]
-        .contains(where: path.hasPrefix)
+      || [
+        "Tests/SourceRulesTests/", "Tests/ConformanceTests/", "Tests/FuzzCorpusTests/",
+        "Jepsen-style/Tests/MutantsTests/",
+      ]
+      .contains(where: path.hasPrefix)
   }
 }

@@ -1,5 +1,7 @@
 import BinaryCodec
-import WriteAheadLog
+import TestTraits
+
+@testable import WriteAheadLog
 
 /// An open file of a `CrashableDisk`.
 final class CrashableFile: StoredFile {
@@ -32,7 +34,18 @@ final class CrashableFile: StoredFile {
     return Array(inode.content[offset..<min(inode.content.count, offset + count)])
   }
 
+  /// Empty unless the bytes contain the header of a log record.
+  private static func firstRecord(in bytes: Bytes) -> [UInt8] {
+    let start = Array(bytes.prefix(8192))
+    for offset in stride(from: 0, to: start.count, by: 8) {
+      guard let header = try? RecordHeader.decode(.head, in: start, at: offset) else { continue }
+      return Array(start[offset...].prefix(OnDiskFormat.recordHeaderSize + header.stored))
+    }
+    return []
+  }
+
   func write(_ bytes: Bytes, at offset: Int) throws(FileSystemError) {
+    FuzzSeeds.record(Self.firstRecord(in: bytes), for: "record")
     let crashes = try disk.step("write \(path) \(offset) \(bytes.count)")
     if disk.unwritable.contains(path) { throw .io(path: path, operation: "write", code: 5) }
     // A partial write to an unreadable sector fails because it needs a read. A full overwrite
