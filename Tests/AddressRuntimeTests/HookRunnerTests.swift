@@ -36,6 +36,6 @@ struct HookRunnerTests {
     loop.execute { runner.run(.release, claim) { _ in done.succeed() } }
     try await done.futureResult.get()
     let lines = recorder.output.lines.withLock { $0 }
-    #expect(lines.map { $0.hasPrefix("cannot delete") } == (fails ? [true] : []))
+    #expect(lines.map { $0.hasPrefix("cannot remove") } == (fails ? [true] : []))
   }
 }
