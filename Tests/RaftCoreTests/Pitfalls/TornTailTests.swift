@@ -58,6 +58,36 @@ struct TornTailTests {
     #expect(harness.node.log.last == at(1, 2))
   }
 
+  @Test("a voter that the same write removes takes part in the repair", arguments: [n1, n3])
+  func removalInLastWrite(removed: NodeID) throws {
+    func membership(_ voters: [NodeID]) -> Membership {
+      let members = voters.map { ($0, RaftTestCluster.member($0.number)) }
+      return Membership(members: SortedMap(members), voters: voters)
+    }
+    let genesis = Entry(
+      position: at(0, 1), logTime: .zero,
+      payload: .genesis(ClusterID(7, epoch: 1), membership([n1, n2, n3])))
+    let removal = Entry(
+      position: at(1, 4), logTime: .zero,
+      payload: .membership(membership([n1, n2, n3].filter { $0 != removed })))
+    var recovered = RecoveredRaftState(
+      ballot: HardState(term: Term(1), vote: nil), incarnation: DiskIncarnation(100), snapshot: nil,
+      base: .origin,
+      slots: [
+        .entry(genesis), .entry(SingleNodeHarness.entry(1, 2)), .faulty(at(1, 3)), .entry(removal),
+      ])
+    recovered.possiblyTornFrom = LogIndex(3)
+    var harness = SingleNodeHarness()
+    harness.node = RaftNode(id: n1, settings: .lan, recovered: recovered, seed: 1, at: harness.now)
+    try #require(harness.node.nextDeadline != .distantFuture)
+    try harness.advanceToDeadline()
+    let recipients = harness.effects.messages.filter { $0.message == Self.request }.map(\.to)
+    #expect(recipients.sorted() == [n2, n3])
+    for peer in recipients { try harness.receive(Self.request, from: peer, term: 1) }
+    try harness.advanceToDeadline()
+    #expect(harness.node.log.last == at(1, 2))
+  }
+
   @Test("a peer's request counts for one round, because the peer may be repaired afterwards")
   func staleRequest() throws {
     var harness = try node(voters: 3)

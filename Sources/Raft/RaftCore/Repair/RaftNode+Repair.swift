@@ -13,7 +13,16 @@ internal import RaftTypes
 // it. A node therefore also discards an entry of its last write if no voter has an intact copy.
 extension RaftNode {
   /// Whether this node has corrupt entries that it must fetch from peers.
-  var wantsRepair: Bool { !log.faulty.isEmpty && membership?.members[id] != nil }
+  var wantsRepair: Bool { !log.faulty.isEmpty && repairMembers.contains(id) }
+
+  /// The members, and those that a later entry removes while the first corrupt entry may be
+  /// uncommitted. That entry can only be discarded after they have responded.
+  private var repairMembers: [NodeID] {
+    let members = Array(membership?.members.keys ?? [])
+    guard let index = log.faulty.first, index > commit, let earlier = configurations.at(index)
+    else { return members }
+    return members + earlier.members.keys.filter { !members.contains($0) }
+  }
 
   /// Requests the corrupt entries from all members.
   mutating func startRepair() {
@@ -24,7 +33,7 @@ extension RaftNode {
       return discard(from: position.index)
     }
     (denials, corruptPeers) = (SortedMap(), SortedMap())
-    for peer in membership?.members.keys ?? [] where peer != id { requestRepair(from: peer) }
+    for peer in repairMembers where peer != id { requestRepair(from: peer) }
   }
 
   /// The first corrupt entry, if it may be a torn write and, in the round that has just ended,
