@@ -36,6 +36,8 @@ struct RollingUpgrade {
   /// fail or be lost.
   func upgradeAndRollBack(writer: KeyValueClient) async throws {
     try await cluster.waitUntilServing()
+    let early = try await cluster.ctl("cluster", "upgrade")
+    #expect(early.code == 1 && early.errors.contains("remains at"), "\(early.errors)")
     let results = try await WriteWorkload.run(
       [writer, writer, writer], prefix: "u", ifUnknown: .sendAgain
     ) { writers in

@@ -23,8 +23,24 @@ struct ClusterUpgradeCommand: AsyncParsableCommand {
 
   func run() async throws {
     let client = try KeyValueClient(connection.configuration(dialer: Dialer()))
-    try confirm(try await client.status())
-    let level = try await client.upgrade()
+    let before = try await client.status()
+    try confirm(before)
+    let level: FeatureLevel
+    do { level = try await client.upgrade() } catch {
+      // The first release has no feature levels, and no route for them.
+      guard error.code == .notFound else { throw error }
+      level = before.level
+    }
+    // An old leader reports success, because it knows no later level.
+    if level < .newest {
+      let advice =
+        "to reach level \(FeatureLevel.newest.number), upgrade kvnode on every node, and run this "
+        + "command again"
+      guard level > before.level else {
+        throw CommandFailure("the cluster remains at feature level \(level.number); \(advice)")
+      }
+      Terminal.printError("warning: the leader runs an earlier release; \(advice)")
+    }
     try Printer.print(
       output.format == .json
         ? #"{"level":\#(level.number)}"# : "the cluster is at feature level \(level.number)")
