@@ -155,7 +155,7 @@ extension EndToEnd {
         for key in ["a/1", "a/2", "b"] { try await cluster.client.put(key, "new") }
         #expect(try await cluster.ctl("compact", "--keep", "1").code == 0)
         let done = try await cluster.ctl("restore", backups, "--prefix", "a/")
-        #expect(done.code == 0, "\(done.errors)")
+        #expect(done.code == 0 && done.errors.contains("undoes later writes"), "\(done.errors)")
         #expect(try await cluster.ctl("ls", "--values").output == "a/1\told\nb\tnew\n")
         #expect(try await cluster.kvctl(["restore", backups, "--file", file]).code == 0)
         #expect(try await cluster.kvctl(["snapshot", "verify", file]).output.contains(" 1 key "))

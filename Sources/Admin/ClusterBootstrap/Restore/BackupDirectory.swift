@@ -75,6 +75,9 @@ package struct BackupDirectory {
         "\(directory) is not a directory; to restore a single snapshot, use kvctl snapshot restore",
         status: .usage)
     }
+    guard access(directory, R_OK | X_OK) == 0 else {
+      throw CommandFailure("cannot read \(directory): permission denied; run as its owner, or root")
+    }
     let reader = try await open(try choose(maySkip: !overwritesKeys))
     let state: Reader.RestoredState
     do throws(Reader.RestoreError) { state = try reader.state(at: at, load: load) } catch {

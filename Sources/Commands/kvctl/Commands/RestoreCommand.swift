@@ -17,7 +17,8 @@ struct RestoreCommand: AsyncParsableCommand {
       --file saves that state as a snapshot for kvctl snapshot restore.
 
       --prefix restores the keys with that prefix in a running cluster. Like kvctl revert, it \
-      deletes matching keys that were created after the given time.
+      deletes matching keys that were created after the given time. Without --at, that is the \
+      end of the backups: writes since then are undone, and a mistake before then is not.
 
       With neither option, nothing is changed.
 
@@ -80,6 +81,11 @@ struct RestoreCommand: AsyncParsableCommand {
     let store = try await completeState().store
     var reverter: KeyRangeReverter?
     if let prefix {
+      if at == nil {
+        Terminal.printError(
+          "warning: without --at, the keys return to the last backed-up state, as of "
+            + "\(store.appliedTime.utc). This undoes later writes, and no earlier change")
+      }
       reverter = try await restoreKeys(.prefix(prefix.bytes), from: store, dialer: dialer)
     }
     guard !dryRun else { return }
