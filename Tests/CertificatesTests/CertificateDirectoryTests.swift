@@ -171,6 +171,7 @@ struct CertificateDirectoryTests {
       let both = [CACertificate(new), CACertificate(old)]
       let token = try directory.makeToken(for: 4, at: "a:1", now)
       FuzzSeeds.record(Array(token.text.utf8), for: "token")
+      #expect(JoinToken(" \(token.text)\r\n") == token)
       // One update is signed by an untrusted CA; the other drops the CA that is still in use.
       for update in [
         try CARotationStep(trusting: both, by: new),

@@ -21,9 +21,11 @@ package struct JoinToken: Hashable, Sendable {
     secret = (0..<Self.secretBytes).map { _ in .random(in: .min ... .max, using: &random) }
   }
 
-  /// Parses the `text` form. Returns nil if it is malformed.
+  /// Parses the `text` form. Returns nil if it is malformed. Whitespace is ignored, because
+  /// tokens are pasted from terminals and files.
   package init?(_ text: String) {
-    let parts = text.split(separator: "/", omittingEmptySubsequences: false)
+    let compact = String(text.unicodeScalars.filter { !$0.properties.isWhitespace })
+    let parts = compact.split(separator: "/", omittingEmptySubsequences: false)
     guard parts.count == 2, !parts[0].isEmpty, let bytes = Self.bytes(parts[1]),
       bytes.count == Self.fingerprintBytes + Self.secretBytes
     else { return nil }

@@ -149,6 +149,11 @@ extension EndToEnd {
         try await run("put", "k", "new")
         try await wait(for: "new", in: watch.outputPrefix + ".out")
         watch.process.killAndWait()
+
+        try "from Windows\r\n".write(toFile: file, atomically: true, encoding: .utf8)
+        let arguments = ["user", "passwd", "ann", "--password-file", file, "--timeout", "30s"]
+        let changed = try await launchKvctl(cluster, [], arguments).finish()
+        #expect(changed.code == 0 && changed.errors.contains("carriage return"))
       }
     }
   }

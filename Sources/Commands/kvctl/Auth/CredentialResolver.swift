@@ -45,7 +45,14 @@ enum CredentialResolver {
     do throws(CommandFailure) { bytes = try InputFile(file).readAll(limit: 4096) } catch {
       throw CommandFailure("cannot read the password: \(error.message)")
     }
-    return String(decoding: bytes.prefix { $0 != UInt8(ascii: "\n") }, as: UTF8.self)
+    let line = bytes.prefix { $0 != UInt8(ascii: "\n") }
+    // Removing it would lock out the users whose password was set from such a file.
+    if line.last == UInt8(ascii: "\r") {
+      Terminal.printError(
+        "warning: the password in \(file) ends with a carriage return, which is part of it; if "
+          + "that is not intended, convert the file to Unix line endings")
+    }
+    return String(decoding: line, as: UTF8.self)
   }
 
   /// Reads a new password from `file`, or prompts for it. On a terminal, it must be typed twice.
