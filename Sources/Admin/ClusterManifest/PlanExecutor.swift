@@ -20,11 +20,12 @@ package struct PlanExecutor {
       do {
         try await perform(step.operation)
       } catch let error as ClientError {
+        let isUnavailable = CommandFailure.Status(error) == .unavailable
+        let next = isUnavailable ? "Run" : "Correct this, and run"
         throw CommandFailure(
           "stopped at change \(index + 1) of \(plan.steps.count) (\(step.summary)): "
-            + "\(error.message). Run kvctl apply again to finish",
-          status: CommandFailure.Status(error) == .unavailable ? .unavailable : .failed,
-          cause: error.cause)
+            + "\(error.message). \(next) kvctl apply again to finish",
+          status: isUnavailable ? .unavailable : .failed, cause: error.cause)
       }
       onApplied(step)
     }

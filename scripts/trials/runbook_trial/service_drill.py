@@ -36,6 +36,9 @@ class ServiceDrill:
         run = self._witness.must
         rejected(self._witness, "kvctl address add 10.0.0.2", "address of node 2")
         expect(run(f"kvctl address add {self._server.address} --nodes n1,n2,n9"), "node 9")
+        early = f"early 10.0.0.85:80 --backends {self._server.address}:8081"
+        expect(run(f"kvctl balancer add {early}"), "run kvctl setup --balancer")
+        run("kvctl balancer rm early")
         options = "--group 10.0.0.82 --check http://127.0.0.1/ --hook absent"
         expect(run(f"kvctl address add 10.0.0.81/24 {options}"), "absent is missing")
         rejected(self._witness, "kvctl address add 10.0.0.82", "only one service address")

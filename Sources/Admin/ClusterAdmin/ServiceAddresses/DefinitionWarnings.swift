@@ -81,11 +81,15 @@ package struct DefinitionWarnings {
   }
 
   /// Waits for fresh health reports, which every node sends several times a second. A node reports
-  /// a missing check program only after it has probed a new address for conflicts.
+  /// a missing check program, or that it does not forward, only after it has probed a new address
+  /// for conflicts.
   private static func freshHealth(of all: [ServiceAddressDefinition], in cluster: KeyValueClient)
     async throws -> ServiceAddressList
   {
-    var awaited = Set(all.filter { $0.check?.hasPrefix("program:") == true }.map(\.address))
+    let reportedLate = all.filter {
+      $0.check?.hasPrefix("program:") == true || !$0.balancers.isEmpty
+    }
+    var awaited = Set(reportedLate.map(\.address))
     let deadline = ContinuousClock.now + Limits.firstCheckWait
     while true {
       try await Task.sleep(for: .milliseconds(400))
