@@ -2,6 +2,8 @@
 enum Limits {
   /// The wait for a new address's first check result: the 4 s conflict probe, plus a margin.
   static let firstCheckWait = Duration.seconds(6)
+  /// How long `setup` waits for a host in the same subnet to claim the new VIP.
+  static let conflictProbe = Duration.milliseconds(200)
 
   /// The maximum number of snapshot bytes copied to an output stream per write.
   static let copiedBytes = 1 << 20

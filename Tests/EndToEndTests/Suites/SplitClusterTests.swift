@@ -86,6 +86,8 @@ extension EndToEnd {
     func restore() async throws {
       try await Cluster.use(nodes: 1) { cluster in
         let file = cluster.scratch.path + "/backup"
+        let balancer = ["balancer", "add", "shop", "192.0.2.8:80", "--backends", "192.0.2.9:80"]
+        try #require(try await cluster.kvctl(balancer + cluster.clientFlags).code == 0)
         try #require(try await cluster.ctl("snapshot", "save", file).code == 0)
         let running = "node 1 at \(cluster.endpoint(1)) responds"
         let restored = try await cluster.kvctl([
@@ -103,6 +105,9 @@ extension EndToEnd {
         let done = try await setup(cluster, "--restore", file)
         #expect(done.code == 0 && done.errors.contains("off-site"), "\(done.errors)")
         #expect(done.errors.contains("does not respond"))
+        #expect(done.errors.contains("cannot hold every service address"), "\(done.errors)")
+        let repeated = try await setup(cluster, "--restore", file)
+        #expect(repeated.code == 1 && repeated.errors.contains("is already node 1"))
       }
     }
 

@@ -68,6 +68,8 @@ class HostDrill:
         print("==> A setup whose node does not start is undone", flush=True)
         self._n1.must("echo 'profile: lna' >/etc/quoin/node.yaml")
         self._expect_undone(self._n1, f"kvctl setup --host 10.0.0.1 {_CHANGES}", "lna")
+        taken = "kvctl setup --host 10.0.0.1 --vip 10.0.0.2"
+        self._expect_undone(self._n1, taken, "uses the VIP 10.0.0.2")
         self._n1.must("rm /etc/quoin/node.yaml")
 
     def _interrupted_creation(self) -> None:

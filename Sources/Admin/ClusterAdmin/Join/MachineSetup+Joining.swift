@@ -263,21 +263,26 @@ extension MachineSetup {
   private func result(
     for node: NodeID, as goal: MemberStatus, in cluster: KeyValueClient, _ latest: ClusterStatus
   ) async -> JoinResult {
-    var flags: [String]?
-    do {
-      flags =
-        isWitness || goal == .learner
-        ? []
-        : try ServiceAddressHostSetup.missingFlags(
-          for: await StandbyRequirements(of: node, in: cluster), configuration.path)
-    } catch {
-      monitor.warn("cannot tell whether this machine is a standby (\(error)); see kvctl address ls")
-    }
+    let flags =
+      isWitness || goal == .learner
+      ? [] : await missingFlags { try await StandbyRequirements(of: node, in: cluster) }
     let unreachable = latest.nodes.filter { !$0.reachable && $0.id != node }.map(\.id)
     return JoinResult(
       node: node, status: goal, unreachable: unreachable,
       voters: latest.nodes.count { $0.standing == .voter }, wasMember: existing != nil,
       changes: transaction.changes, standbyFlags: flags)
+  }
+
+  /// The flags of `kvctl setup` that this machine lacks, or nil with a warning if that is unknown.
+  package func missingFlags(for requirements: () async throws -> StandbyRequirements) async
+    -> [String]?
+  {
+    do {
+      return try ServiceAddressHostSetup.missingFlags(for: await requirements(), configuration.path)
+    } catch {
+      monitor.warn("cannot tell whether this machine is a standby (\(error)); see kvctl address ls")
+      return nil
+    }
   }
 
   /// Returns the member status that the node should reach. Setup never promotes or demotes an

@@ -160,6 +160,7 @@ package struct MachineSetup {
   package func createCluster(
     with ca: CertificateAuthority?, from restorer: SnapshotRestorer? = nil
   ) async throws(CommandFailure) {
+    await warnOfVIPConflicts()
     try prepare(directory)
     let creation = ClusterCreation(
       directory: directory, nodes: [file(1)], ca: ca,
@@ -178,6 +179,22 @@ package struct MachineSetup {
       unlink(password)
     }
     try await start(1, isNewCluster: true)
+  }
+
+  /// A conflict is no error, because the cluster may be about to replace that host.
+  private func warnOfVIPConflicts() async {
+    guard SystemdController.isPresent else { return }
+    let listed = chosen.first { $0.key == .vipAddress }?.value.split(separator: ",") ?? []
+    for address in listed.compactMap({ IPAddress(String($0)) }) {
+      do {
+        guard let owner = try await AddressConflictProbe.owner(of: address) else { continue }
+        monitor.warn(
+          "the host \(owner) uses the VIP \(address), so the cluster cannot serve there; remove it "
+            + "from that host, or repeat kvctl setup with another --vip")
+      } catch {
+        monitor.warn("cannot tell whether \(address) is in use (\(error)); see kvctl vip status")
+      }
+    }
   }
 
   /// Writes the configuration and starts the service.

@@ -4,6 +4,7 @@ internal import Certificates
 internal import ClientProtocol
 internal import ClusterAdmin
 internal import ClusterBootstrap
+internal import Determinism
 internal import FoundationEssentials
 internal import KeyValueClient
 internal import KeyValueStore
@@ -189,16 +190,19 @@ struct SetupCommand: AsyncParsableCommand {
     report.lines.append(MembershipChangeWaiter.message(joined.node, reached: joined.status))
     report.standbyFlags = joined.standbyFlags
     try report.print(as: output.format)
-    if let flags = joined.standbyFlags, !flags.isEmpty {
-      Terminal.printError(
-        "this machine cannot hold every service address; to make it a standby, run: kvctl setup "
-          + flags.joined(separator: " "))
-    }
+    warn(ofMissing: joined.standbyFlags ?? [])
     if joined.voters == 2 { Terminal.printError(StatusScreen.twoVotersWarning) }
     for node in joined.unreachable.map(\.number) {
       Terminal.printError(
         "node \(node) does not respond; if it is permanently lost, run kvctl member remove \(node)")
     }
+  }
+
+  private func warn(ofMissing flags: [String]) {
+    guard !flags.isEmpty else { return }
+    Terminal.printError(
+      "this machine cannot hold every service address; to make it a standby, run: kvctl setup "
+        + flags.joined(separator: " "))
   }
 
   private func setup(on host: String, _ transaction: NodeSetupUndoLog, dialer: Dialer) async throws
@@ -226,8 +230,9 @@ struct SetupCommand: AsyncParsableCommand {
     if let existing = setup.existing {
       guard restore == nil else {
         throw CommandFailure(
-          "\(existing.data) already contains data; stop the service and move the data away "
-            + "before you restore; nothing was changed")
+          "this machine is already node \(existing.id); nothing was changed. If an earlier run "
+            + "restored the cluster, check it with kvctl status. To discard its data instead, "
+            + "stop the service, move \(existing.data) away, and restore again")
       }
       InterruptSignal.watch(includingHangup: true)
       try await setup.start(existing.id)
@@ -252,9 +257,14 @@ struct SetupCommand: AsyncParsableCommand {
     if !plain {
       lines.append("each token is valid once, for one hour; to create more, run kvctl member token")
     }
-    let report = SetupReport(
+    var report = SetupReport(
       node: 1, changes: transaction.changes, lines: lines, joinTokens: entries)
-    guard restorer != nil else { return report }
+    guard let restorer else { return report }
+    let addresses = restorer.state.services.entries.values.filter { !$0.isLeaving }.map(\.service)
+    report.standbyFlags = await setup.missingFlags {
+      StandbyRequirements(of: NodeID(1), for: addresses)
+    }
+    warn(ofMissing: report.standbyFlags ?? [])
     let settings = try LocalCluster.configuration(at: config)
     let warning = BackedUpState.offSiteWarning(
       directory: settings[.backupTo], command: settings[.backupCommand])

@@ -7,7 +7,7 @@ struct SetupReport {
   var lines: [String]
   /// The values of `--join` for further machines of a new cluster.
   var joinTokens: [String] = []
-  /// The flags that a joined machine lacks to be a standby. Nil if they were not determined.
+  /// The flags that this machine lacks to be a standby. Nil if they were not determined.
   var standbyFlags: [String]?
 
   /// A run on a machine that already was a node, which lists its changes.
