@@ -35,6 +35,26 @@ struct ConnectionTests {
     }
   }
 
+  @Test("after a crash, a removed member can supply an entry that the others have corrupt")
+  func repairFromRemovedMember() {
+    var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
+    let (removed, remaining) = (followers[0], [leader, followers[1]])
+    _ = replicas.call(leader, .put("a", "1"))
+    let position = replicas[leader].storage.last
+    replicas.kill(removed)
+    _ = replicas.call(leader, .changeMembership(.remove(NodeID(UInt64(removed)))))
+    replicas.advance(.milliseconds(100))
+    #expect(replicas[leader].replica.core.membership?.members.count == 2)
+    for number in remaining {
+      replicas.kill(number)
+      replicas[number].storage.corrupt = position
+    }
+    for number in 1...3 { replicas.start(number) }
+    replicas.advance(.seconds(10))
+    #expect(replicas.leader.map(remaining.contains) == true)
+    for number in remaining { #expect(replicas[number].peers?.members.count == 2) }
+  }
+
   @Test("a member that an uncommitted configuration leaves out stays connected")
   func uncommitted() {
     var (replicas, leader, _) = ReplicaTestCluster.withLeader()

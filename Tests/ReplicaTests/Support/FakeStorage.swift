@@ -13,6 +13,8 @@ struct FakeStorage {
   private(set) var base = LogPosition.origin
   private(set) var entries: [Entry] = []
   var snapshot: (SnapshotDescriptor, StoreView)?
+  /// The entry that a restart finds corrupt.
+  var corrupt: LogPosition?
 
   var last: LogPosition { entries.last?.position ?? base }
 
@@ -56,7 +58,7 @@ struct FakeStorage {
   var recovered: RecoveredRaftState {
     RecoveredRaftState(
       ballot: hardState, incarnation: DiskIncarnation(1), snapshot: snapshot?.0, base: base,
-      slots: entries.map { .entry($0) })
+      slots: entries.map { $0.position == corrupt ? .faulty($0.position) : .entry($0) })
   }
 
   /// The state of the snapshot, as a node loads it.

@@ -11,6 +11,8 @@ struct PeerTracker: Sendable {
     let configuration: LogIndex
     let isCommitted: Bool
     let level: FeatureLevel
+    /// The first corrupt entry, unless it is known to be committed.
+    let corrupt: LogIndex?
   }
 
   private var published: PeerSetMembershipVersion?
@@ -52,18 +54,20 @@ struct PeerTracker: Sendable {
   /// Publishes the set of peers to connect to, based on the current Raft configuration. A removed
   /// member stays connected until the removal commits, because a leader that removes itself still
   /// needs acknowledgments for its last entry (pitfall 26). The leader stays connected until the
-  /// member has stopped forwarding to it, so that every forwarded request gets a response.
+  /// member has stopped forwarding to it, so that every forwarded request gets a response. The
+  /// repair of a corrupt entry needs the members of that entry's time.
   mutating func publishPeers(_ node: inout ReplicaState) {
     guard let index = node.core.configurations.effectiveIndex else { return }
     let current = PeerSetMembershipVersion(
-      configuration: index, isCommitted: index <= node.core.commit, level: node.store.level)
+      configuration: index, isCommitted: index <= node.core.commit, level: node.store.level,
+      corrupt: node.core.log.faulty.first.flatMap { $0 > node.core.commit ? $0 : nil })
     if !removed.isEmpty, !removed.removeAll(where: { $1.until <= node.now }).isEmpty {
       published = nil
     }
     guard current != published, var members = node.core.membership?.members else { return }
     published = current
-    if !current.isCommitted {
-      for (id, member) in node.core.configurations.at(node.core.commit)?.members ?? SortedMap()
+    for case let earlier? in [current.isCommitted ? nil : node.core.commit, current.corrupt] {
+      for (id, member) in node.core.configurations.at(earlier)?.members ?? SortedMap()
       where members[id] == nil { members[id] = member }
     }
     for (id, member) in connected where members[id] == nil && node.core.isLeader {
