@@ -55,13 +55,20 @@ extension SimulatedCluster {
       }
       keeper = node(assignment(of: address)?.node ?? holder.id)
     }
+    let committed = assignment(of: address)
     if isForced { keeper = try forcePin(address) } else { stopQuoin(keepingHostOf: keeper) }
+    let mayBeRejected = isForced && isPin(committed, unknownTo: keeper)
     let outageEnd = now + addressTiming.sublease * 2 + .seconds(4)
     try expect("the outage never ends", while: keeper, serves: address) { now >= outageEnd }
     if clientRandom.chance(1, in: 4) {
       return try checkReboot(of: keeper, address, isForced: isForced)
     }
     try restoreQuorum(around: keeper, isLate: isForced)
+    if mayBeRejected {
+      return try expect("neither pin of \(address) serves") {
+        pinState(of: address) == .pinned && fleet?.isReachable(address) == true
+      }
+    }
     try expect("the pin of \(address) is not adopted", while: keeper, serves: address) {
       pinState(of: address) == .pinned && assignment(of: address)?.node == keeper.id
     }
@@ -70,6 +77,13 @@ extension SimulatedCluster {
       leader?.process?.replica.serviceOverview != nil && assignment(of: address)?.pin == nil
     }
     if isForced { statistics.forcedPinsAdopted += 1 } else { statistics.pinsKept += 1 }
+  }
+
+  /// Whether another host has a pin that is later than the survivor's log. The operator's word that
+  /// this host was off does not cover it, so the leader may prefer it to the forced one.
+  private func isPin(_ hold: AddressAssignment?, unknownTo survivor: SimulatedNode) -> Bool {
+    guard let hold, let pin = hold.pin, hold.node != survivor.id else { return false }
+    return survivor.process.map { $0.view.last.index < pin.index } == true
   }
 
   private func stopQuoin(keepingHostOf keeper: SimulatedNode) {
