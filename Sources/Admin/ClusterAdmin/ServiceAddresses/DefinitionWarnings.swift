@@ -91,6 +91,7 @@ package struct DefinitionWarnings {
     }
     var awaited = Set(reportedLate.map(\.address))
     let deadline = ContinuousClock.now + Limits.firstCheckWait
+    var (hasWaited, isLastPoll) = (false, false)
     while true {
       try await Task.sleep(for: .milliseconds(400))
       let list = try await cluster.serviceAddresses()
@@ -98,7 +99,10 @@ package struct DefinitionWarnings {
       where [.healthy, .failing, .unable].contains(health.state) {
         awaited.remove(health.address)
       }
-      if awaited.isEmpty || list.nodes.isEmpty || ContinuousClock.now >= deadline { return list }
+      // The first result of a new address does not arrive from all nodes at once.
+      let isComplete = awaited.isEmpty && (isLastPoll || !hasWaited)
+      if isComplete || list.nodes.isEmpty || ContinuousClock.now >= deadline { return list }
+      (isLastPoll, hasWaited) = (awaited.isEmpty, true)
     }
   }
 }

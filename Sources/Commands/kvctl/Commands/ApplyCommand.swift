@@ -64,9 +64,6 @@ struct ApplyCommand: AsyncParsableCommand {
       throw error
     }
     try report(plan.closingLines(isDryRun: false))
-    do { _ = try await DefinitionWarnings.print(for: plan.definitions, in: client) } catch {
-      // The file is applied, and its last step may have ended the caller's login.
-      Terminal.printError("warning: could not check the changed addresses; see kvctl address ls")
-    }
+    await DefinitionWarnings.print(for: plan.definitions, in: client)
   }
 }

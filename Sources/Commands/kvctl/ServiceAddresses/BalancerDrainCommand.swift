@@ -123,7 +123,7 @@ struct BackendArguments: ParsableArguments {
       found.append(selection)
     }
     guard !found.isEmpty else { throw missing }
-    _ = try await DefinitionWarnings.print(for: stored, in: client)
+    await DefinitionWarnings.print(for: stored, in: client)
     return found
   }
 }

@@ -7,7 +7,7 @@ extension OutputOptions {
   func report(_ definitions: [ServiceAddressDefinition], storedIn client: KeyValueClient)
     async throws
   {
-    let warnings = try await DefinitionWarnings.print(for: definitions, in: client)
+    let warnings = await DefinitionWarnings.print(for: definitions, in: client)
     try print { json in
       json.name("addresses")
       json.beginArray()
@@ -21,10 +21,14 @@ extension OutputOptions {
 }
 
 extension DefinitionWarnings {
-  static func print(for definitions: [ServiceAddressDefinition], in client: KeyValueClient)
-    async throws -> [String]
+  /// Does not fail, because the definitions are already stored.
+  @discardableResult
+  static func print(for definitions: [ServiceAddressDefinition], in client: KeyValueClient) async
+    -> [String]
   {
-    let warnings = try await gather(for: definitions, from: client)
+    let warnings =
+      (try? await gather(for: definitions, from: client))
+      ?? ["could not check the changed addresses; see kvctl address ls"]
     for warning in warnings { Terminal.printError("warning: \(warning)") }
     return warnings
   }
