@@ -54,6 +54,7 @@ class HostDrill:
         self._failed_join()
         self._failed_reset()
         self._policy()
+        expect(self._n1.must("kvctl setup --vip 10.0.0.3"), "uses the VIP 10.0.0.3")
 
     def _expect_undone(self, machine: Machine, command: str, *parts: str) -> None:
         before = machine.run(_STATE).text.splitlines()

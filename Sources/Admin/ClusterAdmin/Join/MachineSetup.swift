@@ -160,7 +160,6 @@ package struct MachineSetup {
   package func createCluster(
     with ca: CertificateAuthority?, from restorer: SnapshotRestorer? = nil
   ) async throws(CommandFailure) {
-    await warnOfVIPConflicts()
     try prepare(directory)
     let creation = ClusterCreation(
       directory: directory, nodes: [file(1)], ca: ca,
@@ -181,16 +180,18 @@ package struct MachineSetup {
     try await start(1, isNewCluster: true)
   }
 
-  /// A conflict is no error, because the cluster may be about to replace that host.
+  /// A conflict is no error, because the cluster may be about to replace that host. The check is
+  /// brief, since vipguard probes again before it claims the address.
   private func warnOfVIPConflicts() async {
-    guard SystemdController.isPresent else { return }
-    let listed = chosen.first { $0.key == .vipAddress }?.value.split(separator: ",") ?? []
-    for address in listed.compactMap({ IPAddress(String($0)) }) {
+    let listed = chosen.first { $0.key == .vipAddress }?.value
+    guard SystemdController.isPresent, let listed, listed != configuration.original?[.vipAddress]
+    else { return }
+    for address in listed.split(separator: ",").compactMap({ IPAddress(String($0)) }) {
       do {
         guard let owner = try await AddressConflictProbe.owner(of: address) else { continue }
         monitor.warn(
-          "the host \(owner) uses the VIP \(address), so the cluster cannot serve there; remove it "
-            + "from that host, or repeat kvctl setup with another --vip")
+          "the host \(owner) uses the VIP \(address); unless that is this cluster's leader, remove "
+            + "the address there, or repeat kvctl setup with another --vip")
       } catch {
         monitor.warn("cannot tell whether \(address) is in use (\(error)); see kvctl vip status")
       }
@@ -203,6 +204,7 @@ package struct MachineSetup {
     _ id: UInt64, inherited: [(key: ConfigurationKey, value: String)] = [],
     isNewCluster: Bool = false
   ) async throws(CommandFailure) {
+    if isNewCluster || existing != nil { await warnOfVIPConflicts() }
     try transaction.checkIsNotInterrupted()
     let others = inherited.filter { value in !chosen.contains { $0.key == value.key } }
     let values = (chosen + others).enumerated()

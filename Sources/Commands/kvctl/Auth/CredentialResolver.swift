@@ -49,8 +49,8 @@ enum CredentialResolver {
     // Removing it would lock out the users whose password was set from such a file.
     if line.last == UInt8(ascii: "\r") {
       Terminal.printError(
-        "warning: the password in \(file) ends with a carriage return, which is part of it; if "
-          + "that is not intended, convert the file to Unix line endings")
+        "warning: the password ends with a carriage return, which is part of it; if that is "
+          + "not intended, convert its file to Unix line endings")
     }
     return String(decoding: line, as: UTF8.self)
   }

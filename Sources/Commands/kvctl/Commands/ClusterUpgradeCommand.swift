@@ -11,7 +11,8 @@ struct ClusterUpgradeCommand: AsyncParsableCommand {
       Run this after every member has been restarted with the new binary. Until you run it, the \
       cluster behaves like the previous version and can be rolled back. Afterwards, older \
       binaries cannot join the cluster. If a member is unreachable, the command warns, and on a \
-      terminal asks first.
+      terminal asks first. If the leader runs an earlier release, the command fails, or warns if \
+      it has raised the level to that release's.
 
       Examples:
         kvctl cluster upgrade

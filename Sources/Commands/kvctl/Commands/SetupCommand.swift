@@ -41,7 +41,8 @@ struct SetupCommand: AsyncParsableCommand {
   @Option(
     help: ArgumentHelp(
       "Join token or, for a cluster without TLS, a member's address. Omit to create a cluster.",
-      valueName: "token"))
+      valueName: "token"),
+    transform: { $0.filter { !$0.isWhitespace } })
   var join: String?
   @Flag(help: "With --join: stay a learner (non-voting replica).")
   var learner = false
