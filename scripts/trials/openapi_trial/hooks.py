@@ -36,7 +36,7 @@ SEMANTIC_ERRORS = [
     r"expected IP:PORT|^(unit|backend_check|stop_timeout) must be|verify_interval must be at least",
     r"^resume is not a lease ID",
     # The cluster's state.
-    r"^the cluster has a quorum",
+    r"^the cluster has a quorum|would give up leadership at once",
     r"^a grouped address or a unit can belong|is an address of node \d",
     r"^node \d+ (is|already uses)|revision does not exist yet|support feature level",
     r"^the join token|^the update is not signed|maximum number of members|^the user root ",
