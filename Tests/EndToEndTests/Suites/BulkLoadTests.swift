@@ -51,7 +51,11 @@ extension EndToEnd {
         let programs = try #require(BinaryPaths.current)
         let load = try cluster.launch(
           programs.kvctl, ["load", pipe, "--format", "tsv"] + cluster.clientFlags)
-        try await Task.sleep(for: .milliseconds(500))
+        // kvctl handles the signal only once it has started.
+        _ = try await eventually("kvctl has read the record") { () -> Bool? in
+          var unread = pollfd(fd: held, events: Int16(POLLIN), revents: 0)
+          return poll(&unread, 1, 0) == 0 ? true : nil
+        }
         load.process.signal(SIGINT)
         #expect(try await load.process.waitForExit() == .exit(1))
         #expect(try await load.finish().errors.contains("interrupted"))
