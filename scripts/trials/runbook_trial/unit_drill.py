@@ -192,6 +192,7 @@ class UnitDrill:
         print("==> Deleting the unit's drop-in frees its members", flush=True)
         host = self._hosts[0]
         self._witness.must(f"kvctl address rm {_ADDRESS}")
-        wait_until("the supervisor to exit", lambda: not _processes(host, "*/quoin-hold-db@*"))
+        host.must("systemctl disable --now quoin-hold-db.socket")
+        host.must("systemctl stop 'quoin-hold-db@*'")
         host.must(f"rm {_SYSTEM}/db.service.d/50-quoin.conf && systemctl daemon-reload")
         host.must("systemctl start db && systemctl is-active db@main")
