@@ -82,7 +82,11 @@ struct RunCommand: ParsableCommand {
 
   func run() throws {
     let first = fresh ? UInt64.random(in: 0 ... .max) : from ?? 1
-    if fresh { print("fresh seeds: --seeds \(seeds) --from \(first)") }
+    if fresh {
+      print("fresh seeds: --seeds \(seeds) --from \(first)")
+      // A run that is killed must still say which seeds it ran.
+      fflush(nil)
+    }
     var simulations = try regression.map { try RegressionSeeds.read($0) } ?? []
     if regression == nil || from != nil || fresh {
       simulations += (0..<seeds).map { world.simulation(first &+ $0) }

@@ -34,9 +34,9 @@ extension SimulatedCluster {
     let old = process.view
     let effects = try step(&process.replica, node, inputs, process)
     process.truncationChecker.record(inputs, old)
-    try process.truncationChecker.check(old, process.view, effects.storage, of: node.id) {
-      process.replica.state.core.configurations.at($0)
-    }
+    try process.truncationChecker.check(
+      old, process.view, effects, of: node.id, isCommitted: { oracle.isCommitted($0) },
+      membership: { process.replica.state.core.configurations.at($0) })
     recordContacts(inputs, at: node, process.view)
     try checkQuorumContact(node, process.view)
     try checkLeaseReads(node, old, process.view)
