@@ -10,6 +10,7 @@ extension SimulatedCluster {
     guard nodes.indices.contains(to), to != node.nodeIndex else { return }
     let frame = outbound.frame
     guard mayCampaign || !frame.isCampaign else { return }
+    traceCall(frame, "is sent to \(outbound.to)", at: node.nodeIndex)
     switch network.send(frame, from: node.nodeIndex, to: to, at: now) {
     case .lost: break
     case .arrives(let time, let again):
@@ -33,9 +34,18 @@ extension SimulatedCluster {
     if packet.frame.frameClass == .call,
       network.generation(packet.from, packet.to) != packet.generation
     {
-      return
+      return traceCall(packet.frame, "is lost with its connection", at: packet.to)
     }
+    traceCall(packet.frame, "arrives", at: packet.to)
     enqueue(.frame(packet.frame, from: nodes[packet.from].id), to: nodes[packet.to])
+  }
+
+  private func traceCall(_ frame: PeerFrame, _ event: @autoclosure () -> String, at index: Int) {
+    guard transcript.isTracing else { return }
+    if case .forward(let call) = frame { note("\(nodes[index].id)", "call \(call.id) \(event())") }
+    if case .forwardReply(let reply) = frame {
+      note("\(nodes[index].id)", "reply \(reply.id) \(event())")
+    }
   }
 
   /// Closes the connection that `from` dialed. Each end is notified after its own random delay.
