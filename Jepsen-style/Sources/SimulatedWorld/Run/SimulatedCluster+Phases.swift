@@ -99,7 +99,7 @@ extension SimulatedCluster {
     try heal(restartRemainingNodes())
     guard try waitForConvergence() else { return }
     // A node that has just started does not vote yet.
-    try run(until: now + settings.electionMost * 2)
+    try run(until: max(now + settings.electionMost * 2, network.lastArrival ?? now))
     if !isChangingMembers { try MaintenanceChecker(self).run() }
   }
 
