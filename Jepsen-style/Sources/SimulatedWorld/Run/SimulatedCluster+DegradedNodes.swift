@@ -20,14 +20,19 @@ extension SimulatedCluster {
     for node in degraded { degrade(node) }
     defer { for node in degraded { node.syncDelay = .zero } }
     let probe = makeProbe()
-    var problem = ""
-    for _ in 0..<Self.stabilityAttempts {
+    var (problem, attempts) = ("", 0)
+    while attempts < Self.stabilityAttempts {
+      let (committed, backlog) = (oracle.lastCommitted, missingEntries(of: quorum))
       guard let found = try observeStability(probe, quorum) else {
         statistics.degradedPeriods += 1
         return
       }
       note("!!", found)
       problem = found
+      // With the smallest append limit, a leader reads one entry at a time from its slow disk. The
+      // next commit may have to wait until a healthy node has caught up in this way.
+      let isCatchingUp = oracle.lastCommitted == committed && missingEntries(of: quorum) < backlog
+      if !isCatchingUp { attempts += 1 }
     }
     // A promotion or a disk replacement can take the majority from the healthy nodes, and corrupt
     // entries may have their only intact copies on the others.
@@ -37,6 +42,11 @@ extension SimulatedCluster {
     throw SimulationViolation(
       "liveness: beside the degraded nodes \(degraded.map(\.id)), \(problem)"
         + nodes.map { "\n  " + describe($0) }.joined())
+  }
+
+  private func missingEntries(of quorum: [SimulatedNode]) -> UInt64 {
+    let committed = oracle.lastCommitted.number
+    return quorum.reduce(0) { $0 + committed - min(committed, $1.logEnd.index.number) }
   }
 
   private func isIntact(_ node: SimulatedNode) -> Bool {
