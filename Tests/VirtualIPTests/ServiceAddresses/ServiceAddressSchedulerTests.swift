@@ -61,4 +61,20 @@ struct ServiceAddressSchedulerTests {
       #expect(decided == [ServiceAddressOperation.pass(address, over: nil, next: assignment)])
     }
   }
+
+  @Test("an assignment that an earlier leader recalled is replaced, even without a release")
+  func recalledByEarlierLeader() throws {
+    var leader = SchedulerHarness { $0.nodes = [NodeID(1)] }
+    leader.run(seconds: 1)
+    let recalled = try #require(leader.entries[0].hold)
+    leader.entries[0].hold?.isRecalled = true
+    leader.editReport = { _, report in report.released = [] }
+    leader.scheduler.becomeLeader(Term(2), at: leader.now)
+    leader.commit()
+    leader.run(seconds: 1)
+    #expect(leader.entries[0].hold?.number == recalled.number, "its lease may still be running")
+    leader.run(seconds: 2)
+    let hold = try #require(leader.entries[0].hold)
+    #expect(hold.node == recalled.node && hold.number > recalled.number && !hold.isRecalled)
+  }
 }

@@ -64,6 +64,18 @@ struct UnitTakeoverTests {
     #expect(leader.holder == 2)
   }
 
+  @Test("a failover waits for the old holder's unit to stop", arguments: [4, 5] as [UInt8])
+  func stopTimeout(level: UInt8) {
+    var leader = makeLeader(level)
+    leader.run(seconds: 2)
+    leader.powerOff(1)
+    // The lease lasts 1.8 s, and the unit may then take 3 s to stop.
+    leader.run(seconds: 4)
+    #expect(leader.holder == 1)
+    leader.run(seconds: 2)
+    #expect(leader.holder == 2)
+  }
+
   @Test("an unknown standby does not block a later failover", arguments: [4, 5] as [UInt8])
   func unknownStandby(level: UInt8) {
     var leader = makeLeader(level, nodes: [])
