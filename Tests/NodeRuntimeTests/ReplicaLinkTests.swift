@@ -81,7 +81,10 @@ struct ReplicaLinkTests {
         return promise.futureResult
       }.always { _ in link.close() }.nonisolated()
     }.get()
-    try await replica.submit { responder.value.router.close() }.get()
+    try await replica.submit {
+      responder.value.router.close()
+      responder.value.port.abandonAll()
+    }.get()
     return value
   }
 
