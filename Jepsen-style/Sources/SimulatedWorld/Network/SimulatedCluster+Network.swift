@@ -85,9 +85,12 @@ extension SimulatedCluster {
     // Simulate the connection handshake, which reports the peer's disk ID (incarnation) and the
     // highest feature level that both nodes support.
     enqueue(.peerDisk(nodes[to].id, nodes[to].incarnation), to: nodes[from])
-    let level = min(nodes[from].supportedLevel, nodes[to].supportedLevel)
-    enqueue(.peerLevel(nodes[to].id, level), to: nodes[from])
+    reportLevel(of: nodes[to], to: nodes[from])
     if rejects(from, to) { redial(from, to) } else { network[from, to].isUp = true }
+  }
+
+  func reportLevel(of peer: SimulatedNode, to node: SimulatedNode) {
+    enqueue(.peerLevel(peer.id, min(node.supportedLevel, peer.supportedLevel)), to: node)
   }
 
   /// Applies a new peer set, and closes the connection to any peer whose disk ID (incarnation)

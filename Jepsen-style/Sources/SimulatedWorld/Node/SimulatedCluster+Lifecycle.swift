@@ -40,7 +40,11 @@ extension SimulatedCluster {
     node.unresponsiveSince = nil
     scheduleStaleReads(afterStartOf: node)
     note("\(node.id)", "starts: \(node.hardState), log \(log.last), \(recovery.notes)")
-    for peer in nodes where peer !== node { redial(node.nodeIndex, peer.nodeIndex) }
+    for peer in nodes where peer !== node {
+      redial(node.nodeIndex, peer.nodeIndex)
+      // A run's first connections are never dialed, and the peer would pass for an earlier release.
+      if network[node.nodeIndex, peer.nodeIndex].isUp { reportLevel(of: peer, to: node) }
+    }
     takeBackup(of: node)
     for position in recovery.damaged.prefix(1) { enqueue(.snapshotDamaged(position), to: node) }
     startHosting(on: node)
