@@ -2,6 +2,7 @@ import BinaryCodec
 import ClientProtocol
 import Determinism
 import KeyValueStore
+import RaftCore
 import RaftTypes
 import TestTraits
 import Testing
@@ -53,10 +54,15 @@ struct StoreMaintenanceTests {
   func handingOver() {
     var (replicas, leader) = Self.overwritten(3000)
     let target = leader % 3 + 1
+    // The target fails during the drain, because a transfer to a silent node would not begin.
+    replicas.completesDrains = false
+    _ = replicas.call(leader, .transferLeadership(to: NodeID(UInt64(target))))
     replicas.isolate(target)
     compact(&replicas, leader)
-    _ = replicas.call(leader, .transferLeadership(to: NodeID(UInt64(target))))
+    replicas.step(leader, .addressDrained)
     for _ in 0..<20 {
+      #expect(replicas[leader].replica.core.isLeader)
+      #expect(!replicas[leader].replica.core.takesProposals)
       replicas.now = replicas.now + .milliseconds(5)
       let effects = replicas.step(leader, .timePassed)
       #expect(effects.nextDeadline > replicas.now)

@@ -70,7 +70,9 @@ struct LockServiceTests {
     _ = acquire("a", existing(2), in: context)
     cluster.replicas.isolate(cluster.follower)
     context.end()
-    cluster.advance(.seconds(3))
+    // Longer than a call's timeout, so that the first attempt fails.
+    cluster.advance(.seconds(15))
+    #expect(cluster.keys("a/") == ["a/1", "a/2"])
     cluster.replicas.heal()
     cluster.advance(.seconds(4))
     #expect(cluster.keys("a/") == ["a/1"] && cluster.openResourceCount == 0)
