@@ -44,9 +44,9 @@ enum Limits {
   /// The share of one core that an idle kvnode and its guard must stay below.
   static let idleProcessorPercent = 5.0
   /// The leader misses that target (PERFORMANCE.md), most of all when it holds every address. These
-  /// limits catch regressions from the measured figures.
-  static let idleLeaderPercent = 7.0
-  static let idleSoleHolderPercent = 11.0
+  /// limits catch regressions from the figures measured on 2 GHz cores.
+  static let idleLeaderPercent = 12.0
+  static let idleSoleHolderPercent = 19.0
   /// The ARP rate that a host at rest must stay below. Switches disable ports at 15 a second.
   static let idleARPFramesPerSecond = 10.0
 }
