@@ -73,6 +73,27 @@ struct HostedPinTests {
     #expect(host.hooks.map(\.action) == (hasRebooted ? [.release] : []))
   }
 
+  @Test("a restart repeats the claim hook only if it had not succeeded", arguments: [false, true])
+  func inheritedClaim(hasSucceeded: Bool) throws {
+    let host = try ScriptedHost { ($0.hook, $0.options.hookFailureCounts) = ("route", true) }
+    host.hold()
+    host.finishHook(failure: hasSucceeded ? nil : "failed")
+    host.perform(.pin(7))
+    host.report(plain)
+    let hook = AssignmentHook(
+      hook: "route", address: "10.0.0.80", service: "db", fencingToken: 7, timeoutMilliseconds: 9,
+      hasSucceeded: hasSucceeded ? true : nil)
+    host.restart(unreleased: [hook])
+    host.report(plain)
+    host.update()
+    host.wait(.seconds(1))
+    #expect(host.health?.state == (hasSucceeded ? .healthy : .failing))
+    host.wait(.seconds(10))
+    #expect(host.hooks.map(\.action) == (hasSucceeded ? [] : [.claim]))
+    host.finishHook()
+    #expect(host.health?.state == .healthy)
+  }
+
   @Test("a guard that dies during the request leaves the pin unknown", arguments: [false, true])
   func guardDies(hasPinned: Bool) throws {
     let host = try ScriptedHost()

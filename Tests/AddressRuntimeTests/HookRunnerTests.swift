@@ -1,3 +1,4 @@
+import Foundation
 import Logging
 import NIOCore
 import NIOPosix
@@ -22,6 +23,24 @@ struct HookRunnerTests {
     }
 
     func log(event: LogEvent) { output.lines.withLock { $0.append("\(event.message)") } }
+  }
+
+  @Test("the record says whether the last claim succeeded")
+  func outcome() async throws {
+    let loop = MultiThreadedEventLoopGroup.singleton.next()
+    let directory = FileManager.default.temporaryDirectory.appending(path: UUID().uuidString).path()
+    defer { try? FileManager.default.removeItem(atPath: directory) }
+    let runner = HookRunner(
+      programs: "/bin", directory: directory, loop: loop, log: Logger(label: "test"))
+    for program in ["false", "true", "false"] {
+      let claim = AssignmentHook(
+        hook: program, address: "10.0.0.80", service: "db", fencingToken: 7,
+        timeoutMilliseconds: 60_000)
+      let done = loop.makePromise(of: Void.self)
+      loop.execute { runner.run(.claim, claim) { _ in done.succeed() } }
+      try await done.futureResult.get()
+      #expect(runner.unreleased.map { $0.hasSucceeded == true } == [program == "true"])
+    }
   }
 
   @Test("a failed deletion is reported, and a missing record is not", arguments: [true, false])

@@ -80,25 +80,33 @@ package final class OperatorPrograms {
 
   /// Each `release` follows a `claim` of the same assignment, before the `claim` of another.
   private func begin(_ action: AddressHookScheduler.Action, _ hook: AssignmentHook) {
-    let open = unreleased.first { $0.address == hook.address }
+    var open = unreleased.first { $0.address == hook.address }
+    open?.hasSucceeded = nil
     let isAcquired = acquired[hook.address]?.contains(hook.fencingToken) == true
     guard isAcquired, open == hook || open == nil && action == .claim else {
       return context.reportViolation(
         "hook out of turn: \(context.name) runs \(action) for \(hook.address)")
     }
-    if open == nil { unreleased.append(hook) }
+    if action == .claim { record(hook) }
     if action == .release { hookedAssignment = nil }
   }
 
   private func finish(_ action: AddressHookScheduler.Action, _ hook: AssignmentHook) -> String? {
     if action == .release {
-      unreleased.removeAll { $0 == hook }
+      unreleased.removeAll { $0.address == hook.address }
     } else if isHookBroken {
       failedHooks += 1
       return "failed"
     } else {
       hookedAssignment = hook.fencingToken
+      if action == .claim { record(hook, hasSucceeded: true) }
     }
     return nil
+  }
+
+  private func record(_ hook: AssignmentHook, hasSucceeded: Bool? = nil) {
+    var hook = hook
+    hook.hasSucceeded = hasSucceeded
+    unreleased = unreleased.filter { $0.address != hook.address } + [hook]
   }
 }

@@ -28,4 +28,6 @@ package struct AssignmentHook: Hashable, Codable, Sendable {
   /// The assignment number, which increases each time the address is assigned.
   package let fencingToken: UInt64
   package let timeoutMilliseconds: UInt64
+  /// Set only in the record on disk, once `claim` has succeeded.
+  package var hasSucceeded: Bool?
 }

@@ -12,6 +12,7 @@ struct AddressHooks: Sendable {
   private var wanted: AssignmentHook?
   /// The hook whose `claim` has run, and whose `release` has not.
   private var claimed: AssignmentHook?
+  private var hasClaimSucceeded: Bool
   private var isReleaseDue: Bool
   private var running: (id: UInt32, action: AddressHookScheduler.Action, hook: AssignmentHook)?
   private var finder: PeriodicTask?
@@ -21,6 +22,8 @@ struct AddressHooks: Sendable {
   init(firstRetry: TimeSpan, unreleased: AssignmentHook?) {
     schedule = AddressHookScheduler(firstRetry: firstRetry)
     (claimed, isReleaseDue) = (unreleased, unreleased != nil)
+    hasClaimSucceeded = unreleased?.hasSucceeded == true
+    claimed?.hasSucceeded = nil
   }
 
   /// Nil if nothing is wrong.
@@ -57,12 +60,14 @@ struct AddressHooks: Sendable {
     schedule.released(at: now)
   }
 
-  /// Continues the assignment whose claim hook an earlier kvnode has run.
+  /// Continues the assignment whose claim hook an earlier kvnode has started. A claim that
+  /// succeeded is not repeated, because another host may have taken over since.
   mutating func adoptPinned(at now: Instant) {
     guard let claimed else { return }
     (wanted, isReleaseDue) = (claimed, false)
     schedule.claimed(claimed.fencingToken)
-    schedule.finished(claimed.fencingToken, failure: nil, at: now)
+    let failure = hasClaimSucceeded ? nil : "the claim hook had not succeeded when kvnode stopped"
+    schedule.finished(claimed.fencingToken, failure: failure, at: now)
   }
 
   /// Runs no more hooks. The claim stays on disk.
@@ -85,6 +90,7 @@ struct AddressHooks: Sendable {
   private mutating func run(
     _ action: AddressHookScheduler.Action, _ hook: AssignmentHook, _ context: inout HostingContext
   ) {
+    if action == .claim { hasClaimSucceeded = false }
     running = (context.start(.hook(action, hook)), action, hook)
   }
 
@@ -98,6 +104,7 @@ struct AddressHooks: Sendable {
       context.log(failure == nil ? .info : .error, "hook: \(command) \(failure ?? "succeeded")")
     }
     guard action != .release else { return }
+    if action == .claim { hasClaimSucceeded = failure == nil }
     let reason = failure.map { "the \(action.rawValue) hook \($0)" }
     schedule.finished(hook.fencingToken, failure: reason, at: context.now)
   }

@@ -13,9 +13,9 @@ internal import NodeRuntime
 
 /// Runs the operator's hook programs.
 ///
-/// A file is written before a claim hook and deleted after the release hook. After a crash, the
-/// remaining files show which release hooks still need to run. An empty file marks an address that
-/// may be pinned, whose release hook must wait.
+/// A file is written before a claim hook, updated when that succeeds, and deleted after the release
+/// hook. After a crash, the remaining files show which release hooks still need to run. An empty
+/// file marks an address that may be pinned, whose release hook must wait.
 struct HookRunner {
   private static let pinSuffix = ".pinned"
 
@@ -56,13 +56,21 @@ struct HookRunner {
     _ action: AddressHookScheduler.Action, _ claim: AssignmentHook,
     completion: @escaping (String?) -> Void
   ) {
-    let done = loop.makeSucceededVoidFuture()
-    let recorded = action == .claim ? record(claim) : done
+    let recorded = action == .claim ? record(claim) : loop.makeSucceededVoidFuture()
     recorded.assumeIsolated().flatMap { execute(action, claim) }.flatMap { failure in
-      // A failed release hook is not retried after a restart, when another node may hold the
-      // address.
-      (action == .release ? deleteRecord(of: claim) : done).map { failure }
+      updateRecord(of: claim, after: action, hasSucceeded: failure == nil).map { failure }
     }.whenSuccess(completion)
+  }
+
+  private func updateRecord(
+    of claim: AssignmentHook, after action: AddressHookScheduler.Action, hasSucceeded: Bool
+  ) -> EventLoopFuture<Void> {
+    // A failed release hook is not retried after a restart, when another node may hold the address.
+    if action == .release { return deleteRecord(of: claim) }
+    guard action == .claim, hasSucceeded else { return loop.makeSucceededVoidFuture() }
+    var succeeded = claim
+    succeeded.hasSucceeded = true
+    return record(succeeded)
   }
 
   /// The file needs no sync, because a pin ends when the host loses power.
