@@ -246,8 +246,14 @@ package struct HighAvailabilityScenario {
     try await lab.withFaults([(2, .killed)]) { _ in try await expectRuns("1 claim") }
     try await expectRuns("2 release")
     try await lab.settle()
-    try lab.kvctl("address rm \(firstAddress)")
+    // A node that starts from a snapshot knows its addresses before it hears from a leader.
+    _ = try await lab.client.takeSnapshot()
+    try await expectStable("a snapshot runs no hook", logMatches)
+    try await lab.withFaults([(1, .killed)]) { _ in try await expectRuns("2 claim") }
     try await expectRuns("1 release")
+    try await lab.settle()
+    try lab.kvctl("address rm \(firstAddress)")
+    try await expectRuns("2 release")
     try await expectStable("no other hook runs", logMatches)
   }
 

@@ -110,6 +110,8 @@ final class Node: RunningNode {
   private func connectComponents(_ disk: RecoveredNodeStorage) {
     gateway.replica = replica
     replica.services = services
+    // The replica's first step can deliver the address table, and may come before `listen` ends.
+    services?.releaseLeftovers()
     gateway.snapshots = snapshots
     gateway.security = security
     gateway.version = configuration.version
@@ -153,7 +155,6 @@ final class Node: RunningNode {
       self.address.start()
     }.map {
       for position in self.damaged.prefix(1) { self.replica.enqueue(.snapshotDamaged(position)) }
-      self.services?.releaseLeftovers()
       self.replica.start()
       self.authentication.start()
       self.watchMemory()
