@@ -43,6 +43,31 @@ struct HookRunnerTests {
     }
   }
 
+  @Test("the record no longer reports success while the release hook runs")
+  func releasing() async throws {
+    let loop = MultiThreadedEventLoopGroup.singleton.next()
+    let directory = FileManager.default.temporaryDirectory.appending(path: UUID().uuidString).path()
+    try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
+    defer { try? FileManager.default.removeItem(atPath: directory) }
+    try "#!/bin/sh\ngrep -q hasSucceeded \(directory)/claims/$2; [ $? = 1 ]\n"
+      .write(toFile: directory + "/probe", atomically: true, encoding: .utf8)
+    try FileManager.default.setAttributes(
+      [.posixPermissions: 0o755], ofItemAtPath: directory + "/probe")
+    let runner = HookRunner(
+      programs: directory, directory: directory + "/claims", loop: loop, log: Logger(label: "test"))
+    let claim = AssignmentHook(
+      hook: "probe", address: "10.0.0.80", service: "db", fencingToken: 7,
+      timeoutMilliseconds: 60_000)
+    var failures: [String?] = []
+    for action in [AddressHookScheduler.Action.claim, .verify, .release] {
+      let done = loop.makePromise(of: String?.self)
+      loop.execute { runner.run(action, claim) { done.succeed($0) } }
+      failures.append(try await done.futureResult.get())
+    }
+    #expect(failures == [nil, "failed", nil])
+    #expect(runner.unreleased.isEmpty)
+  }
+
   @Test("a failed deletion is reported, and a missing record is not", arguments: [true, false])
   func deletion(fails: Bool) async throws {
     let (recorder, loop) = (Recorder(), MultiThreadedEventLoopGroup.singleton.next())

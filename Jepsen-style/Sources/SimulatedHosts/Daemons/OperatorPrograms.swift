@@ -87,7 +87,7 @@ package final class OperatorPrograms {
       return context.reportViolation(
         "hook out of turn: \(context.name) runs \(action) for \(hook.address)")
     }
-    if action == .claim { record(hook) }
+    if action != .verify { record(hook) }
     if action == .release { hookedAssignment = nil }
   }
 

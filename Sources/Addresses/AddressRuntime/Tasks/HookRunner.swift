@@ -56,7 +56,10 @@ struct HookRunner {
     _ action: AddressHookScheduler.Action, _ claim: AssignmentHook,
     completion: @escaping (String?) -> Void
   ) {
-    let recorded = action == .claim ? record(claim) : loop.makeSucceededVoidFuture()
+    // An interrupted release may have undone the claim, so the record must not report success.
+    let recorded =
+      action == .verify
+      ? loop.makeSucceededVoidFuture() : record(claim, onlyIfPresent: action == .release)
     recorded.assumeIsolated().flatMap { execute(action, claim) }.flatMap { failure in
       updateRecord(of: claim, after: action, hasSucceeded: failure == nil).map { failure }
     }.whenSuccess(completion)
@@ -125,11 +128,13 @@ struct HookRunner {
     }
   }
 
-  private func record(_ claim: AssignmentHook) -> EventLoopFuture<Void> {
-    NIOThreadPool.singleton.runIfActive(eventLoop: loop) {
+  private func record(_ claim: AssignmentHook, onlyIfPresent: Bool = false) -> EventLoopFuture<Void>
+  {
+    let path = "\(directory)/\(claim.address)"
+    return NIOThreadPool.singleton.runIfActive(eventLoop: loop) {
+      guard !onlyIfPresent || access(path, F_OK) == 0 else { return }
       try DurableFile.makeDirectory(directory, mode: 0o755)
-      try DurableFile.write(
-        JSONEncoder().encode(claim), to: "\(directory)/\(claim.address)", mode: 0o644)
+      try DurableFile.write(JSONEncoder().encode(claim), to: path, mode: 0o644)
     }.recover {
       log.warning("cannot record the claim of \(claim.address) in \(directory): \($0)")
     }
