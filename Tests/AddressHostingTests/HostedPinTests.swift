@@ -94,6 +94,47 @@ struct HostedPinTests {
     #expect(host.health?.state == .healthy)
   }
 
+  @Test(
+    "a claim hook that had not started runs once the cluster confirms the pin",
+    arguments: [false, true])
+  func unstartedClaim(wasReleasing: Bool) throws {
+    let host = try ScriptedHost { $0.hook = "route" }
+    host.hold()
+    host.perform(.pin(7))
+    host.report(plain)
+    let previous = AssignmentHook(
+      hook: "route", address: "10.0.0.80", service: "db", fencingToken: 3, timeoutMilliseconds: 9)
+    host.restart(unreleased: wasReleasing ? [previous] : [])
+    host.report(plain)
+    host.update()
+    host.wait(.seconds(1))
+    #expect(host.hooks.isEmpty && host.health?.state == .unknown)
+    host.perform(.pin(7))
+    if wasReleasing { host.finishHook() }
+    #expect(host.hooks.map(\.action) == (wasReleasing ? [.release, .claim] : [.claim]))
+    #expect(host.hooks.map(\.token) == (wasReleasing ? [3, 7] : [7]))
+    #expect(host.health?.state == .healthy)
+  }
+
+  @Test("a pin that ends unconfirmed runs only the release hook that was due")
+  func unconfirmedClaim() throws {
+    let host = try ScriptedHost { $0.hook = "route" }
+    host.hold()
+    host.perform(.pin(7))
+    host.report(plain)
+    let previous = AssignmentHook(
+      hook: "route", address: "10.0.0.80", service: "db", fencingToken: 3, timeoutMilliseconds: 9)
+    host.restart(unreleased: [previous])
+    host.report(plain)
+    host.update()
+    host.perform(.release(7))
+    host.report(nil)
+    host.reply(.released(Term(7)))
+    host.finishHook()
+    host.wait(.seconds(20))
+    #expect(host.hooks.map(\.action) == [.release] && host.health?.state == .healthy)
+  }
+
   @Test("a guard that dies during the request leaves the pin unknown", arguments: [false, true])
   func guardDies(hasPinned: Bool) throws {
     let host = try ScriptedHost()

@@ -34,7 +34,7 @@ final class ScriptedHost {
   private(set) var isMarkedAsPinned = false
   private(set) var notices = 0
   private(set) var checks = 0
-  private(set) var hooks: [(id: UInt32, action: AddressHookScheduler.Action)] = []
+  private(set) var hooks: [(id: UInt32, action: AddressHookScheduler.Action, token: UInt64)] = []
   private(set) var channels: [GuardEndpoint: UInt32] = [:]
   private(set) var hellos: [GuardEndpoint: GuardHello] = [:]
 
@@ -143,7 +143,8 @@ final class ScriptedHost {
         requests.append(request)
         if case .forward(let new) = request { rules = new }
       case .registerNotice: notices += 1
-      case .start(let id, .hook(let action, _)): hooks.append((id, action))
+      case .start(let id, .hook(let action, let hook)):
+        hooks.append((id, action, hook.fencingToken))
       case .start(let id, .check):
         checks += 1
         if let checkResult { results.append(.finished(id, failure: checkResult)) }

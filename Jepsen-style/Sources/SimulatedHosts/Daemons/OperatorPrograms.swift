@@ -66,7 +66,7 @@ package final class OperatorPrograms {
     process.schedule(within: Limits.socketDelay) { [event] in completion(event) }
   }
 
-  /// Records that the guard has confirmed a claim, without which no hook may run.
+  /// Records that the guard has confirmed a claim or a pin, without which no hook may run.
   func noteClaim(of address: IPAddress, as assignment: UInt64) {
     acquired["\(address)"] = (acquired["\(address)"] ?? []) + [assignment]
   }

@@ -75,7 +75,7 @@ extension HostedAddress {
       hold = Hold(term: pin.term, service: entry?.service ?? placeholder, hasAddress: true)
       pinning.finishRequest(failure: "\(address) is already pinned on this host")
       pinning.isInherited = true
-      hooks.adoptPinned(at: context.now)
+      hooks.adoptPinned(pin.term.number, at: context.now)
       context.log(.notice, "keeps \(address), which is pinned on this host")
     }
     hold?.isPinned = true
@@ -87,6 +87,14 @@ extension HostedAddress {
     unit = pin.unit.map {
       ManagedUnit(ManagedSystemdUnit($0.name, stopSeconds: $0.stopSeconds), at: address, settings)
     }
+  }
+
+  /// Another host may have taken over while kvnode was down, so the hook waits for confirmation.
+  mutating func startDeferredClaimHook() {
+    guard hooks.isClaimDeferred, !pinning.isInherited, let hold, hold.end == nil,
+      let service = entry?.service
+    else { return }
+    hooks.addressClaimed(service, assignment: hold.term.number)
   }
 
   /// Whether the parts that cannot change under a lease are as the table defines them.

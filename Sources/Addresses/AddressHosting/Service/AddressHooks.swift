@@ -14,6 +14,9 @@ struct AddressHooks: Sendable {
   private var claimed: AssignmentHook?
   private var hasClaimSucceeded: Bool
   private var isReleaseDue: Bool
+  /// Whether an inherited pin still needs `addressClaimed`. A due release waits for that too, so
+  /// that the claim follows it at once.
+  private(set) var isClaimDeferred = false
   private var running: (id: UInt32, action: AddressHookScheduler.Action, hook: AssignmentHook)?
   private var finder: PeriodicTask?
   /// Why the hook cannot run on this host.
@@ -27,7 +30,12 @@ struct AddressHooks: Sendable {
   }
 
   /// Nil if nothing is wrong.
-  var health: ServiceHealth? { schedule.health(setupFailure: setupFailure) }
+  var health: ServiceHealth? {
+    if let health = schedule.health(setupFailure: setupFailure) { return health }
+    guard isClaimDeferred, finder != nil else { return nil }
+    return ServiceHealth(.unknown, "the claim hook waits until the cluster confirms the pin")
+  }
+
   var isIdle: Bool { running == nil && claimed == nil }
 
   var nextDeadline: Instant {
@@ -46,6 +54,7 @@ struct AddressHooks: Sendable {
   }
 
   mutating func addressClaimed(_ service: ServiceAddress, assignment: UInt64) {
+    isClaimDeferred = false
     guard let hook = service.hook else { return }
     let timeout = service.options.hookTimeout ?? ServiceAddressOptions.defaultHookTimeout
     wanted = AssignmentHook(
@@ -55,6 +64,7 @@ struct AddressHooks: Sendable {
   }
 
   mutating func addressReleased(at now: Instant) {
+    isClaimDeferred = false
     guard wanted.take() != nil else { return }
     isReleaseDue = claimed != nil
     schedule.released(at: now)
@@ -62,8 +72,14 @@ struct AddressHooks: Sendable {
 
   /// Continues the assignment whose claim hook an earlier kvnode has started. A claim that
   /// succeeded is not repeated, because another host may have taken over since.
-  mutating func adoptPinned(at now: Instant) {
-    guard let claimed else { return }
+  ///
+  /// An unfinished claim with another number may belong to an earlier assignment, whose fencing
+  /// token must not be used again.
+  mutating func adoptPinned(_ assignment: UInt64, at now: Instant) {
+    guard let claimed, hasClaimSucceeded || claimed.fencingToken == assignment else {
+      isClaimDeferred = true
+      return
+    }
     (wanted, isReleaseDue) = (claimed, false)
     schedule.claimed(claimed.fencingToken)
     let failure = hasClaimSucceeded ? nil : "the claim hook had not succeeded when kvnode stopped"
@@ -71,11 +87,13 @@ struct AddressHooks: Sendable {
   }
 
   /// Runs no more hooks. The claim stays on disk.
-  mutating func abandon() { (wanted, claimed, isReleaseDue) = (nil, nil, false) }
+  mutating func abandon() {
+    (wanted, claimed, isReleaseDue, isClaimDeferred) = (nil, nil, false, false)
+  }
 
   mutating func reconcile(mayRelease: Bool, _ context: inout HostingContext) {
     finder?.reconcile(&context)
-    guard running == nil else { return }
+    guard running == nil, !isClaimDeferred else { return }
     if isReleaseDue, mayRelease, let hook = claimed.take() {
       isReleaseDue = false
       run(.release, hook, &context)

@@ -249,6 +249,7 @@ struct HostedAddress: Sendable {
     reportPin(&context)
     if hold == nil { replaceOutdatedParts(&context) }
     check.reconcile(entry?.service, unitRuns: unit?.activity(at: now)?.status == .isTrue, &context)
+    startDeferredClaimHook()
     hooks.reconcile(mayRelease: !isAwaitingPinReport, &context)
     // The health goes first, so that the leader does not hand the address back to a failed host.
     if entry != nil, case let health = health(at: now), health != reportedHealth {
