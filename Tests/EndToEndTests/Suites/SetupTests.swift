@@ -64,6 +64,22 @@ extension EndToEnd {
       }
     }
 
+    @Test("--vip none warns that a configured VIP stays")
+    func keptVIP() async throws {
+      try await Cluster.use(nodes: 1) { cluster in
+        let root = cluster.scratch.path + "/machine"
+        let arguments = setup(in: root, beside: cluster) + ["--plain", "--vip", "none"]
+        let warning = "does not remove the VIP"
+        let first = try await cluster.kvctl(arguments)
+        #expect(first.code == 0 && !first.errors.contains(warning), "\(first)")
+        let path = root + "/etc/node.yaml"
+        let vip = "vip:\n  mode: interface\n  address: 127.0.0.100\n  interface: lo\n"
+        try TestDirectory.write(TestDirectory.read(path) + Array(vip.utf8), to: path)
+        let second = try await cluster.kvctl(arguments)
+        #expect(second.code == 0 && second.errors.contains(warning), "\(second)")
+      }
+    }
+
     @Test("a failed join with --reset puts the old data back")
     func reset() async throws {
       try await Cluster.use(nodes: 1) { cluster in

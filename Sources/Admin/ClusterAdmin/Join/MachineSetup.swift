@@ -79,6 +79,11 @@ package struct MachineSetup {
       chosen += try configuration.serviceNetworks(options.networks, forHost: client.host)
     }
     self.chosen = chosen
+    if options.vip == "none", let vip = configuration.original?[.vipAddress] {
+      monitor.warn(
+        "--vip none does not remove the VIP \(vip); delete the vip section from "
+          + "\(options.configuration) and repeat the command")
+    }
     try await hosting.check(configuration, with: chosen)
     try ClusterCreation.finishInterrupted(directory)
     await Self.awaitFormatting(in: directory)
