@@ -1,3 +1,4 @@
+internal import ClientProtocol
 internal import ClusterAdmin
 internal import JSONText
 internal import KeyValueClient
@@ -26,9 +27,13 @@ extension DefinitionWarnings {
   static func print(for definitions: [ServiceAddressDefinition], in client: KeyValueClient) async
     -> [String]
   {
-    let warnings =
-      (try? await gather(for: definitions, from: client))
-      ?? ["could not check the changed addresses; see kvctl address ls"]
+    let warnings: [String]
+    do {
+      warnings = try await gather(for: definitions, from: client)
+    } catch {
+      let reason = (error as? ClientError)?.message ?? "\(error)"
+      warnings = ["could not check the changed addresses (\(reason)); see kvctl address ls"]
+    }
     for warning in warnings { Terminal.printError("warning: \(warning)") }
     return warnings
   }
