@@ -333,7 +333,9 @@ let testTargets: [Target] = [
   tests(
     "Tests/AddressHostingTests",
     base + ["NetworkTypes", "ClientProtocol", "GuardProtocol", "VirtualIP", "AddressHosting"]),
-  tests("Tests/AddressRuntimeTests", ["AddressHosting", "AddressRuntime"], external: nio + log),
+  tests(
+    "Tests/AddressRuntimeTests",
+    ["Determinism", "NetworkTypes", "AddressHosting", "AddressRuntime"], external: nio + log),
   tests(
     "Tests/vipguardTests",
     base + ["NetworkTypes", "GuardProtocol", "LinuxNetwork", "AddressGuard", "vipguard"],

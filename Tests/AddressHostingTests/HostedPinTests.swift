@@ -13,6 +13,13 @@ struct HostedPinTests {
   private let plain = GuardPin(Term(7))
   private let withUnit = GuardPin(Term(7), unit: .init("db.service", stopSeconds: 3))
 
+  private func record(_ token: UInt64, hasSucceeded: Bool = false) -> AssignmentHook {
+    AssignmentHook(
+      hook: "route", address: "10.0.0.80", service: "db", fencingToken: token,
+      timeoutMilliseconds: ServiceAddressOptions.defaultHookTimeout.milliseconds,
+      hasSucceeded: hasSucceeded ? true : nil)
+  }
+
   private func pinnedUnit() throws -> ScriptedHost {
     let host = try ScriptedHost.withUnit()
     host.hold()
@@ -35,7 +42,7 @@ struct HostedPinTests {
       #expect(host.pin != .absent)
       host.report(nil, from: endpoint)
     }
-    #expect(host.pin == .absent && !host.isMarkedAsPinned && host.events.count == 1)
+    #expect(host.pin == .absent && host.marker == nil && host.events.count == 1)
   }
 
   @Test("a release waits for a unit that only the guard's record names")
@@ -64,9 +71,7 @@ struct HostedPinTests {
     host.report(plain)
     host.stop()
     #expect(host.host.hasStopped && host.hooks.map(\.action) == [.claim])
-    let hook = AssignmentHook(
-      hook: "route", address: "10.0.0.80", service: "db", fencingToken: 7, timeoutMilliseconds: 9)
-    host.restart(unreleased: [hook])
+    host.restart(unreleased: [record(7)])
     #expect(host.hooks.isEmpty)
     if !hasRebooted { host.report(plain) }
     host.wait(.seconds(1))
@@ -80,11 +85,9 @@ struct HostedPinTests {
     host.finishHook(failure: hasSucceeded ? nil : "failed")
     host.perform(.pin(7))
     host.report(plain)
-    let hook = AssignmentHook(
-      hook: "route", address: "10.0.0.80", service: "db", fencingToken: 7, timeoutMilliseconds: 9,
-      hasSucceeded: hasSucceeded ? true : nil)
-    host.restart(unreleased: [hook])
-    host.report(plain)
+    host.restart(unreleased: [record(7, hasSucceeded: hasSucceeded)])
+    // An earlier restart has renumbered the pin.
+    host.report(GuardPin(Term(9)))
     host.update()
     host.wait(.seconds(1))
     #expect(host.health?.state == (hasSucceeded ? .healthy : .failing))
@@ -95,44 +98,36 @@ struct HostedPinTests {
   }
 
   @Test(
-    "a claim hook that had not started runs once the cluster confirms the pin",
-    arguments: [false, true])
-  func unstartedClaim(wasReleasing: Bool) throws {
+    "a claim hook that had not started runs after the previous assignment's release",
+    arguments: [nil, false, true])
+  func unstartedClaim(hasPreviousSucceeded: Bool?) throws {
     let host = try ScriptedHost { $0.hook = "route" }
     host.hold()
     host.perform(.pin(7))
     host.report(plain)
-    let previous = AssignmentHook(
-      hook: "route", address: "10.0.0.80", service: "db", fencingToken: 3, timeoutMilliseconds: 9)
-    host.restart(unreleased: wasReleasing ? [previous] : [])
-    host.report(plain)
-    host.update()
-    host.wait(.seconds(1))
-    #expect(host.hooks.isEmpty && host.health?.state == .unknown)
-    host.perform(.pin(7))
-    if wasReleasing { host.finishHook() }
-    #expect(host.hooks.map(\.action) == (wasReleasing ? [.release, .claim] : [.claim]))
-    #expect(host.hooks.map(\.token) == (wasReleasing ? [3, 7] : [7]))
-    #expect(host.health?.state == .healthy)
+    let previous = hasPreviousSucceeded.map { [record(3, hasSucceeded: $0)] } ?? []
+    host.restart(unreleased: previous)
+    #expect(host.hooks.isEmpty)
+    host.report(GuardPin(Term(9)))
+    if !previous.isEmpty { host.finishHook() }
+    #expect(host.hooks.map(\.action) == previous.map { _ in .release } + [.claim])
+    #expect(host.hooks.map(\.token) == previous.map(\.fencingToken) + [7])
   }
 
-  @Test("a pin that ends unconfirmed runs only the release hook that was due")
-  func unconfirmedClaim() throws {
-    let host = try ScriptedHost { $0.hook = "route" }
+  @Test("a hook that was added to a pinned address does not run after a restart")
+  func addedHook() throws {
+    let host = try ScriptedHost()
     host.hold()
     host.perform(.pin(7))
     host.report(plain)
-    let previous = AssignmentHook(
-      hook: "route", address: "10.0.0.80", service: "db", fencingToken: 3, timeoutMilliseconds: 9)
-    host.restart(unreleased: [previous])
+    host.entry.service.hook = "route"
+    host.update()
+    host.restart()
     host.report(plain)
     host.update()
-    host.perform(.release(7))
-    host.report(nil)
-    host.reply(.released(Term(7)))
-    host.finishHook()
+    host.perform(.pin(7))
     host.wait(.seconds(20))
-    #expect(host.hooks.map(\.action) == [.release] && host.health?.state == .healthy)
+    #expect(host.hooks.isEmpty && host.health?.state == .healthy)
   }
 
   @Test("a guard that dies during the request leaves the pin unknown", arguments: [false, true])
@@ -214,7 +209,7 @@ struct HostedPinTests {
 
   @Test("a forced pin probes first", arguments: [nil, HardwareAddress(bytes: [2, 0, 0, 0, 0, 9])])
   func forced(answer: HardwareAddress?) throws {
-    let host = try ScriptedHost()
+    let host = try ScriptedHost { $0.hook = "route" }
     host.perform(.forcePin(7))
     #expect(host.requests == [.detect, .detect])
     host.reply(.detected(answer))
@@ -223,6 +218,7 @@ struct HostedPinTests {
       return
     }
     host.reply(.claimed(Term(7)))
+    #expect(host.marker == PinMarker(assignment: record(7)))
     host.report(GuardPin(Term(7), isForced: true))
     #expect(host.events.last == .pinFinished(failure: nil) && host.notices == 0)
   }

@@ -31,7 +31,7 @@ final class ScriptedHost {
   private(set) var events: [ServiceAddressEvent] = []
   private(set) var requests: [GuardRequest] = []
   private(set) var pin = HostPin.unknown
-  private(set) var isMarkedAsPinned = false
+  private(set) var marker: PinMarker?
   private(set) var notices = 0
   private(set) var checks = 0
   private(set) var hooks: [(id: UInt32, action: AddressHookScheduler.Action, token: UInt64)] = []
@@ -75,7 +75,8 @@ final class ScriptedHost {
   func restart(unreleased: [AssignmentHook] = []) {
     host = ServiceAddressHost(settings, seed: 2)
     (channels, events, requests, hooks, pin) = ([:], [], [], [], .unknown)
-    let pinned = isMarkedAsPinned ? [entry.service.address] : []
+    var pinned = SortedMap<IPAddress, PinMarker>()
+    pinned[entry.service.address] = marker
     step { $0.start(unreleased: unreleased, pinned: pinned, at: now) }
   }
 
@@ -157,8 +158,8 @@ final class ScriptedHost {
         results.append(.registrations(id, found))
       case .report(.balancer(let update)):
         if case .status(let new) = update.content { statuses = new }
-      case .start(let id, .markPinned(_, let isPinned)):
-        isMarkedAsPinned = isPinned
+      case .start(let id, .markPinned(_, let written)):
+        marker = written
         results.append(.finished(id, failure: nil))
       case .report(.service(_, .hostPin(let new))): pin = new
       case .start(let id, _): results.append(.finished(id, failure: nil))

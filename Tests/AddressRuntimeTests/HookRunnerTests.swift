@@ -1,7 +1,9 @@
+import Determinism
 import Foundation
 import Logging
 import NIOCore
 import NIOPosix
+import NetworkTypes
 import Synchronization
 import Testing
 
@@ -66,6 +68,33 @@ struct HookRunnerTests {
     }
     #expect(failures == [nil, "failed", nil])
     #expect(runner.unreleased.isEmpty)
+  }
+
+  @Test("a pin's marker names its assignment, and an empty one the recorded claim")
+  func marker() async throws {
+    let loop = MultiThreadedEventLoopGroup.singleton.next()
+    let directory = FileManager.default.temporaryDirectory.appending(path: UUID().uuidString).path()
+    defer { try? FileManager.default.removeItem(atPath: directory) }
+    let runner = HookRunner(
+      programs: "/bin", directory: directory, loop: loop, log: Logger(label: "test"))
+    let address = try #require(IPAddress("10.0.0.80"))
+    let claims = [3, 7].map {
+      AssignmentHook(
+        hook: "true", address: "\(address)", service: "db", fencingToken: $0,
+        timeoutMilliseconds: 60_000)
+    }
+    let claimed = loop.makePromise(of: Void.self)
+    loop.execute { runner.run(.claim, claims[0]) { _ in claimed.succeed() } }
+    try await claimed.futureResult.get()
+    for marker in [PinMarker(assignment: claims[1]), PinMarker(assignment: nil), nil] {
+      let done = loop.makePromise(of: String?.self)
+      loop.execute { runner.mark(address, marker) { done.succeed($0) } }
+      #expect(try await done.futureResult.get() == nil)
+      #expect(runner.markedAsPinned[address] == marker)
+      #expect(runner.unreleased.map(\.fencingToken) == [3])
+    }
+    try Data().write(to: URL(filePath: "\(directory)/\(address).pinned"))
+    #expect(runner.markedAsPinned[address] == PinMarker(assignment: claims[0]))
   }
 
   @Test("a failed deletion is reported, and a missing record is not", arguments: [true, false])

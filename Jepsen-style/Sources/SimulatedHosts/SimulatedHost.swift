@@ -152,9 +152,6 @@ package final class SimulatedHost {
       serviceClaims += 1
       programs.noteClaim(of: address, as: assignment)
     }
-    if case .service(let address, .hostPin(.present(let pin))) = report {
-      programs.noteClaim(of: address, as: pin.number)
-    }
     delegate?.host(index, reports: report)
   }
 }

@@ -51,13 +51,14 @@ package struct ServiceAddressHost: HostReconciler, Sendable {
   /// Runs the release hooks that an earlier process left undone. Call this first.
   /// - Parameter pinned: the addresses that it may have left pinned. Their hooks wait for vipguard.
   package mutating func start(
-    unreleased hooks: [AssignmentHook], pinned: [IPAddress] = [], at now: Instant
+    unreleased hooks: [AssignmentHook], pinned: SortedMap<IPAddress, PinMarker> = SortedMap(),
+    at now: Instant
   ) {
-    for address in hooks.compactMap({ IPAddress($0.address) }) + pinned
+    for address in hooks.compactMap({ IPAddress($0.address) }) + pinned.keys
     where addresses[address] == nil {
       addresses[address] = HostedAddress(
         address, settings, unreleased: hooks.first { IPAddress($0.address) == address },
-        mayBePinned: pinned.contains(address))
+        marker: pinned[address])
       step(address, at: now) { _, _ in }
     }
   }

@@ -1,7 +1,7 @@
 internal import AddressHosting
 package import ClientProtocol
 internal import Determinism
-internal import NetworkTypes
+package import NetworkTypes
 
 /// The health checks and hook programs of one host. It also verifies the order of the hooks.
 package final class OperatorPrograms {
@@ -16,7 +16,7 @@ package final class OperatorPrograms {
   package private(set) var hookedAssignment: UInt64?
   /// The claims recorded on disk.
   private(set) var unreleased: [AssignmentHook] = []
-  private(set) var markedAsPinned: [IPAddress] = []
+  private(set) var markedAsPinned = SortedMap<IPAddress, PinMarker>()
 
   private let kernel: SimulatedKernel
   private let segment: SimulatedSegment
@@ -58,15 +58,17 @@ package final class OperatorPrograms {
       return process.schedule(within: .milliseconds(100)) { [self] in
         completion(.finished(id, failure: finish(action, hook)))
       }
-    case .markPinned(let address, let isPinned):
-      markedAsPinned = markedAsPinned.filter { $0 != address } + (isPinned ? [address] : [])
+    case .markPinned(let address, let marker): markedAsPinned[address] = marker
     case .findHook, .findUnit: break
     case .readRegistrations: event = .registrations(id, [])
     }
     process.schedule(within: Limits.socketDelay) { [event] in completion(event) }
   }
 
-  /// Records that the guard has confirmed a claim or a pin, without which no hook may run.
+  /// The number with which this host last claimed the address.
+  package func latestClaim(of address: IPAddress) -> UInt64? { acquired["\(address)"]?.last }
+
+  /// Records that the guard has confirmed a claim, without which no hook may run.
   func noteClaim(of address: IPAddress, as assignment: UInt64) {
     acquired["\(address)"] = (acquired["\(address)"] ?? []) + [assignment]
   }

@@ -185,7 +185,8 @@ extension SimulatedCluster {
     return servers.allSatisfy {
       // A pinned hold gets new numbers without running its hook again.
       if $0.id == assignment.node, parameters.pinsAddresses {
-        return $0.host?.programs.hookedAssignment != nil
+        let claim = $0.host?.programs.latestClaim(of: service.address)
+        return claim != nil && $0.host?.programs.hookedAssignment == claim
       }
       return $0.host?.programs.hookedAssignment
         == ($0.id == assignment.node ? assignment.number : nil)

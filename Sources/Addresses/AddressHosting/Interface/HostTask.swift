@@ -13,8 +13,8 @@ package enum HostTask: Hashable, Sendable {
   case findHook(String)
   /// Fails only if root has not allowed the named unit on this host.
   case findUnit(String)
-  /// Records on disk whether the address may be pinned, for the next `ServiceAddressHost.start`.
-  case markPinned(IPAddress, Bool)
+  /// Writes or removes the address's marker, for the next `ServiceAddressHost.start`.
+  case markPinned(IPAddress, PinMarker?)
   /// Reads the values under a key prefix. The result is `HostingEvent.registrations`.
   case readRegistrations(String)
 }
@@ -30,4 +30,13 @@ package struct AssignmentHook: Hashable, Codable, Sendable {
   package let timeoutMilliseconds: UInt64
   /// Set only in the record on disk, once `claim` has succeeded.
   package var hasSucceeded: Bool?
+}
+
+/// Says on disk that an address may be pinned. It is written before the pin is requested.
+package struct PinMarker: Hashable, Codable, Sendable {
+  /// The hook of the pinned assignment. The pin's own number cannot identify that assignment,
+  /// because it changes with every restart.
+  package var assignment: AssignmentHook?
+
+  package init(assignment: AssignmentHook?) { self.assignment = assignment }
 }

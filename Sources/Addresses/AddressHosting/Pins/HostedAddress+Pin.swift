@@ -17,6 +17,11 @@ extension HostedAddress {
 
   private var addressPin: PinEvidence { guarded?.channel.pin ?? PinEvidence() }
 
+  /// Without a hold, the marker may be that of a pin which vipguard has yet to report.
+  private var currentMarker: PinMarker {
+    PinMarker(assignment: hold == nil ? pinning.marker?.assignment : hooks.wanted)
+  }
+
   /// Stands in for the definition of an address that is not in the table.
   var placeholder: ServiceAddress { ServiceAddress(address, name: "pinned", policy: .spread) }
 
@@ -75,7 +80,7 @@ extension HostedAddress {
       hold = Hold(term: pin.term, service: entry?.service ?? placeholder, hasAddress: true)
       pinning.finishRequest(failure: "\(address) is already pinned on this host")
       pinning.isInherited = true
-      hooks.adoptPinned(pin.term.number, at: context.now)
+      hooks.adoptPinned(pinning.marker?.assignment, at: context.now)
       context.log(.notice, "keeps \(address), which is pinned on this host")
     }
     hold?.isPinned = true
@@ -87,14 +92,6 @@ extension HostedAddress {
     unit = pin.unit.map {
       ManagedUnit(ManagedSystemdUnit($0.name, stopSeconds: $0.stopSeconds), at: address, settings)
     }
-  }
-
-  /// Another host may have taken over while kvnode was down, so the hook waits for confirmation.
-  mutating func startDeferredClaimHook() {
-    guard hooks.isClaimDeferred, !pinning.isInherited, let hold, hold.end == nil,
-      let service = entry?.service
-    else { return }
-    hooks.addressClaimed(service, assignment: hold.term.number)
   }
 
   /// Whether the parts that cannot change under a lease are as the table defines them.
@@ -146,7 +143,7 @@ extension HostedAddress {
       if request.isForced { endPinnedHold() }
       return pinning.finishRequest(failure: failure)
     }
-    pinning.mark(address, true, &context)
+    pinning.mark(address, currentMarker, &context)
     guard request.stage == .pinning else { return prepareForcedPin(request, &context) }
     guard pinning.markTask == nil, hold?.hasAddress == true else { return }
     if addressPin.record?.pin.isForced == true, !matchesDefinition || guarded?.isOutdated == true {
@@ -217,7 +214,7 @@ extension HostedAddress {
     }
     pinning.results = []
     guard isPinned || pinning.reported == .absent && pinning.request == nil else { return }
-    pinning.mark(address, isPinned, &context)
+    pinning.mark(address, isPinned ? currentMarker : nil, &context)
   }
 
   private func pinState(at now: Instant) -> HostPin {

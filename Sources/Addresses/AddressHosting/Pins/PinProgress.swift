@@ -28,20 +28,22 @@ struct PinProgress: Sendable {
   var reported = HostPin.unknown
   var previousHost = PreviousHostCheck()
 
-  /// Whether the node's disk says that the address may be pinned. The next kvnode then asks
-  /// vipguard before it runs a release hook, even if the address is not in its table.
-  private(set) var isMarked: Bool
+  /// The marker on the node's disk. With one, the next kvnode asks vipguard before it runs a
+  /// release hook, even if the address is not in its table.
+  private(set) var marker: PinMarker?
   private(set) var markTask: UInt32?
 
-  init(isMarked: Bool) { self.isMarked = isMarked }
+  init(marker: PinMarker?) { self.marker = marker }
+
+  var isMarked: Bool { marker != nil }
 
   mutating func finishRequest(failure: String?) {
     if request.take() != nil { results.append(failure) }
   }
 
-  mutating func mark(_ address: IPAddress, _ isWanted: Bool, _ context: inout HostingContext) {
-    guard markTask == nil, isMarked != isWanted else { return }
-    (isMarked, markTask) = (isWanted, context.start(.markPinned(address, isWanted)))
+  mutating func mark(_ address: IPAddress, _ wanted: PinMarker?, _ context: inout HostingContext) {
+    guard markTask == nil, marker != wanted else { return }
+    (marker, markTask) = (wanted, context.start(.markPinned(address, wanted)))
   }
 
   /// A failure does not prevent the pin, because a full disk may be why the quorum is gone.

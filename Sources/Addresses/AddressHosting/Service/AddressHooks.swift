@@ -9,14 +9,11 @@ internal import NetworkTypes
 struct AddressHooks: Sendable {
   private var schedule: AddressHookScheduler
   /// The hook of the assignment that is held. A new definition does not change it.
-  private var wanted: AssignmentHook?
+  private(set) var wanted: AssignmentHook?
   /// The hook whose `claim` has run, and whose `release` has not.
   private var claimed: AssignmentHook?
   private var hasClaimSucceeded: Bool
   private var isReleaseDue: Bool
-  /// Whether an inherited pin still needs `addressClaimed`. A due release waits for that too, so
-  /// that the claim follows it at once.
-  private(set) var isClaimDeferred = false
   private var running: (id: UInt32, action: AddressHookScheduler.Action, hook: AssignmentHook)?
   private var finder: PeriodicTask?
   /// Why the hook cannot run on this host.
@@ -30,12 +27,7 @@ struct AddressHooks: Sendable {
   }
 
   /// Nil if nothing is wrong.
-  var health: ServiceHealth? {
-    if let health = schedule.health(setupFailure: setupFailure) { return health }
-    guard isClaimDeferred, finder != nil else { return nil }
-    return ServiceHealth(.unknown, "the claim hook waits until the cluster confirms the pin")
-  }
-
+  var health: ServiceHealth? { schedule.health(setupFailure: setupFailure) }
   var isIdle: Bool { running == nil && claimed == nil }
 
   var nextDeadline: Instant {
@@ -54,7 +46,6 @@ struct AddressHooks: Sendable {
   }
 
   mutating func addressClaimed(_ service: ServiceAddress, assignment: UInt64) {
-    isClaimDeferred = false
     guard let hook = service.hook else { return }
     let timeout = service.options.hookTimeout ?? ServiceAddressOptions.defaultHookTimeout
     wanted = AssignmentHook(
@@ -64,36 +55,30 @@ struct AddressHooks: Sendable {
   }
 
   mutating func addressReleased(at now: Instant) {
-    isClaimDeferred = false
     guard wanted.take() != nil else { return }
     isReleaseDue = claimed != nil
     schedule.released(at: now)
   }
 
-  /// Continues the assignment whose claim hook an earlier kvnode has started. A claim that
-  /// succeeded is not repeated, because another host may have taken over since.
-  ///
-  /// An unfinished claim with another number may belong to an earlier assignment, whose fencing
-  /// token must not be used again.
-  mutating func adoptPinned(_ assignment: UInt64, at now: Instant) {
-    guard let claimed, hasClaimSucceeded || claimed.fencingToken == assignment else {
-      isClaimDeferred = true
-      return
-    }
-    (wanted, isReleaseDue) = (claimed, false)
-    schedule.claimed(claimed.fencingToken)
+  /// Continues the assignment that an earlier kvnode has pinned. A claim that succeeded is not
+  /// repeated, because another host may have taken over since.
+  mutating func adoptPinned(_ hook: AssignmentHook?, at now: Instant) {
+    guard let hook else { return }
+    wanted = hook
+    schedule.claimed(hook.fencingToken)
+    // Otherwise the claim had not started, because the previous assignment's hooks were running.
+    guard claimed == hook else { return }
+    isReleaseDue = false
     let failure = hasClaimSucceeded ? nil : "the claim hook had not succeeded when kvnode stopped"
-    schedule.finished(claimed.fencingToken, failure: failure, at: now)
+    schedule.finished(hook.fencingToken, failure: failure, at: now)
   }
 
   /// Runs no more hooks. The claim stays on disk.
-  mutating func abandon() {
-    (wanted, claimed, isReleaseDue, isClaimDeferred) = (nil, nil, false, false)
-  }
+  mutating func abandon() { (wanted, claimed, isReleaseDue) = (nil, nil, false) }
 
   mutating func reconcile(mayRelease: Bool, _ context: inout HostingContext) {
     finder?.reconcile(&context)
-    guard running == nil, !isClaimDeferred else { return }
+    guard running == nil else { return }
     if isReleaseDue, mayRelease, let hook = claimed.take() {
       isReleaseDue = false
       run(.release, hook, &context)

@@ -49,14 +49,13 @@ struct HostedAddress: Sendable {
 
   init(
     _ address: IPAddress, _ settings: ServiceAddressHost.Settings,
-    unreleased: AssignmentHook? = nil,
-    mayBePinned: Bool = false
+    unreleased: AssignmentHook? = nil, marker: PinMarker? = nil
   ) {
     (self.address, self.settings) = (address, settings)
     balancers = AddressBalancers(address, networks: settings.networks)
     hooks = AddressHooks(firstRetry: settings.firstHookRetry, unreleased: unreleased)
-    pinning = PinProgress(isMarked: mayBePinned)
-    if mayBePinned { guarded = GuardedAddresses(placeholder, settings) }
+    pinning = PinProgress(marker: marker)
+    if marker != nil { guarded = GuardedAddresses(placeholder, settings) }
   }
 
   func isFinished(at now: Instant) -> Bool {
@@ -249,7 +248,6 @@ struct HostedAddress: Sendable {
     reportPin(&context)
     if hold == nil { replaceOutdatedParts(&context) }
     check.reconcile(entry?.service, unitRuns: unit?.activity(at: now)?.status == .isTrue, &context)
-    startDeferredClaimHook()
     hooks.reconcile(mayRelease: !isAwaitingPinReport, &context)
     // The health goes first, so that the leader does not hand the address back to a failed host.
     if entry != nil, case let health = health(at: now), health != reportedHealth {

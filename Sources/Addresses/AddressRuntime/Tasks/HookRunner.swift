@@ -14,7 +14,7 @@ internal import NodeRuntime
 /// Runs the operator's hook programs.
 ///
 /// A file is written before a claim hook, updated when that succeeds, and deleted after the release
-/// hook. After a crash, the remaining files show which release hooks still need to run. An empty
+/// hook. After a crash, the remaining files show which release hooks still need to run. Another
 /// file marks an address that may be pinned, whose release hook must wait.
 struct HookRunner {
   private static let pinSuffix = ".pinned"
@@ -28,16 +28,31 @@ struct HookRunner {
     (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
   }
 
-  var markedAsPinned: [IPAddress] {
-    names.filter { $0.hasSuffix(Self.pinSuffix) }
-      .compactMap { IPAddress(String($0.dropLast(Self.pinSuffix.count))) }
+  var markedAsPinned: SortedMap<IPAddress, PinMarker> {
+    var markers = SortedMap<IPAddress, PinMarker>()
+    for name in names where name.hasSuffix(Self.pinSuffix) {
+      let stem = String(name.dropLast(Self.pinSuffix.count))
+      guard let address = IPAddress(stem) else { continue }
+      // A full disk leaves the marker empty. The recorded claim is then taken for the pinned one.
+      var hook = (read(name) ?? PinMarker(assignment: read(stem))).assignment
+      hook?.hasSucceeded = nil
+      markers[address] = PinMarker(assignment: hook.flatMap(Self.validated))
+    }
+    return markers
   }
 
   var unreleased: [AssignmentHook] {
-    names.filter { !$0.hasSuffix(DurableFile.partialSuffix) }
-      .compactMap { FileManager.default.contents(atPath: "\(directory)/\($0)") }
-      .compactMap { try? JSONDecoder().decode(AssignmentHook.self, from: $0) }
-      .filter { ServiceAddress.isName($0.hook) }
+    names.filter { !$0.hasSuffix(DurableFile.partialSuffix) }.compactMap { read($0) }
+      .compactMap(Self.validated)
+  }
+
+  private static func validated(_ hook: AssignmentHook) -> AssignmentHook? {
+    ServiceAddress.isName(hook.hook) ? hook : nil
+  }
+
+  private func read<Record: Decodable>(_ name: String) -> Record? {
+    FileManager.default.contents(atPath: "\(directory)/\(name)")
+      .flatMap { try? JSONDecoder().decode(Record.self, from: $0) }
   }
 
   /// Why the hook cannot run on this host.
@@ -77,13 +92,13 @@ struct HookRunner {
   }
 
   /// The file needs no sync, because a pin ends when the host loses power.
-  func mark(_ address: IPAddress, _ isPinned: Bool, completion: @escaping (String?) -> Void) {
+  func mark(_ address: IPAddress, _ marker: PinMarker?, completion: @escaping (String?) -> Void) {
     let path = "\(directory)/\(address)\(Self.pinSuffix)"
     NIOThreadPool.singleton.runIfActive(eventLoop: loop) { () -> String? in
-      if isPinned {
+      if let marker {
         try FileManager.default.createDirectory(
           atPath: directory, withIntermediateDirectories: true)
-        try Data().write(to: URL(filePath: path))
+        try JSONEncoder().encode(marker).write(to: URL(filePath: path))
       } else if unlink(path) != 0, errno != ENOENT {
         throw IOError(errnoCode: errno, reason: "unlink")
       }

@@ -1,7 +1,7 @@
 package import AddressHosting
 internal import ChildProcesses
 internal import ClientProtocol
-internal import Determinism
+package import Determinism
 internal import Glibc
 internal import GuardProtocol
 package import Logging
@@ -31,7 +31,7 @@ package final class HostTaskRunner {
   }
 
   package var unreleasedHooks: [AssignmentHook] { hooks.unreleased }
-  package var markedAsPinned: [IPAddress] { hooks.markedAsPinned }
+  package var markedAsPinned: SortedMap<IPAddress, PinMarker> { hooks.markedAsPinned }
 
   func start(_ task: HostTask, as id: UInt32) {
     let finish: (String?) -> Void = { [weak self] in
@@ -49,7 +49,7 @@ package final class HostTaskRunner {
       cancellations[id] = check.cancel
       check.start(probe, on: loop)
     case .hook(let action, let hook): hooks.run(action, hook, completion: finish)
-    case .markPinned(let address, let isPinned): hooks.mark(address, isPinned, completion: finish)
+    case .markPinned(let address, let marker): hooks.mark(address, marker, completion: finish)
     case .findHook(let name): finish(hooks.problem(with: name))
     case .findUnit(let name):
       let path = SystemdUnitPaths.path(of: name)
