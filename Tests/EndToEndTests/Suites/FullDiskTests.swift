@@ -11,9 +11,7 @@ extension EndToEnd {
     @Test("pitfall 51: a follower without space is left behind, and recovers when space returns")
     func follower() async throws {
       try await onSmallDisk { cluster, disk in
-        if try await cluster.leader() == 1 {
-          #expect(try await cluster.ctl("leader", "move", "--to", "2").code == 0)
-        }
+        if try await cluster.leader() == 1 { try await cluster.makeLeader(2) }
         let results = try await fill(cluster, "f")
         #expect(results.failures.isEmpty, "\(results.failures)")
         try await waitForDiskFull(cluster)
@@ -25,10 +23,7 @@ extension EndToEnd {
     @Test("pitfall 51: a leader without space rejects writes or hands over, and loses nothing")
     func leader() async throws {
       try await onSmallDisk { cluster, disk in
-        if try await cluster.leader() != 1 {
-          let moved = try await cluster.ctl("leader", "move", "--to", "1")
-          #expect(moved.code == 0, "\(moved.errors)")
-        }
+        try await cluster.makeLeader(1)
         let results = try await fill(cluster, "l")
         for error in results.failures {
           #expect(error.code == .diskFull || error.outcome == .unknown, "\(error)")

@@ -25,13 +25,14 @@ extension EndToEnd {
       try await Cluster.use { cluster in
         #expect(try await cluster.stop(2) == .exit(0))
         let copy = cluster.scratch.path + "/copy"
+        // Most of the log is zeros, and writing them would delay the syncs of every running node.
         let cp = try ChildProcess(
-          "/bin/cp", ["-r", cluster.directory(2), copy], output: "/dev/null", errors: "/dev/null")
+          "/bin/cp", ["-r", "--sparse=always", cluster.directory(2), copy], output: "/dev/null",
+          errors: "/dev/null")
         #expect(try await cp.waitForExit() == .exit(0))
         try cluster.start(2)
         try await cluster.waitForConvergence()
-        let moved = try await cluster.ctl("leader", "move", "--to", "2")
-        #expect(moved.code == 0, "\(moved.errors)")
+        try await cluster.makeLeader(2)
         let term = try await cluster.waitUntilServing().term
         let clone = try cluster.launch(
           try #require(BinaryPaths.current).kvnode,

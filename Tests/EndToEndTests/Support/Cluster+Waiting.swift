@@ -21,6 +21,17 @@ extension Cluster {
     return Int(leader.number)
   }
 
+  /// Makes a node the leader, for a test whose subject is not the transfer. A transfer fails if a
+  /// sync outlasts the election timeout, which happens on a disk that other clusters share.
+  func makeLeader(_ id: Int) async throws {
+    _ = try await eventually("node \(id) leads") { () -> Bool? in
+      if try await leader() == id { return true }
+      let moved = try await ctl("leader", "move", "--to", "\(id)")
+      try #require(moved.code == 0 || moved.errors.contains("transfer_failed"), "\(moved.errors)")
+      return nil
+    }
+  }
+
   /// Returns the node's own status, or nil if it does not respond.
   func status(_ id: Int) async -> NodeStatus? {
     let status = try? await client(at: endpoint(id), deadline: .seconds(2)).status()
