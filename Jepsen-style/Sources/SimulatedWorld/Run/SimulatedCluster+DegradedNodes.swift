@@ -18,9 +18,14 @@ extension SimulatedCluster {
     // A connection needs both directions to open, and then survives the loss of one.
     try run(until: now + diskRandom.span(from: .zero, to: network.maxRedialDelay * 2))
     for node in degraded { degrade(node) }
-    defer { for node in degraded { node.syncDelay = .zero } }
+    defer {
+      for node in degraded {
+        node.syncDelay = .zero
+        degradedSyncEnd = max(degradedSyncEnd, node.syncEnd)
+      }
+    }
     let probe = makeProbe()
-    var (problem, attempts) = ("", 0)
+    var (problem, attempts, mostReceived) = ("", 0, UInt64(0))
     while attempts < Self.stabilityAttempts {
       let (committed, backlog) = (oracle.lastCommitted, missingEntries(of: quorum))
       guard let found = try observeStability(probe, quorum) else {
@@ -30,9 +35,12 @@ extension SimulatedCluster {
       note("!!", found)
       problem = found
       // With the smallest append limit, a leader reads one entry at a time from its slow disk. The
-      // next commit may have to wait until a healthy node has caught up in this way.
-      let isCatchingUp = oracle.lastCommitted == committed && missingEntries(of: quorum) < backlog
-      if !isCatchingUp { attempts += 1 }
+      // next commit may have to wait until a healthy node has caught up in this way, or has
+      // received a snapshot in the smallest chunks.
+      let (hasMoreEntries, received) = (missingEntries(of: quorum) < backlog, snapshotBytes(quorum))
+      let isCatchingUp = hasMoreEntries || received > mostReceived
+      mostReceived = hasMoreEntries ? received : max(mostReceived, received)
+      if oracle.lastCommitted != committed || !isCatchingUp { attempts += 1 }
     }
     // A promotion or a disk replacement can take the majority from the healthy nodes, and corrupt
     // entries may have their only intact copies on the others.
@@ -47,6 +55,17 @@ extension SimulatedCluster {
   private func missingEntries(of quorum: [SimulatedNode]) -> UInt64 {
     let committed = oracle.lastCommitted.number
     return quorum.reduce(0) { $0 + committed - min(committed, $1.logEnd.index.number) }
+  }
+
+  /// The bytes of unfinished snapshot transfers that these nodes have acknowledged.
+  private func snapshotBytes(_ quorum: [SimulatedNode]) -> UInt64 {
+    guard case .leader(let leadership)? = leader?.process?.replica.state.core.role else { return 0 }
+    return quorum.reduce(0) { sum, node in
+      guard case .snapshotting(let transfer)? = leadership.progress[node.id]?.flow else {
+        return sum
+      }
+      return sum + transfer.received
+    }
   }
 
   private func isIntact(_ node: SimulatedNode) -> Bool {

@@ -150,9 +150,10 @@ extension SimulatedCluster {
   ) throws(SimulationViolation) -> Bool {
     var progress = -1
     for _ in 0..<Self.attempts {
+      let awaitsDisk = now < degradedSyncEnd
       if try attempt(quorum, now + timeout) { return true }
       let moved = progressOf(quorum)
-      guard moved > progress else { return false }
+      guard moved > progress || awaitsDisk else { return false }
       progress = moved
     }
     return false

@@ -63,6 +63,8 @@ final class SimulatedCluster {
   var membershipRequests: [OperatorMembershipRequest] = []
   /// Whether a learner awaiting promotion was stopped at the start of the liveness phase.
   var crashedPromotableLearner = false
+  /// When the last sync ends that a degraded node began before it was healed.
+  var degradedSyncEnd = Instant(nanoseconds: 0)
   var nextValue: UInt64 = 1
 
   let settings: Settings
