@@ -54,6 +54,33 @@ struct LogReadBackTests {
     #expect(taken.count == 1)
   }
 
+  @Test("a slow read of a snapshot is not repeated, and a failed one is")
+  func slowSnapshotRead() {
+    var (replicas, leader, lagging, _) = Self.lagging()
+    replicas.failsLogReads = true
+    replicas.heal()
+    replicas.advance(.seconds(5))
+    #expect(replicas[leader].snapshotSends.count == 1)
+    replicas.step(leader, .chunkRead(nil, to: NodeID(UInt64(lagging))))
+    replicas.advance(.seconds(5))
+    #expect(replicas[leader].snapshotSends.count == 2)
+  }
+
+  @Test("copies of a chunk do not wait in memory for a slow disk")
+  func slowSnapshotWrite() throws {
+    var (replicas, leader, lagging, _) = Self.lagging()
+    replicas.failsLogReads = true
+    replicas.heal()
+    replicas.advance(.seconds(2))
+    let send = try #require(replicas[leader].snapshotSends.first)
+    let chunk = SnapshotChunk(snapshot: send.snapshot, offset: 0, size: 2, bytes: [1])
+    for _ in 1...3 { replicas.step(leader, .chunkRead(chunk, to: send.to)) }
+    #expect(replicas[lagging].storedChunks == [chunk])
+    replicas.step(lagging, .chunkStored(send.snapshot.position, received: nil))
+    replicas.step(leader, .chunkRead(chunk, to: send.to))
+    #expect(replicas[lagging].storedChunks == [chunk, chunk])
+  }
+
   @Test("corrupt records are rewritten from other nodes' disks")
   func corruptRecords() throws {
     var (replicas, leader, _, third) = Self.lagging()

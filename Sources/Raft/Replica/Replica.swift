@@ -175,7 +175,7 @@ package struct Replica: Sendable {
     case .snapshotWritten(let snapshot, let bytes):
       snapshots.written(snapshot, bytes, &requests, &state)
     case .snapshotFailed(let position): snapshots.failed(position, &requests, &state)
-    case .chunkRead(let chunk, let peer): snapshots.send(chunk, to: peer, &state)
+    case .chunkRead(let chunk, let peer): snapshots.sender.readEnded(chunk, for: peer, &state)
     case .snapshotDamaged(let position): snapshots.repairer.begin(position, &state)
     case .recordDamaged(let first, let last): state.repairRecord(first, last)
     case .logRead(let request, let entries):
@@ -185,7 +185,7 @@ package struct Replica: Sendable {
       snapshots.repairer.progressed(position, progress, &state)
     case .repairChunkRead(let repairChunk, let peer): state.send(.chunkReply(repairChunk), to: peer)
     case .chunkStored(let position, let received):
-      state.queue.inputs.append(.chunkStored(position, received: received))
+      snapshots.chunkStored(position, received: received, &state)
     case .snapshotLoaded(let snapshot, let store): snapshots.loaded(snapshot, store, &state)
     case .address(let event): address.handleHostEvent(event, &fitness, &state)
     case .addressUnverified(let reason): address.unverifiedReason = reason
@@ -368,8 +368,8 @@ package struct Replica: Sendable {
         requests.wasRejected(rejection, &state)
       }
     }
-    for chunk in rare.chunks { state.effects.snapshots.append(.store(chunk)) }
-    for send in rare.snapshotSends { state.effects.snapshots.append(.send(send)) }
+    for chunk in rare.chunks { snapshots.store(chunk, &state) }
+    for send in rare.snapshotSends { snapshots.sender.request(send, &state) }
     for request in rare.recalls { state.effects.snapshots.append(.readLog(request)) }
     if !rare.restored.isEmpty { state.rewrite(rare.restored) }
     if let first = rare.discardedTornWrite {

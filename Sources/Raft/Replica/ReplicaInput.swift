@@ -59,10 +59,10 @@ package enum ReplicaInput: Sendable {
   case snapshotWritten(SnapshotDescriptor, bytes: UInt64)
   /// The snapshot could not be written. The next `snapshotMark` log entry triggers another attempt.
   case snapshotFailed(LogPosition)
-  /// The result of `SnapshotJob.send`.
-  case chunkRead(SnapshotChunk, to: NodeID)
-  /// The result of `SnapshotJob.store`, with the bytes stored so far.
-  case chunkStored(LogPosition, received: UInt64)
+  /// The result of `SnapshotJob.send`, or nil if the snapshot could not be read.
+  case chunkRead(SnapshotChunk?, to: NodeID)
+  /// The result of `SnapshotJob.store`, with the bytes stored so far, or nil if it failed.
+  case chunkStored(LogPosition, received: UInt64?)
   /// A received snapshot is complete, verified and durable. Carries the store that was loaded from
   /// it.
   indirect case snapshotLoaded(SnapshotDescriptor, Store)

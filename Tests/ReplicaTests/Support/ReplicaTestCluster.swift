@@ -28,6 +28,7 @@ struct ReplicaTestCluster {
     /// Requests to read log entries back from disk.
     var logReads: [LogReadRequest] = []
     var snapshotSends: [SnapshotSendRequest] = []
+    var storedChunks: [SnapshotChunk] = []
     /// Pending background jobs, which tests run explicitly.
     var scans: [BackgroundKVStoreJob] = []
     var events: [ReplicaEvent] = []
@@ -199,7 +200,10 @@ struct ReplicaTestCluster {
       case .send(let send):
         self[number].snapshotSends.append(send)
         return nil
-      case .store, .repair, .readChunk, .invalidate: return nil
+      case .store(let chunk):
+        self[number].storedChunks.append(chunk)
+        return nil
+      case .repair, .readChunk, .invalidate: return nil
       }
     }
   }

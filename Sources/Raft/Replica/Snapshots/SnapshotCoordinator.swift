@@ -1,7 +1,6 @@
 internal import ClientProtocol
 internal import Determinism
 internal import KeyValueStore
-internal import PeerProtocol
 internal import RaftCore
 internal import RaftTypes
 
@@ -9,9 +8,11 @@ internal import RaftTypes
 /// background. Also installs snapshots received from the leader.
 struct SnapshotCoordinator: Sendable {
   var repairer = SnapshotRepairer()
+  var sender = SnapshotSender()
   private(set) var scheduler = SnapshotScheduler()
   /// Received snapshots, held until the next Raft step installs one.
   private(set) var received: [(SnapshotDescriptor, Store)] = []
+  private var isStoringChunk = false
 
   /// Tracks the `snapshotMark` log entry that will trigger a client-requested snapshot. `index` is
   /// the lowest index that the entry can have, and `deadline` is when it must be committed.
@@ -187,11 +188,18 @@ struct SnapshotCoordinator: Sendable {
 
   // MARK: Transfer
 
-  func send(_ chunk: SnapshotChunk, to peer: NodeID, _ node: inout ReplicaState) {
-    guard node.core.isLeader else { return }
-    let envelope = Envelope(
-      from: node.settings.id, to: peer, term: node.core.term, message: .snapshotChunk(chunk))
-    node.send(.raft(envelope), to: peer)
+  /// Drops a chunk that arrives while another is being stored. The leader repeats a chunk until it
+  /// is acknowledged, so the copies would otherwise fill the memory of a node whose disk hangs.
+  mutating func store(_ chunk: SnapshotChunk, _ node: inout ReplicaState) {
+    guard !isStoringChunk else { return }
+    isStoringChunk = true
+    node.effects.snapshots.append(.store(chunk))
+  }
+
+  mutating func chunkStored(_ position: LogPosition, received: UInt64?, _ node: inout ReplicaState)
+  {
+    isStoringChunk = false
+    if let received { node.queue.inputs.append(.chunkStored(position, received: received)) }
   }
 
   mutating func loaded(_ snapshot: SnapshotDescriptor, _ store: Store, _ node: inout ReplicaState) {

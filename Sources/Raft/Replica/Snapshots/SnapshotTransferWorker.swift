@@ -45,8 +45,12 @@ package struct SnapshotTransferWorker<Files: FileSystem> {
     var outcome = Outcome()
     switch job {
     case .write: preconditionFailure("SnapshotTransferWorker: own snapshots are written elsewhere")
-    case .send(let send): read(send, &outcome)
-    case .store(let chunk): store(chunk, &outcome)
+    case .send(let send):
+      let chunk = read(send, &outcome)
+      outcome.inputs.append(.chunkRead(chunk, to: send.to))
+    case .store(let chunk):
+      let received = store(chunk, &outcome)
+      outcome.inputs.append(.chunkStored(chunk.snapshot.position, received: received))
     case .invalidate(let index): invalidate(index, &outcome)
     case .repair(let position, let repairChunk): repair(position, repairChunk, &outcome)
     case .readLog(let logRead): read(logRead, &outcome)
@@ -98,12 +102,14 @@ package struct SnapshotTransferWorker<Files: FileSystem> {
     }
   }
 
-  private mutating func read(_ send: SnapshotSendRequest, _ outcome: inout Outcome) {
+  private mutating func read(_ send: SnapshotSendRequest, _ outcome: inout Outcome)
+    -> SnapshotChunk?
+  {
     do throws(LogError) {
       if outgoing?.descriptor != send.snapshot {
         outgoing = try SnapshotReader(files, snapshot: send.snapshot.position)
       }
-      guard var reader = outgoing else { return }
+      guard var reader = outgoing else { return nil }
       outgoing = nil
       let offset = min(Int(clamping: send.offset), reader.size)
       // A follower that already has the whole file gets an empty chunk.
@@ -114,7 +120,7 @@ package struct SnapshotTransferWorker<Files: FileSystem> {
       // Keep the file open between chunks, because reopening rereads it from the start. Close it at
       // the end, because an open file occupies disk space even after deletion.
       outgoing = offset < reader.size ? reader : nil
-      outcome.inputs.append(.chunkRead(chunk, to: send.to))
+      return chunk
     } catch {
       // Abandon the transfer on a read error. The Raft core retries it, with a newer snapshot if
       // there is one.
@@ -124,24 +130,24 @@ package struct SnapshotTransferWorker<Files: FileSystem> {
       }
       outcome.warning =
         "cannot read the snapshot at index \(send.snapshot.position.index.number): \(error)"
+      return nil
     }
   }
 
-  private mutating func store(_ chunk: SnapshotChunk, _ outcome: inout Outcome) {
+  /// Returns the bytes stored so far, or nil if the chunk could not be appended.
+  private mutating func store(_ chunk: SnapshotChunk, _ outcome: inout Outcome) -> UInt64? {
     let position = chunk.snapshot.position
-    guard completed != position else {
-      outcome.inputs.append(.chunkStored(position, received: chunk.size))
-      return
-    }
+    guard completed != position else { return chunk.size }
+    var received: UInt64?
     do throws(LogError) {
       if incoming?.descriptor != chunk.snapshot || incoming?.size != Int(clamping: chunk.size) {
         incoming = try SnapshotReceiver(
           files, chunk.snapshot, size: Int(clamping: chunk.size))
       }
-      guard var receiver = incoming else { return }
+      guard var receiver = incoming else { return nil }
       incoming = nil
       try receiver.append(offset: Int(clamping: chunk.offset), chunk.bytes)
-      outcome.inputs.append(.chunkStored(position, received: UInt64(receiver.received)))
+      received = UInt64(receiver.received)
       if receiver.received == receiver.size {
         try complete(&receiver, &outcome)
       } else {
@@ -153,6 +159,7 @@ package struct SnapshotTransferWorker<Files: FileSystem> {
       outcome.warning =
         "cannot store the leader's snapshot at index \(position.index.number): \(error)"
     }
+    return received
   }
 
   private mutating func complete(
