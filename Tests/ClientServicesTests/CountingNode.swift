@@ -26,6 +26,8 @@ final class CountingNode: ClientCallPort, TimeAndRandomSource {
   private(set) var now = Instant(nanoseconds: 0)
   /// The calls and watches served, plus the keys and events in their replies.
   var work = 0
+  /// While set, every call fails with this error.
+  var failure: ClientError?
   private(set) var renewed: [LeaseID] = []
   let leader: NodeID? = NodeID(1)
   private var calls: [() -> Void] = []
@@ -89,6 +91,7 @@ final class CountingNode: ClientCallPort, TimeAndRandomSource {
   }
 
   private func serve(_ call: ClientCall) -> ClientReply.Body {
+    if let failure { return .failed(failure) }
     if let denial = store.refusal(of: call.request, by: call.caller) {
       return .failed(ClientError(denial))
     }

@@ -65,6 +65,20 @@ struct LongLockQueueTests {
     node.apply(.rights(changes))
   }
 
+  @Test("a withdrawal that times out is repeated less and less often, and succeeds afterwards")
+  func withdrawalBacksOff() {
+    let clients = fill(3)
+    node.failure = ClientError(.timeout, "", outcome: .unknown, retryable: true)
+    clients[1].context.end()
+    node.advance(.seconds(1))
+    let withBackoff = work(during: .seconds(1))
+    #expect((1...2).contains(withBackoff))
+    node.failure = nil
+    revoke(1)
+    node.advance(.seconds(3))
+    #expect(clients[2].grant != nil)
+  }
+
   @Test("waiters keep their positions if an overloaded node rejects their watches")
   func overload() {
     let clients = fill(3)

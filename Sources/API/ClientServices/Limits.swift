@@ -42,6 +42,9 @@ enum Limits {
   /// stopped waiting. This must outlast a typical outage: a key left behind would stay in the queue
   /// for as long as the client renews its lease.
   static let cleanupTimeout = TimeSpan.seconds(600)
+  /// The longest delay between those attempts. The key can block its lock for this long after the
+  /// cluster has recovered.
+  static let maxCleanupBackoff = TimeSpan.seconds(3)
   /// Maximum number of web sessions deleted in one transaction. Each session has up to three keys.
   static let sessionsEndedAtOnce: UInt32 = 200
   /// Maximum number of web sessions whose renewal time an I/O thread tracks (about 2 MB).

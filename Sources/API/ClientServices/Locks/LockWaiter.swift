@@ -246,14 +246,22 @@ package final class LockWaiter {
 extension RequestContext {
   /// Sends a call that undoes part of a request, retrying during outages, and then ends this
   /// context.
-  func undo(_ call: ClientRequest, after delay: TimeSpan? = nil) {
+  ///
+  /// An attempt that times out may still be in the log, so the next one waits twice as long.
+  /// Otherwise, the retries could sustain the very backlog that makes them time out.
+  func undo(
+    _ call: ClientRequest, after delay: TimeSpan? = nil, backoff: TimeSpan = Limits.retryDelay
+  ) {
     limitDuration(to: Limits.cleanupTimeout)
-    if let delay { return schedule(after: delay) { self.undo(call) } }
+    if let delay { return schedule(after: delay) { self.undo(call, backoff: backoff) } }
     submit(call) { [self] reply in
       guard case .failed(let error) = reply.body, error.isOutage || error.code == .overloaded,
         now < deadline
       else { return end() }
-      undo(call, after: Limits.retryDelay)
+      guard error.code == .timeout else {
+        return undo(call, after: Limits.retryDelay, backoff: backoff)
+      }
+      undo(call, after: backoff, backoff: min(backoff * 2, Limits.maxCleanupBackoff))
     }
   }
 }
