@@ -114,6 +114,26 @@ struct HostedPinTests {
     #expect(host.hooks.map(\.token) == previous.map(\.fencingToken) + [7])
   }
 
+  @Test(
+    "a pin whose hook a full disk kept from being recorded claims again once it is confirmed",
+    arguments: [nil, PinMarker.unknown])
+  func unrecordedHook(marker: PinMarker?) throws {
+    let host = try ScriptedHost { $0.hook = "route" }
+    host.hold()
+    host.perform(.pin(7))
+    host.report(plain)
+    host.marker = marker
+    for _ in 1...2 {
+      host.restart()
+      host.update()
+      host.report(plain)
+      host.wait(.seconds(1))
+      #expect(host.hooks.isEmpty && host.health?.state == .unknown)
+    }
+    host.perform(.pin(7))
+    #expect(host.hooks.map(\.action) == [.claim] && host.marker == PinMarker(assignment: record(7)))
+  }
+
   @Test("a hook that was added to a pinned address does not run after a restart")
   func addedHook() throws {
     let host = try ScriptedHost()

@@ -31,7 +31,7 @@ final class ScriptedHost {
   private(set) var events: [ServiceAddressEvent] = []
   private(set) var requests: [GuardRequest] = []
   private(set) var pin = HostPin.unknown
-  private(set) var marker: PinMarker?
+  var marker: PinMarker?
   private(set) var notices = 0
   private(set) var checks = 0
   private(set) var hooks: [(id: UInt32, action: AddressHookScheduler.Action, token: UInt64)] = []

@@ -86,7 +86,7 @@ struct HookRunnerTests {
     let claimed = loop.makePromise(of: Void.self)
     loop.execute { runner.run(.claim, claims[0]) { _ in claimed.succeed() } }
     try await claimed.futureResult.get()
-    for marker in [PinMarker(assignment: claims[1]), PinMarker(assignment: nil), nil] {
+    for marker in [PinMarker(assignment: claims[1]), PinMarker(assignment: nil), .unknown, nil] {
       let done = loop.makePromise(of: String?.self)
       loop.execute { runner.mark(address, marker) { done.succeed($0) } }
       #expect(try await done.futureResult.get() == nil)
@@ -95,6 +95,8 @@ struct HookRunnerTests {
     }
     try Data().write(to: URL(filePath: "\(directory)/\(address).pinned"))
     #expect(runner.markedAsPinned[address] == PinMarker(assignment: claims[0]))
+    try FileManager.default.removeItem(atPath: "\(directory)/\(address)")
+    #expect(runner.markedAsPinned[address] == .unknown)
   }
 
   @Test("a failed deletion is reported, and a missing record is not", arguments: [true, false])

@@ -37,6 +37,14 @@ package struct PinMarker: Hashable, Codable, Sendable {
   /// The hook of the pinned assignment. The pin's own number cannot identify that assignment,
   /// because it changes with every restart.
   package var assignment: AssignmentHook?
+  /// Set if a full disk kept an earlier kvnode from recording whether there is a hook.
+  private var isUnknown: Bool?
+
+  package static let unknown = {
+    var marker = PinMarker(assignment: nil)
+    marker.isUnknown = true
+    return marker
+  }()
 
   package init(assignment: AssignmentHook?) { self.assignment = assignment }
 }

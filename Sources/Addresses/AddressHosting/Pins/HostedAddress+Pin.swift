@@ -19,7 +19,8 @@ extension HostedAddress {
 
   /// Without a hold, the marker may be that of a pin which vipguard has yet to report.
   private var currentMarker: PinMarker {
-    PinMarker(assignment: hold == nil ? pinning.marker?.assignment : hooks.wanted)
+    guard hold != nil else { return pinning.marker ?? .unknown }
+    return hooks.isClaimDeferred ? .unknown : PinMarker(assignment: hooks.wanted)
   }
 
   /// Stands in for the definition of an address that is not in the table.
@@ -80,7 +81,7 @@ extension HostedAddress {
       hold = Hold(term: pin.term, service: entry?.service ?? placeholder, hasAddress: true)
       pinning.finishRequest(failure: "\(address) is already pinned on this host")
       pinning.isInherited = true
-      hooks.adoptPinned(pinning.marker?.assignment, at: context.now)
+      hooks.adoptPinned(pinning.marker ?? .unknown, at: context.now)
       context.log(.notice, "keeps \(address), which is pinned on this host")
     }
     hold?.isPinned = true
@@ -92,6 +93,14 @@ extension HostedAddress {
     unit = pin.unit.map {
       ManagedUnit(ManagedSystemdUnit($0.name, stopSeconds: $0.stopSeconds), at: address, settings)
     }
+  }
+
+  /// Another host may have taken over while kvnode was down, so the hook waits for confirmation.
+  mutating func startDeferredClaimHook() {
+    guard hooks.isClaimDeferred, !pinning.isInherited, let hold, hold.end == nil,
+      let service = entry?.service
+    else { return }
+    hooks.addressClaimed(service, assignment: hold.term.number)
   }
 
   /// Whether the parts that cannot change under a lease are as the table defines them.

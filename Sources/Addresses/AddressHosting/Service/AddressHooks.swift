@@ -14,6 +14,8 @@ struct AddressHooks: Sendable {
   private var claimed: AssignmentHook?
   private var hasClaimSucceeded: Bool
   private var isReleaseDue: Bool
+  /// Whether an inherited pin has no record of its hook, and so still needs `addressClaimed`.
+  private(set) var isClaimDeferred = false
   private var running: (id: UInt32, action: AddressHookScheduler.Action, hook: AssignmentHook)?
   private var finder: PeriodicTask?
   /// Why the hook cannot run on this host.
@@ -27,7 +29,12 @@ struct AddressHooks: Sendable {
   }
 
   /// Nil if nothing is wrong.
-  var health: ServiceHealth? { schedule.health(setupFailure: setupFailure) }
+  var health: ServiceHealth? {
+    if let health = schedule.health(setupFailure: setupFailure) { return health }
+    guard isClaimDeferred, finder != nil else { return nil }
+    return ServiceHealth(.unknown, "the claim hook waits until the cluster confirms the pin")
+  }
+
   var isIdle: Bool { running == nil && claimed == nil }
 
   var nextDeadline: Instant {
@@ -46,6 +53,7 @@ struct AddressHooks: Sendable {
   }
 
   mutating func addressClaimed(_ service: ServiceAddress, assignment: UInt64) {
+    isClaimDeferred = false
     guard let hook = service.hook else { return }
     let timeout = service.options.hookTimeout ?? ServiceAddressOptions.defaultHookTimeout
     wanted = AssignmentHook(
@@ -55,6 +63,7 @@ struct AddressHooks: Sendable {
   }
 
   mutating func addressReleased(at now: Instant) {
+    isClaimDeferred = false
     guard wanted.take() != nil else { return }
     isReleaseDue = claimed != nil
     schedule.released(at: now)
@@ -62,8 +71,9 @@ struct AddressHooks: Sendable {
 
   /// Continues the assignment that an earlier kvnode has pinned. A claim that succeeded is not
   /// repeated, because another host may have taken over since.
-  mutating func adoptPinned(_ hook: AssignmentHook?, at now: Instant) {
-    guard let hook else { return }
+  mutating func adoptPinned(_ marker: PinMarker, at now: Instant) {
+    isClaimDeferred = marker == .unknown
+    guard let hook = marker.assignment else { return }
     wanted = hook
     schedule.claimed(hook.fencingToken)
     // Otherwise the claim had not started, because the previous assignment's hooks were running.
@@ -74,7 +84,9 @@ struct AddressHooks: Sendable {
   }
 
   /// Runs no more hooks. The claim stays on disk.
-  mutating func abandon() { (wanted, claimed, isReleaseDue) = (nil, nil, false) }
+  mutating func abandon() {
+    (wanted, claimed, isReleaseDue, isClaimDeferred) = (nil, nil, false, false)
+  }
 
   mutating func reconcile(mayRelease: Bool, _ context: inout HostingContext) {
     finder?.reconcile(&context)

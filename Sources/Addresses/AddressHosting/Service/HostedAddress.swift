@@ -245,6 +245,7 @@ struct HostedAddress: Sendable {
     }
     if isNodeStopping { shutDown(&context) }
     let end = finishHold(&context)
+    startDeferredClaimHook()
     reportPin(&context)
     if hold == nil { replaceOutdatedParts(&context) }
     check.reconcile(entry?.service, unitRuns: unit?.activity(at: now)?.status == .isTrue, &context)

@@ -34,9 +34,11 @@ struct HookRunner {
       let stem = String(name.dropLast(Self.pinSuffix.count))
       guard let address = IPAddress(stem) else { continue }
       // A full disk leaves the marker empty. The recorded claim is then taken for the pinned one.
-      var hook = (read(name) ?? PinMarker(assignment: read(stem))).assignment
-      hook?.hasSucceeded = nil
-      markers[address] = PinMarker(assignment: hook.flatMap(Self.validated))
+      let claim: AssignmentHook? = read(stem)
+      var marker: PinMarker = read(name) ?? claim.map { PinMarker(assignment: $0) } ?? .unknown
+      marker.assignment?.hasSucceeded = nil
+      marker.assignment = marker.assignment.flatMap(Self.validated)
+      markers[address] = marker
     }
     return markers
   }
