@@ -17,6 +17,18 @@ struct EventQueueTests {
     #expect(found.map(\.1) == [0, 2, 4, 1, 3])
   }
 
+  @Test("a process receives its deferred events before those that are due when it resumes")
+  func deferred() {
+    var queue = EventQueue<String>()
+    let now = Instant(nanoseconds: 10)
+    queue.add("a4", at: Instant(nanoseconds: 11))
+    for event in ["b1", "a3", "b2"] { queue.add(event, at: now) }
+    queue.add(deferred: ["a1", "a2"], at: now) { $0.hasPrefix("a") }
+    var found: [String] = []
+    while let (_, event) = queue.pop() { found.append(event) }
+    #expect(found == ["b1", "b2", "a1", "a2", "a3", "a4"])
+  }
+
   @Test("events are ordered by time, then by insertion")
   func order() {
     var random = SeededRandom(seed: 5)

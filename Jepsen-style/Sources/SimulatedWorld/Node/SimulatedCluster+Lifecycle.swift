@@ -241,7 +241,7 @@ extension SimulatedCluster {
     node.backlog = []
     node.process?.timerAt = .distantFuture
     node.host?.thawNode()
-    for event in missed { eventQueue.add(event, at: now) }
+    eventQueue.add(deferred: missed, at: now) { $0.process == node.nodeIndex }
     enqueue(.timePassed, to: node)
   }
 }

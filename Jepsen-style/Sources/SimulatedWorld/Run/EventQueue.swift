@@ -52,6 +52,16 @@ struct EventQueue<Event> {
     siftUp(heap.count - 1)
   }
 
+  /// Adds the events that a suspended process missed, ahead of its other events that are due `now`.
+  /// Otherwise, the end of a connection could overtake a request on that connection.
+  mutating func add(deferred: [Event], at now: Instant, before isLater: (Event) -> Bool) {
+    var due: [Event] = []
+    while next == rounded(now), let (_, event) = pop() { due.append(event) }
+    for event in due.filter({ !isLater($0) }) + deferred + due.filter(isLater) {
+      add(event, at: now)
+    }
+  }
+
   mutating func pop() -> (Instant, Event)? {
     guard let first = heap.first else { return nil }
     let last = heap.removeLast()

@@ -102,7 +102,7 @@ extension StateMachineCluster {
     let missed = node.backlog
     node.backlog = []
     node.process?.timerAt = .distantFuture
-    for event in missed { eventQueue.add(event, at: now) }
+    eventQueue.add(deferred: missed, at: now) { $0.process == node.nodeIndex }
     enqueue(.timePassed, to: node)
   }
 
