@@ -76,8 +76,10 @@ extension SimulatedCluster {
     guard case .raft(let envelope) = frame else { return }
     switch envelope.message {
     case .heartbeat(let heartbeat): node.contacts.recordHeartbeat(heartbeat.round, at: now)
-    case .voteRequest(let request):
-      if request.isTransfer { oracle.recordTransfer(envelope.term) }
+    case .voteRequest(let request) where request.isTransfer:
+      oracle.recordTransfer(envelope.term)
+      // The leader released its lease before it told this node to campaign.
+      node.contacts.clearLeader()
     case .voteReply(let reply) where reply.granted:
       guard let followed = node.contacts.followed, followed.term < envelope.term,
         !oracle.isTransfer(envelope.term)
