@@ -25,7 +25,7 @@ extension SimulatedCluster {
       }
     }
     let probe = makeProbe()
-    var (problem, attempts, mostReceived) = ("", 0, UInt64(0))
+    var (problem, attempts, progress) = ("", 0, CatchUpProgress())
     while attempts < Self.stabilityAttempts {
       let (committed, backlog) = (oracle.lastCommitted, missingEntries(of: quorum))
       guard let found = try observeStability(probe, quorum) else {
@@ -37,9 +37,8 @@ extension SimulatedCluster {
       // With the smallest append limit, a leader reads one entry at a time from its slow disk. The
       // next commit may have to wait until a healthy node has caught up in this way, or has
       // received a snapshot in the smallest chunks.
-      let (hasMoreEntries, received) = (missingEntries(of: quorum) < backlog, snapshotBytes(quorum))
-      let isCatchingUp = hasMoreEntries || received > mostReceived
-      mostReceived = hasMoreEntries ? received : max(mostReceived, received)
+      let isCatchingUp = progress.record(
+        hasMoreEntries: missingEntries(of: quorum) < backlog, snapshotBytes: snapshotBytes(quorum))
       if oracle.lastCommitted != committed || !isCatchingUp { attempts += 1 }
     }
     // A promotion or a disk replacement can take the majority from the healthy nodes, and corrupt
@@ -58,7 +57,7 @@ extension SimulatedCluster {
   }
 
   /// The bytes of unfinished snapshot transfers that these nodes have acknowledged.
-  private func snapshotBytes(_ quorum: [SimulatedNode]) -> UInt64 {
+  func snapshotBytes(_ quorum: [SimulatedNode]) -> UInt64 {
     guard case .leader(let leadership)? = leader?.process?.replica.state.core.role else { return 0 }
     return quorum.reduce(0) { sum, node in
       guard case .snapshotting(let transfer)? = leadership.progress[node.id]?.flow else {

@@ -141,29 +141,27 @@ extension SimulatedCluster {
         + quorum.map { "\n  " + describe($0) }.joined())
   }
 
-  // Repeats `attempt` until it succeeds, for as long as the nodes keep appending or applying
-  // entries, because catching up can be slow. Returns false after ten election timeouts without
-  // progress.
+  // Repeats `attempt` until it succeeds, for as long as the nodes keep catching up, which can be
+  // slow. Returns false after ten election timeouts without progress.
   func succeeds(
     among quorum: [SimulatedNode],
     _ attempt: ([SimulatedNode], Instant) throws(SimulationViolation) -> Bool
   ) throws(SimulationViolation) -> Bool {
-    var progress = -1
+    var progress = CatchUpProgress()
     for _ in 0..<Self.attempts {
       let awaitsDisk = now < degradedSyncEnd
       if try attempt(quorum, now + timeout) { return true }
-      let moved = progressOf(quorum)
-      guard moved > progress || awaitsDisk else { return false }
-      progress = moved
+      guard hasAdvanced(quorum, since: &progress) || awaitsDisk else { return false }
     }
     return false
   }
 
-  /// A number that increases whenever any of the nodes appends or applies entries.
-  func progressOf(_ subset: [SimulatedNode]) -> Int {
-    subset.reduce(oracle.written.count) {
+  /// Whether any of the nodes has appended or applied entries, or received more of a snapshot.
+  func hasAdvanced(_ subset: [SimulatedNode], since progress: inout CatchUpProgress) -> Bool {
+    let entries = subset.reduce(oracle.written.count) {
       $0 + Int($1.process?.view.applied.number ?? 0) + Int($1.logEnd.index.number)
     }
+    return progress.record(entries: entries, snapshotBytes: snapshotBytes(subset))
   }
 
   // Whether the healed nodes in `quorum` are no longer a majority because of a membership change

@@ -46,16 +46,12 @@ extension SimulatedCluster {
   /// stalls while the leader stays the same. Returns false if the leader is lost; the later
   /// liveness phase checks that a new one is elected.
   func waitForConvergence() throws(SimulationViolation) -> Bool {
-    var progress = -1
+    var progress = CatchUpProgress()
     for _ in 0..<Self.attempts {
       let term = leader?.process?.view.term
       try run(until: now + timeout) { self.hasConverged }
       if hasConverged { return true }
-      let moved = progressOf(nodes)
-      if moved > progress {
-        progress = moved
-        continue
-      }
+      if hasAdvanced(nodes, since: &progress) { continue }
       guard let leader, leader.process?.view.term == term else { return false }
       throw SimulationViolation(
         "in office: \(leader.id) leads on and does not bring everybody into step: "
