@@ -28,6 +28,22 @@ struct EarlyElectionTests {
     #expect(harness.effects.voteReplies.map(\.granted) == [true])
   }
 
+  @Test("a restarted node does not campaign while a promise from before the restart may hold")
+  func afterRestart() throws {
+    var harness = SingleNodeHarness()
+    let promiseEnds = harness.now
+    harness.now = promiseEnds - .milliseconds(100)
+    try harness.receive(.heartbeat(Heartbeat(round: 1, commit: .zero)), term: 1)
+    try harness.step(.connectionLost(n2))
+    #expect(harness.effects.allMessages.isEmpty)
+    harness.now = promiseEnds - .nanoseconds(1)
+    try harness.step(.timePassed)
+    #expect(harness.effects.allMessages.isEmpty)
+    harness.now = promiseEnds
+    try harness.step(.timePassed)
+    #expect(harness.effects.preVoteRequests.count == 2, "still earlier than the election timeout")
+  }
+
   @Test("losing the connection to a non-leader has no effect")
   func otherPeer() throws {
     var harness = try follower()

@@ -17,7 +17,8 @@ extension RaftNode {
     guard !settings.leaseReads, case .follower(let follower) = role, follower.leader == peer
     else { return }
     role.follower?.lostLeaderConnection = true
-    let campaignTime = now + campaignDelay(after: peer)
+    // A candidate votes for itself, and lease reads may have been enabled before the restart.
+    let campaignTime = max(now, earliestVoteTime) + campaignDelay(after: peer)
     role.follower?.deadline = min(follower.deadline, campaignTime)
   }
 
