@@ -54,6 +54,8 @@ struct SimulatedClient {
   var session: UInt64?
   var sequence: UInt64 = 0
   var operation: PendingOperation?
+  /// Whether the most recently completed operation was acknowledged as successful.
+  var lastOperationSucceeded = false
   /// Identifies the current attempt. Increases monotonically.
   var attempt: UInt64 = 0
   /// The target node's term and the time the attempt reached it. Nil if that node was not the

@@ -239,8 +239,9 @@ extension SimulatedCluster {
         leader.process?.replica.state.store.appliedIndex ?? lastIndex >= lastIndex
       }
       guard self.leader === leader, leader.process?.view.term == term else { return }
-      if let late = oracle.responseChecker.store.leases.first(where: { deadline($0.value) <= due })
-      {
+      // A dictionary's order differs between processes, and a replay must report the same lease.
+      let overdue = oracle.responseChecker.store.leases.filter { deadline($0.value) <= due }
+      if let late = overdue.min(by: { $0.key < $1.key }) {
         throw SimulationViolation("leases: \(late.key) of \(late.value.timeToLive) ms does not end")
       }
     }

@@ -36,6 +36,7 @@ extension SimulatedCluster {
   ) throws(SimulationViolation) {
     guard let operation = clients[index].operation else { return }
     clients[index].operation = nil
+    clients[index].lastOperationSucceeded = outcome == .ok
     scheduleNextOperation(index)
     note("c\(index)", "\(operation.task): \(outcome)")
     if outcome == .failed, !inLog, let value = operation.task.value {

@@ -304,9 +304,8 @@ extension SimulatedCluster {
         clients[probe].leaderHint = targets[Int(nextValue) % targets.count].nodeIndex
         sendAttempt(probe)
       }
-      let before = statistics.answered
       try run(until: deadline) { self.clients[probe].operation == nil }
-      if clients[probe].operation == nil, statistics.answered > before { return true }
+      if clients[probe].operation == nil, clients[probe].lastOperationSucceeded { return true }
     }
     return false
   }
