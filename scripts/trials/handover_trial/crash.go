@@ -55,10 +55,10 @@ func (s *crashScenario) crashLeader(name string, round uint, crash func(*host)) 
 
 	crash(leader)
 	survivors.awaitProgress()
-	pause, _ := survivors.pauses.take()
+	pause := survivors.pauses.take()
 	results.addPause(name+", writers at surviving nodes", pause)
 	s.atVIP.awaitProgress()
-	pause, _ = s.atVIP.pauses.take()
+	pause = s.atVIP.pauses.take()
 	results.addPause(name+", etcd's Go client at the VIP", pause)
 
 	survivors.stopAndVerify(s.cluster, s.watch)

@@ -22,6 +22,7 @@ func runPlanned(c *cluster) {
 	s := &plannedScenario{cluster: c, leader: c.awaitLeader(nil)}
 	s.startClients()
 	forbidsLostSYNs.Store(true)
+	s.writers.limitPauses()
 	s.repeat("undisturbed", 1, func(uint) { time.Sleep(time.Second) })
 	s.repeat("leader move", *moves, s.moveLeader)
 	s.repeat("rolling restart", *restarts, s.restartAll)
@@ -80,17 +81,13 @@ func (s *plannedScenario) repeat(name string, rounds uint, operation func(round 
 		for _, queue := range s.queues {
 			queue.verify()
 		}
-		pause, client := s.writers.pauses.take()
-		if pause > *maxPause {
-			results.violation(longPause, 1, "%s waited %d ms", client, pause.Milliseconds())
-		}
+		pause := s.writers.pauses.take()
 		if hasStuckClients(round) {
 			results.addPause(name+", with stuck clients", pause)
 		} else {
 			results.addPause(name, pause)
 		}
-		pause, _ = s.watch.pauses.take()
-		s.watchPauses = append(s.watchPauses, pause)
+		s.watchPauses = append(s.watchPauses, s.watch.pauses.take())
 	}
 }
 

@@ -59,9 +59,12 @@ func (r *report) violation(kind violationKind, count int64, format string, argum
 	r.violations[kind] += count
 	heading := fmt.Sprintf("[%s] %s", r.step, kind)
 	if r.printed[heading]++; r.printed[heading] <= maxPrintedViolations {
-		now := time.Now().UTC().Format("15:04:05.000")
-		fmt.Printf("%s %s: %s\n", now, heading, fmt.Sprintf(format, arguments...))
+		printWithTime("%s: %s", heading, fmt.Sprintf(format, arguments...))
 	}
+}
+
+func printWithTime(format string, arguments ...any) {
+	fmt.Println(time.Now().UTC().Format("15:04:05.000"), fmt.Sprintf(format, arguments...))
 }
 
 func (r *report) addPause(row string, pause time.Duration) {
@@ -99,21 +102,20 @@ func (r *report) printAndExit() {
 type pauseMeter struct {
 	mutex   sync.Mutex
 	longest time.Duration
-	client  string
 }
 
-func (m *pauseMeter) record(client string, since time.Time) {
+func (m *pauseMeter) record(since time.Time) {
 	pause := time.Since(since)
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
 	if pause > m.longest {
-		m.longest, m.client = pause, client
+		m.longest = pause
 	}
 }
 
-func (m *pauseMeter) take() (pause time.Duration, client string) {
+func (m *pauseMeter) take() (pause time.Duration) {
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
 	pause, m.longest = m.longest, 0
-	return pause, m.client
+	return pause
 }

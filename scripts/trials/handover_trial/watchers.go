@@ -32,7 +32,7 @@ func watchWrites(client *clientv3.Client) *eventChecker {
 		last := time.Now()
 		for response := range responses {
 			err = response.Err()
-			checker.pauses.record("watch", last)
+			checker.pauses.record(last)
 			last = time.Now()
 			for _, event := range response.Events {
 				checker.check(string(event.Kv.Key), event.Kv.Version, event.Kv.ModRevision)

@@ -61,6 +61,8 @@ type writerGroup struct {
 	// Set for clients of a node that crashes.
 	mayFail bool
 	pauses  pauseMeter
+	// Set while pauses are checked against --max-pause.
+	disk atomic.Pointer[diskMonitor]
 
 	writers    []*writer
 	isStopping atomic.Bool
@@ -86,13 +88,32 @@ func (g *writerGroup) add(name string, interval time.Duration, write writeFuncti
 				time.Sleep(failureBackoff)
 				continue
 			}
-			g.pauses.record(w.key, began)
+			g.pauses.record(began)
+			g.checkPause(w, began)
 			w.acknowledged.Add(1)
 			results.writes.Add(1)
 			time.Sleep(time.Duration(rand.Int63n(int64(2 * interval))))
 			began = time.Now()
 		}
 	}()
+}
+
+// limitPauses reports every later pause that exceeds --max-pause without the stalls of the disk.
+func (g *writerGroup) limitPauses() { g.disk.Store(monitorDisk(*labDirectory)) }
+
+func (g *writerGroup) checkPause(w *writer, began time.Time) {
+	pause, disk := time.Since(began), g.disk.Load()
+	if disk == nil || pause <= *maxPause {
+		return
+	}
+	stalled := disk.stalledSince(began)
+	text := fmt.Sprintf("%s waited %d ms, of which the disk stalled for %d ms", w.key,
+		pause.Milliseconds(), stalled.Milliseconds())
+	if pause-stalled > *maxPause {
+		results.violation(longPause, 1, "%s", text)
+	} else {
+		printWithTime("%s", text)
+	}
 }
 
 // awaitProgress returns when every writer has completed a write that began after this call.
