@@ -32,6 +32,10 @@ enum Limits {
   /// The maximum number of attempts for an optimistic transaction before it is recorded as failed
   /// due to contention.
   static let optimisticAttempts = 5
+  /// The maximum number of requests for a leadership transfer in one failover round.
+  static let transferAttempts = 3
+  /// A transfer may fail in one of this many failover rounds. More is not explained by disk stalls.
+  static let roundsPerFailedTransfer = 20
   /// How long status may contradict what clients see, and a container may miss a moved address.
   static let statusLag = Duration.seconds(5)
   /// How long an address may be unreachable while a standby is reported: the status lag, a

@@ -13,7 +13,8 @@ struct FailoverCommand: AsyncParsableCommand {
       is the longest time between two answered writes. Meanwhile an observer asks every 10 ms who \
       has the address.
       Exit status: 0 nothing was broken, 1 something was: two holders, something left behind, a \
-      fault without effect, a cluster that did not come back; 2 the harness failed.
+      fault without effect, too many failed transfers, a cluster that did not come back; 2 the \
+      harness failed.
       """)
 
   @Option(

@@ -49,10 +49,16 @@ extension EndToEnd {
         let results = try await WriteWorkload.run(
           cluster.ids.map { cluster.client(at: cluster.endpoint($0)) }, prefix: "m"
         ) { writers in
+          // A transfer fails if a sync outlasts the election timeout. One such stall is plausible.
+          var mayRepeat = true
           for _ in 1...2 {
             for id in cluster.ids {
               try await writers.waitForProgress(by: 30)
-              let moved = try await cluster.ctl("leader", "move", "--to", "\(id)")
+              var moved = try await cluster.ctl("leader", "move", "--to", "\(id)")
+              if mayRepeat, moved.errors.contains("transfer_failed") {
+                mayRepeat = false
+                moved = try await cluster.ctl("leader", "move", "--to", "\(id)")
+              }
               #expect(moved.code == 0, "\(moved.errors)")
               let shown = try await cluster.ctl("leader", "show")
               #expect(shown.output.hasPrefix("n\(id) "), "\(shown.output)\(shown.errors)")

@@ -15,13 +15,15 @@ package struct FailoverMeasurement: Equatable, Sendable {
   /// How long open connections took to detect the failover. Nil if there were no long-lived clients
   /// or the VIP did not move.
   package var disconnects: ClientDisconnectDelays?
+  /// The error of each failed request for a leadership transfer. `downtime` covers all attempts.
+  package var transferErrors: [String] = []
 
   /// A human-readable summary.
   package var line: String {
     let length = Double((end - begin) / 1_000_000) / 1000
     return "\(kind.rawValue) \(number): h\(from) -> h\(to), gap \(Self.milliseconds(downtime)) ms, "
       + "\(evidence ?? "NOT INJECTED"), \(length) s"
-      + (disconnects.map { ", " + $0.line } ?? "")
+      + (disconnects.map { ", " + $0.line } ?? "") + transferErrors.map { "; " + $0 }.joined()
   }
 
   /// Formats the duration as milliseconds with one decimal place.

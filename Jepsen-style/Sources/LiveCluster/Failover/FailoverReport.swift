@@ -10,11 +10,19 @@ package struct FailoverReport: Sendable {
 
   package init() {}
 
-  /// Whether no safety guarantee was violated, every injected fault took effect and no client was
-  /// left hanging. Downtime limits are checked separately, by `slowKinds`.
+  /// Whether no safety guarantee was violated, every injected fault took effect, transfers rarely
+  /// failed and no client was left hanging. Downtime limits are checked separately, by `slowKinds`.
   package var isSafe: Bool {
-    overlaps.isEmpty && problems.isEmpty
+    overlaps.isEmpty && problems.isEmpty && failedTransfers <= allowedFailedTransfers
       && rounds.allSatisfy { $0.evidence != nil && $0.disconnects?.stillConnected ?? 0 == 0 }
+  }
+
+  /// The number of rounds in which the first request for a transfer failed.
+  private var failedTransfers: Int { rounds.count { !$0.transferErrors.isEmpty } }
+
+  private var allowedFailedTransfers: Int {
+    let transfers = rounds.count { $0.kind == .transfer }
+    return (transfers + Limits.roundsPerFailedTransfer - 1) / Limits.roundsPerFailedTransfer
   }
 
   /// Returns the fault kinds whose downtime exceeded the limits.
@@ -55,6 +63,10 @@ package struct FailoverReport: Sendable {
       if !disconnects.line.isEmpty {
         lines.append("\(kind.rawValue): \(disconnects.line) (median / p99 / max)")
       }
+    }
+    if failedTransfers > 0 {
+      lines.append(
+        "rounds with a failed transfer: \(failedTransfers) (limit: \(allowedFailedTransfers))")
     }
     lines.append("two holders, all in all: \(overlaps.count)")
     lines += problems.isEmpty ? ["nothing left behind, nothing lost"] : problems

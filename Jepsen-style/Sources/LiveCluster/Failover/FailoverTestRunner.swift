@@ -1,3 +1,4 @@
+internal import ClientProtocol
 internal import Determinism
 internal import Glibc
 
@@ -74,7 +75,7 @@ package final class FailoverTestRunner {
     let fault = HostFaultInjector(kind, at: holder.leader, round: number, in: lab)
     let begin = BootClock.now
     try fault.inject()
-    if kind == .transfer { try? await statusClient.transfer(from: holder.leader) }
+    let transferErrors = kind == .transfer ? await transfer(from: holder.leader) : []
     let successor = await successor(of: holder, under: fault)
     // Let a few more probe writes complete, because downtime is measured up to the first successful
     // write.
@@ -91,6 +92,7 @@ package final class FailoverTestRunner {
     if kind == .transfer, successor == nil { round.evidence = nil }
     log.discard(before: end)
     round.disconnects = disconnects
+    round.transferErrors = transferErrors
     failoverReport.rounds.append(round)
     if successor == nil, kind != .transfer {
       failoverReport.problems.append("\(kind.rawValue) \(number): nobody took over")
@@ -102,6 +104,25 @@ package final class FailoverTestRunner {
       failoverReport.problems.append("\(kind.rawValue) \(number): h\(host) lost its own address")
     }
     return round
+  }
+
+  /// Requests a leadership transfer, and returns the error of each failed request. A transfer fails
+  /// if a sync outlasts the election timeout, so after that error the request is repeated.
+  private func transfer(from leader: Int) async -> [String] {
+    var errors: [String] = []
+    for _ in 1...Limits.transferAttempts {
+      do {
+        try await statusClient.transfer(from: leader)
+        break
+      } catch {
+        errors.append("\(error.code.rawValue): \(error.message)")
+        // The target may have taken over in spite of the error.
+        guard error.code == .transferFailed,
+          await statusClient.waitForConvergence()?.leader == leader
+        else { break }
+      }
+    }
+    return errors
   }
 
   /// Connects the long-lived clients, and waits until the next holder can know of them. A fixed

@@ -81,7 +81,7 @@ final class TestClusterStatusClient: Sendable {
     return nil
   }
 
-  func transfer(from host: Int) async throws {
+  func transfer(from host: Int) async throws(ClientError) {
     _ = try await clients[host]?.transferLeadership(to: nil)
   }
 
