@@ -1,5 +1,6 @@
 import Glibc
 import KeyValueClient
+import RaftTypes
 import TestTraits
 import Testing
 
@@ -38,5 +39,15 @@ struct HandoverTests {
     let error = await #expect(throws: ClientError.self) { try await transfer.value }
     #expect(error?.code == .transferFailed && error?.outcome == .unknown)
     #expect(vip.requests.count { $0.line.hasPrefix("POST") } == 1)
+  }
+
+  @Test("an accepted transfer is not reported as done if the former leader wins the next term")
+  func reelectedLeader() async throws {
+    let vip = try await ScriptedServer.start { number, _ in
+      number == 0
+        ? .reply(202, #"{"term":7}"#, headers: ["X-Node: 1"])
+        : .ok(number < 3 ? #"{"term":8,"leader":1}"# : #"{"term":9,"leader":2}"#)
+    }
+    #expect(try await KeyValueClient.of([vip]).transferLeadership(to: nil) == NodeID(2))
   }
 }

@@ -189,6 +189,15 @@ struct SafetyOracle {
 
   // MARK: Leaders
 
+  /// Checks that the node that a successful transfer names has won the term of the response.
+  func checkTransfer(_ reply: ClientReply) throws(SimulationViolation) {
+    guard case .transferred(let node) = reply.body, leaders[reply.stamp.term] != node else {
+      return
+    }
+    throw SimulationViolation(
+      "untrue transfer: \(reply.stamp.node) reports \(node), which has not won \(reply.stamp.term)")
+  }
+
   /// Checks election safety and leader completeness.
   mutating func recordLeader(_ node: RaftNode) throws(SimulationViolation) {
     if let other = leaders[node.term] {

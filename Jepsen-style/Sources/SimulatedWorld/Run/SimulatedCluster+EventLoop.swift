@@ -98,6 +98,7 @@ extension SimulatedCluster {
       isReplayingLog: process.view.isRewound)
     if let permissions = effects.permissions { services.updatePermissions(permissions) }
     for response in effects.responses {
+      try oracle.checkTransfer(response.reply)
       if OperatorMembershipRequest.isOperatorTag(response.tag) {
         handleOperatorResponse(response)
       } else {

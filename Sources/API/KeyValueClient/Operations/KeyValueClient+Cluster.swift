@@ -17,7 +17,7 @@ extension KeyValueClient {
     if let target { writer.member("to", target.number) }
     writer.endObject()
     let request = HTTPRequest(.post, "/v1/cluster/leader/transfer", body: writer.bytes[...])
-    let (isPending, number) = try await perform(request, .write(ifUnknown: .fail)) {
+    let (isPending, number, responder) = try await perform(request, .write(ifUnknown: .fail)) {
       reply throws(ReplyDecodingError) in
       let isPending = reply.status == 202
       return try JSONReplyParser.document(reply.body) { scanner throws(JSONError) in
@@ -27,22 +27,24 @@ extension KeyValueClient {
           number = try scanner.readUInt64()
           return true
         }
-        return (isPending, try JSONReplyParser.required(number, isPending ? "term" : "leader"))
+        let value = try JSONReplyParser.required(number, isPending ? "term" : "leader")
+        return (isPending, value, reply.node.map { NodeID($0) })
       }
     }
-    return isPending ? try await successor(after: Term(number), expecting: target) : NodeID(number)
+    guard isPending else { return NodeID(number) }
+    return try await successor(of: responder, after: Term(number), expecting: target)
   }
 
   /// Waits for the result of a transfer that was requested at the virtual IP, which moves first.
-  private func successor(after term: Term, expecting target: NodeID?) async throws(ClientError)
-    -> NodeID
-  {
+  private func successor(
+    of formerLeader: NodeID?, after term: Term, expecting target: NodeID?
+  ) async throws(ClientError) -> NodeID {
     let deadline = ContinuousClock.now + configuration.deadline
     while .now < deadline, (try? await Task.sleep(for: Limits.transferPollInterval)) != nil {
       guard let status = try? await status(), status.term > term, let leader = status.leader else {
         continue
       }
-      if leader == target ?? leader { return leader }
+      if target.map({ leader == $0 }) ?? (leader != formerLeader) { return leader }
     }
     throw ClientError(
       .transferFailed, "the leadership transfer began but is not confirmed; check kvctl status",

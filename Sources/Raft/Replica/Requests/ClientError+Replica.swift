@@ -125,7 +125,7 @@ extension ClientError {
         before retrying
         """
       )
-    case .transferring, .snapshotting:
+    case .transferring, .awaitingSuccessor, .snapshotting:
       return ClientError(
         .timeout,
         "the request timed out, but the operation is still in progress; see `kvctl status`",
@@ -177,6 +177,14 @@ extension ClientError {
     unknown(
       .transferFailed,
       "node \(target.number) has not responded to the leadership transfer; see `kvctl status`")
+  }
+
+  /// Not retryable, because each attempt deposes the leader and the target may lose again.
+  static func transferLost(by target: NodeID, to winner: NodeID, _ leader: LeaderHint?) -> Self {
+    ClientError(
+      .transferFailed,
+      "node \(target.number) did not win the election, and node \(winner.number) is the leader; "
+        + "see `kvctl status`", outcome: .notApplied, retryable: false, leader: leader)
   }
 
   static func transferAbandoned(_ leader: LeaderHint?) -> Self {

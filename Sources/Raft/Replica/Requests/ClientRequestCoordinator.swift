@@ -41,6 +41,8 @@ struct ClientRequestCoordinator: Sendable {
   /// Leadership transfer requests that are waiting for heartbeat replies to show whether the target
   /// is fit to lead.
   private var pendingTransfers: [(requestID: RequestID, target: NodeID?, start: Instant)] = []
+  /// Requests in the `awaitingSuccessor` stage. Some may have timed out.
+  private var unconfirmedTransfers: [RequestID] = []
   private var newestSnapshot = LogIndex.zero
   private(set) var failedWrites: UInt64 = 0
 
@@ -170,6 +172,7 @@ struct ClientRequestCoordinator: Sendable {
   mutating func roleChanged(_ node: inout ReplicaState) {
     forwarder.roleChanged(&node)
     filter.observeRole(&node)
+    confirmTransfers(&node)
     retrySoon(&node)
   }
 
@@ -459,12 +462,30 @@ struct ClientRequestCoordinator: Sendable {
           // The request joined another handover, so the next leader must carry it out.
           enqueue(requestID, &node)
         } else {
-          finish(requestID, .transferred(to: target), &node)
+          calls.move(requestID, to: .awaitingSuccessor(target))
+          unconfirmedTransfers.append(requestID)
         }
       case .unanswered(let target): fail(requestID, .transferUnconfirmed(by: target), &node)
       case .abandoned, .notLeader: fail(requestID, .transferAbandoned(node.leaderHint), &node)
       }
     }
+  }
+
+  /// Responds to transfer requests once the next leader is known. The target's candidacy deposes
+  /// this node, but the target can still lose the election.
+  private mutating func confirmTransfers(_ node: inout ReplicaState) {
+    guard let leader = node.core.leader else { return }
+    for requestID in unconfirmedTransfers {
+      guard let call = calls[requestID], case .awaitingSuccessor(let target) = call.stage
+      else { continue }
+      let acceptsAnyOther = call.call.request == .transferLeadership(to: nil)
+      if leader == target || (acceptsAnyOther && leader != node.settings.id) {
+        finish(requestID, .transferred(to: leader), &node)
+      } else {
+        fail(requestID, .transferLost(by: target, to: leader, node.leaderHint), &node)
+      }
+    }
+    unconfirmedTransfers = []
   }
 
   mutating func wasRejected(_ rejection: RejectedMembershipChange, _ node: inout ReplicaState) {

@@ -33,6 +33,8 @@ struct InFlightCall: Sendable {
     /// The read is running on a background thread against an immutable view of the store.
     case scanning
     case transferring
+    /// This node has stepped down for the given target, and the next leader is not yet known.
+    case awaitingSuccessor(NodeID)
     /// The call is waiting for this node to write a snapshot at or after the given index.
     case snapshotting(LogIndex)
     case collectingStatus
@@ -74,7 +76,7 @@ struct InFlightCall: Sendable {
   /// Whether the call may have taken effect, given its current stage.
   var mayHaveHadEffect: Bool {
     switch stage {
-    case .appended, .forwarded, .transferring, .snapshotting: hasEffect
+    case .appended, .forwarded, .transferring, .awaitingSuccessor, .snapshotting: hasEffect
     case .queued, .proposed, .reading, .ready, .scanning, .collectingStatus: false
     }
   }
