@@ -70,6 +70,18 @@ struct LeaderHandoverTests {
     #expect(replicas.reply(leader, tags[1])?.body == .transferred(to: id(other)))
   }
 
+  @Test("a move to the leader during its handover brings leadership back")
+  mutating func moveBack() {
+    _ = replicas.call(leader, .transferLeadership(to: id(follower)))
+    replicas.advance(.milliseconds(100))
+    let tag = replicas.call(leader, .transferLeadership(to: id(leader)))
+    #expect(replicas.reply(leader, tag) == nil)
+    replicas.completesDrains = true
+    replicas.advance(.seconds(4))
+    #expect(replicas.leader == leader)
+    #expect(replicas.reply(leader, tag)?.body == .transferred(to: id(leader)))
+  }
+
   @Test("a move to an unreachable node disturbs no client")
   mutating func unreachableTarget() {
     replicas.kill(follower)

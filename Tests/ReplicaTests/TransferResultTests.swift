@@ -62,18 +62,11 @@ struct TransferResultTests {
     #expect(error.code == .transferFailed && !error.retryable && error.leader?.id == id(winner))
   }
 
-  @Test("a transfer without a target fails if the former leader wins")
-  mutating func reelected() throws {
-    let (tag, _) = try depose(at: leader, to: nil)
-    try elect(leader)
-    #expect(replicas.error(leader, tag)?.code == .transferFailed)
-  }
-
-  @Test("a transfer without a target reports the third node if that node wins")
-  mutating func thirdNode() throws {
+  @Test("a transfer without a target fails, whichever other node wins", arguments: [false, true])
+  mutating func chosenTarget(isReelected: Bool) throws {
     let (tag, other) = try depose(at: leader, to: nil)
-    try elect(other)
-    #expect(replicas.reply(leader, tag)?.body == .transferred(to: id(other)))
+    try elect(isReelected ? leader : other)
+    #expect(replicas.error(leader, tag)?.code == .transferFailed)
   }
 
   @Test("the outcome is unknown if no node wins")

@@ -472,6 +472,7 @@ package struct Replica: Sendable {
         requests.transferEnded(outcome, &state)
       }
     } while hasInputs
+    state.isHandingOver = handover.isActive
     if !handover.isActive { state.core.transferBeforeRemovalFailed() }
   }
 

@@ -22,6 +22,8 @@ package struct ReplicaState: Sendable {
   /// Whether a disk write has been blocked for several seconds because the disk is unresponsive or
   /// full.
   var diskIsHung = false
+  /// Whether a planned leadership transfer was in progress at the end of the last step.
+  var isHandingOver = false
   /// The latest attempt to write a snapshot failed.
   var hasSnapshotFailed = false
   var isMemoryLow = false

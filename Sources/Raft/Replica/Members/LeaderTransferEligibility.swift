@@ -10,13 +10,18 @@ enum LeaderTransferEligibility {
   case rejected
   /// The target's fitness is not yet known, so check again in the next event-loop iteration. The
   /// followers' last heartbeat replies may be out of date, for example just after an election or
-  /// after a drained node returns to service.
+  /// after a drained node returns to service. A transfer to this node itself is also pending while
+  /// it hands leadership to another.
   case pending
 
   /// - Parameters:
   ///   - target: a voter; nil lets the leader choose.
   ///   - start: when the request was first checked.
   init(of target: NodeID?, since start: Instant, _ node: inout ReplicaState) {
+    if target == node.settings.id, node.core.isFit, node.isHandingOver {
+      self = .pending
+      return
+    }
     guard case .leader(let leadership) = node.core.role,
       node.core.isFit || node.core.hasFitSuccessor
     else {

@@ -476,10 +476,9 @@ struct ClientRequestCoordinator: Sendable {
   private mutating func confirmTransfers(_ node: inout ReplicaState) {
     guard let leader = node.core.leader else { return }
     for requestID in unconfirmedTransfers {
-      guard let call = calls[requestID], case .awaitingSuccessor(let target) = call.stage
-      else { continue }
-      let acceptsAnyOther = call.call.request == .transferLeadership(to: nil)
-      if leader == target || (acceptsAnyOther && leader != node.settings.id) {
+      guard case .awaitingSuccessor(let target)? = calls.stage(of: requestID) else { continue }
+      // No other winner counts, even if the request named no target: it may be unfit to lead.
+      if leader == target {
         finish(requestID, .transferred(to: leader), &node)
       } else {
         fail(requestID, .transferLost(by: target, to: leader, node.leaderHint), &node)
