@@ -14,6 +14,16 @@ struct MaintenanceTests {
       .0
   }
 
+  @Test("a transfer that cost an election has a status that etcd's Go client does not repeat")
+  func failedTransfer() {
+    func code(isRetryable: Bool) -> GRPCStatus.Code {
+      GRPCStatus(ClientError(.transferFailed, "", outcome: .notApplied, retryable: isRetryable))
+        .code
+    }
+    #expect(code(isRetryable: true) == .unavailable)
+    #expect(code(isRetryable: false) == .unknown)
+  }
+
   @Test("HashKV of a revision stays the same while the store goes on and frees history")
   func hashKV() throws {
     for index in 0..<300 { client.port.apply(.put(Put(key: bytes("k\(index % 200)"), value: []))) }

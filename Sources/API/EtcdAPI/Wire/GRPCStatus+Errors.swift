@@ -38,6 +38,8 @@ extension GRPCStatus {
   /// with exactly this message (`isSafeRetryMutableRPC`).
   static let interrupted = GRPCStatus(.unavailable, "there is no connection available")
   static let timedOut = etcd(.unavailable, "request timed out")
+  /// Not `unavailable`, which etcd's Go client repeats: each attempt costs an election.
+  static let transferTimedOut = etcd(.unknown, "request timed out, leader transfer took too long")
   static let connectionLost = etcd(
     .unavailable, "request timed out, possibly due to connection lost")
   static let unhealthy = etcd(.unavailable, "unhealthy cluster")
@@ -110,7 +112,7 @@ extension GRPCStatus {
     case .stopping where error == .interrupted: self = .interrupted
     case .starting, .stopping: self = .stopped
     case .transferring: self = .leaderChanged
-    case .transferFailed: self = .timedOut
+    case .transferFailed: self = error.retryable ? .timedOut : .transferTimedOut
     case .connectionLost: self = .connectionLost
     case .changeUnderWay: self = .unhealthy
     case .tooLarge: self = error == .queueTooLong ? .queueTooLong : .tooLarge
