@@ -61,6 +61,14 @@ struct MemberTests {
     #expect(rejection(4, cluster.with(epochID: 9))?.contains("epoch 2 (ID 9)") == true)
   }
 
+  @Test("after a failed transfer, a site switch starts with the next of its voters")
+  func transferTargets() {
+    let voters = [4, 5, 6].map { NodeID($0) }
+    let plan = MembershipPlan.voters(voters)
+    #expect(plan.transferTargets(afterFailures: 0) == voters)
+    #expect(plan.transferTargets(afterFailures: 4) == [5, 6, 4].map { NodeID($0) })
+  }
+
   @Test("a site switch promotes, then moves leadership, then demotes")
   func siteSwitch() {
     let plan = MembershipPlan.voters([NodeID(3), NodeID(4)])
@@ -73,7 +81,7 @@ struct MemberTests {
     #expect(step([.voter, .voter, .learner, .learner]) == .promote(NodeID(3)))
     #expect(step([.voter, .voter, .joining, .learner]) == .wait)
     #expect(step([.voter, .voter, .voter, .learner], joint: true) == .wait)
-    #expect(step([.voter, .voter, .voter, .voter]) == .transfer(to: NodeID(3)))
+    #expect(step([.voter, .voter, .voter, .voter]) == .transfer)
     #expect(step([.voter, .voter, .voter, .voter], leader: 4) == .demote(NodeID(2)))
     #expect(step([.learner, .learner, .voter, .voter], leader: 4) == .done)
   }

@@ -13,7 +13,7 @@ package enum MembershipPlan {
 
   enum Step: Equatable {
     case promote(NodeID)
-    case transfer(to: NodeID)
+    case transfer
     case demote(NodeID)
     case remove(NodeID)
     /// Wait for a change that is in progress.
@@ -36,7 +36,7 @@ package enum MembershipPlan {
       if let next = wanted.first(where: { view[$0]?.standing != .voter }) {
         return view[next]?.standing == .learner ? .promote(next) : .wait
       }
-      guard wanted.contains(leader) else { return .transfer(to: wanted[0]) }
+      guard wanted.contains(leader) else { return .transfer }
       let other = order.first { $0.standing != .learner }
       return other.map { $0.standing == .voter ? .demote($0.id) : .wait } ?? .done
     }
@@ -95,23 +95,39 @@ package enum MembershipPlan {
     let cluster = KeyValueClient(direct)
     let end = ContinuousClock.now + Limits.joinTimeout
     var blocker = "a membership change is in progress"
-    while !monitor.isInterrupted, ContinuousClock.now < end {
+    var (failedTransfers, failedElections) = (0, 0)
+    while !monitor.isInterrupted, ContinuousClock.now < end,
+      failedElections < Limits.failedTransferElections
+    {
       var done: String?
       do throws(ClientError) {
         let down = try await cluster.status().nodes.filter { !$0.canStore }.map(\.id)
         let next = step(in: try await cluster.members(), down: down)
         guard next != .done else { return }
-        done = try await perform(next, in: cluster)
+        done = try await perform(
+          next, in: cluster, leaders: transferTargets(afterFailures: failedTransfers))
       } catch {
         guard error.retryable || error.outcome == .unknown || error.code == .transferFailed else {
           throw error
         }
         blocker = error.message
+        if error.code == .transferFailed {
+          failedTransfers += 1
+          // A retryable failure has not deposed the leader: the target may only need more time.
+          if !error.retryable { failedElections += 1 }
+        }
       }
       if let done { try report(done) } else { try await Task.sleep(for: .milliseconds(100)) }
     }
     throw CommandFailure(
       "the membership change stopped early (\(blocker)): repeat the command to finish")
+  }
+
+  /// The nodes to transfer leadership to, in order. Each failure moves the first one to the end, so
+  /// that one slow node does not block the plan.
+  func transferTargets(afterFailures failures: Int) -> [NodeID] {
+    guard case .voters(let wanted) = self else { return [] }
+    return wanted.indices.map { wanted[($0 + failures) % wanted.count] }
   }
 
   private func retains(_ node: NodeID) -> Bool {
@@ -122,15 +138,14 @@ package enum MembershipPlan {
   }
 
   private func perform(
-    _ step: Step, in cluster: KeyValueClient
+    _ step: Step, in cluster: KeyValueClient, leaders: [NodeID]
   ) async throws(ClientError) -> String? {
     switch step {
     case .promote(let node):
       try await cluster.promoteMember(node)
       return "promoting node \(node.number)"
-    case .transfer(let node):
-      guard case .voters(let wanted) = self else { return nil }
-      for target in [node] + wanted.filter({ $0 != node }) {
+    case .transfer:
+      for target in leaders {
         do { return "leader is now \(try await cluster.transferLeadership(to: target))" } catch {
           // Ignore `badRequest`. It means that `target` cannot take over leadership, for example
           // because it is drained.
@@ -139,10 +154,10 @@ package enum MembershipPlan {
       }
       // Leadership could not be transferred to any of the desired voters. Demote the leader
       // instead, which makes it hand leadership to any remaining voter.
-      guard let leader = try await cluster.members().leader, !wanted.contains(leader) else {
+      guard let leader = try await cluster.members().leader, !retains(leader) else {
         return nil
       }
-      return try await perform(.demote(leader), in: cluster)
+      return try await perform(.demote(leader), in: cluster, leaders: leaders)
     case .demote(let node):
       try await cluster.demoteMember(node)
       return "demoting node \(node.number)"
