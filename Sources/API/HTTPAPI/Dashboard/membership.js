@@ -1,20 +1,36 @@
 // The dialogs that change a node's part in the cluster.
 
-import { post, remove } from "./api.js";
+import { get, post, remove } from "./api.js";
 import { confirmAction, field } from "./dialog.js";
+
+const pollInterval = 500;
+const maxPolls = 10;
+const pause = () => new Promise((resolve) => setTimeout(resolve, pollInterval));
 
 /** For idempotent requests that move the VIP, which can cut the connection before the response. */
 const postAcrossFailover = (path, body) => post(path, body).catch(async (error) => {
   if (error.code) throw error;
-  await new Promise((resolve) => setTimeout(resolve, 500));
+  await pause();
   return post(path, body);
 });
+
+/** At the VIP, the response precedes the election and has only the old term. */
+async function transferTo(id) {
+  const response = await postAcrossFailover("v1/cluster/leader/transfer", { to: id });
+  if (response.leader) return;
+  for (let poll = 0; poll < maxPolls; poll++) {
+    await pause();
+    const { leader, term } = await get("v1/cluster/leader").catch(() => ({}));
+    if (leader === id && term > response.term) return;
+  }
+  throw new Error(`node ${id} has not become the leader`);
+}
 
 export const transferLeadership = (id) => confirmAction({
   title: `Make node ${id} the leader?`,
   text: "Writes pause briefly. The virtual IP moves with the leader, which closes its connections.",
   verb: "Transfer",
-  run: () => postAcrossFailover("v1/cluster/leader/transfer", { to: id }),
+  run: () => transferTo(id),
 });
 
 export const drain = (id) => confirmAction({
