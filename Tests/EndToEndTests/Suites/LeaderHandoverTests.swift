@@ -72,6 +72,24 @@ extension EndToEnd {
       }
     }
 
+    @Test("a drain ends when another node leads, and fails if none can")
+    func drain() async throws {
+      try await Cluster.use { cluster in
+        var drained: [Int] = []
+        for _ in 1...2 {
+          let leader = try await cluster.leader()
+          let run = try await cluster.ctl("node", "drain", "\(leader)")
+          #expect(run.code == 0, "\(run.errors)")
+          drained.append(leader)
+          #expect(await cluster.status(leader)?.role != .leader)
+        }
+        let last = 6 - drained.reduce(0, +)
+        try await cluster.makeLeader(last)
+        let run = try await cluster.ctl("node", "drain", "\(last)", "--timeout", "2s")
+        #expect(run.code == 1 && run.errors.contains("no other node has become the leader"))
+      }
+    }
+
     @Test("a transfer to a dead node fails, says so, and the leader goes on")
     func transferToDeadNode() async throws {
       try await Cluster.use { cluster in
@@ -79,7 +97,7 @@ extension EndToEnd {
         let dead = leader % cluster.count + 1
         try cluster.kill(dead)
         let moved = try await cluster.ctl("leader", "move", "--to", "\(dead)")
-        #expect(moved.code != 0)
+        #expect(moved.code == 1 && moved.errors.contains("is unreachable"), "\(moved.errors)")
         #expect(moved.hasOneErrorLine, "\(moved.errors)")
         try await cluster.client.put("after", "x")
       }

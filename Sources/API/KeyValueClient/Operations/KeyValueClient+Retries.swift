@@ -81,7 +81,7 @@ extension KeyValueClient {
       if wasWaiting(failure, for: clock.now - startTime) { outage.end() }
       // Do not retry if too little time is left for a reply. The new attempt would time out, and
       // the caller would get an unknown outcome instead of a definite rejection.
-      guard clock.now + wait + Limits.minAttemptTime < deadline,
+      guard clock.now + wait + failure.retryTime(after: clock.now - startTime) < deadline,
         !outage.record(failure, at: clock.now)
       else { throw retryPolicy.finalError(outage.cause(of: failure), isUnknown: isUnknown) }
       // Stop retrying if the task is canceled during the backoff.
@@ -308,6 +308,12 @@ extension Connection {
 }
 
 extension RequestAttemptError {
+  /// The time that another attempt needs, if this one took `duration`. A leadership transfer fails
+  /// only after an election timeout, and the server gets just a part of the remaining time.
+  fileprivate func retryTime(after duration: Duration) -> Duration {
+    max(Limits.minAttemptTime, error.code == .transferFailed ? duration * 3 : .zero)
+  }
+
   /// Whether the write might succeed if resent without its idempotency key. The server rejects such
   /// a key if the cluster's feature level is too low, if the node runs the old release built from
   /// commit 67a7e5d, or if the cluster's table of idempotency keys is full.

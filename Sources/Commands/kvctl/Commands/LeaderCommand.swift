@@ -48,7 +48,8 @@ struct LeaderCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       abstract: "Transfer leadership to another node.",
       discussion: """
-        Without a node ID, the leader chooses the most suitable follower.
+        Without a node ID, the leader chooses the most suitable follower. Succeeds once that node \
+        has won its election. After a failure, any node may be the leader.
 
         Examples:
           kvctl leader move

@@ -173,10 +173,10 @@ struct ServiceAddressPoller {
     timeout = limit.duration
   }
 
-  func until(_ condition: (ServiceAddressList) -> Bool) async throws -> Bool {
+  func until(_ condition: (ServiceAddressList) async throws -> Bool) async throws -> Bool {
     let deadline = ContinuousClock.now + timeout
     while true {
-      if condition(try await client.serviceAddresses()) { return true }
+      if try await condition(client.serviceAddresses()) { return true }
       guard ContinuousClock.now < deadline else { return false }
       try await Task.sleep(for: .milliseconds(50))
     }

@@ -12,9 +12,9 @@ struct NodeCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       abstract: "Move leadership and service addresses off a node.",
       discussion: """
-        The node keeps its vote and its data. Waits until its addresses have moved, and exits with \
-        1 if it still holds one after --timeout. The node stays drained across restarts, until \
-        kvctl node undrain.
+        The node keeps its vote and its data. Waits until its addresses have moved and another \
+        node is the leader, and exits with 1 if that takes longer than --timeout. The node stays \
+        drained across restarts, until kvctl node undrain.
 
         Examples:
           kvctl node drain 2
@@ -31,19 +31,26 @@ struct NodeCommand: AsyncParsableCommand {
       }
       try await client.drainMember(NodeID(id.number), ifUnknown: .sendAgain)
       var held: [ServiceAddressList.Address] = []
-      let isEmpty = try await ServiceAddressPoller(client, connection.timeout).until { list in
+      let isDone = try await ServiceAddressPoller(client, connection.timeout).until { list in
         held = list.addresses.filter { $0.holder?.number == id.number }
-        return held.allSatisfy { $0.pin != nil }
+        guard held.allSatisfy({ $0.pin != nil }), let leader = try await client.members().leader
+        else { return false }
+        return leader.number != id.number
       }
-      if isEmpty, let pinned = held.first?.address {
+      guard held.allSatisfy({ $0.pin != nil }) else {
+        throw CommandFailure(
+          "node \(id) is drained, but still holds an address that no other node can take: see "
+            + "kvctl address ls")
+      }
+      if let pinned = held.first?.address {
         throw CommandFailure(
           "node \(id) is drained, but keeps \(pinned), which is pinned: run kvctl address unpin "
             + "\(pinned) to move it")
       }
-      guard isEmpty else {
+      guard isDone else {
         throw CommandFailure(
-          "node \(id) is drained, but still holds an address that no other node can take: see "
-            + "kvctl address ls")
+          "node \(id) is drained, but no other node has become the leader: see kvctl status for "
+            + "a voter that can lead")
       }
     }
   }
