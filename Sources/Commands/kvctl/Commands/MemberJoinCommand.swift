@@ -13,6 +13,9 @@ struct MemberJoinCommand: AsyncParsableCommand {
       Without --detach, runs the node in the foreground until Ctrl-C. Restart it with kvnode \
       --config DIR/nK/node.yaml. With the Debian package, use kvctl setup --join instead.
 
+      The node does not inherit the cluster's VIP, which is therefore down while this node leads. \
+      Copy the vip section from a member's node.yaml, and restart the node.
+
       Examples:
         kvctl member join TOKEN --host 10.0.0.4 --detach
       """)
