@@ -9,7 +9,7 @@ struct HandoverTests {
   @Test("a redirected lock wait is repeated at the same endpoint, with its key and the time left")
   func lock() async throws {
     let vip = try await ScriptedServer.start { number, _ in
-      // The time left is sent in milliseconds.
+      // The time left is sent in whole milliseconds, so some must pass for the retry to differ.
       usleep(5000)
       return .error(
         number == 0 ? 307 : 409, number == 0 ? "stopping" : "locked", outcome: "not_applied")
