@@ -150,6 +150,24 @@ struct HostedPinTests {
     #expect(host.hooks.isEmpty && host.health?.state == .healthy)
   }
 
+  @Test("a node that is catching up is not healthy for a group that its pin lacks")
+  func outdatedGroup() throws {
+    let host = try ScriptedHost()
+    host.hold()
+    host.perform(.pin(7))
+    host.report(plain)
+    host.restart()
+    host.report(plain)
+    host.entry.service.options.group = [try #require(IPAddress("10.0.0.81"))]
+    host.update()
+    host.wait(.seconds(1))
+    #expect(host.health?.state == .unknown && host.health?.remark.contains("10.0.0.81") == true)
+    host.entry.service.options.group = []
+    host.update()
+    host.wait(.seconds(1))
+    #expect(host.health?.state == .healthy)
+  }
+
   @Test("a guard that dies during the request leaves the pin unknown", arguments: [false, true])
   func guardDies(hasPinned: Bool) throws {
     let host = try ScriptedHost()

@@ -63,6 +63,12 @@ struct GuardedAddresses: Sendable {
   /// would probably fail too, and then serve none of the addresses.
   var regroupingProblem: ServiceHealth? {
     if let violation = wanted.violation { return ServiceHealth(.unknown, violation) }
+    // A pin keeps its group, but a node that is catching up applies earlier definitions.
+    if let pinned = channel.pin.record?.hello.addresses.map(\.address),
+      let missing = wanted.hello.addresses.first(where: { !pinned.contains($0.address) })
+    {
+      return ServiceHealth(.unknown, "the pin on this host does not include \(missing.address)")
+    }
     return channel.updateRejection.map {
       ServiceHealth(.unknown, "cannot change the group: \($0.reason)")
     }
