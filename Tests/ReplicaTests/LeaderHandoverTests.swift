@@ -142,6 +142,31 @@ struct LeaderHandoverTests {
     #expect(replicas[leader].hasStopped)
   }
 
+  @Test("repeated drains of a leader do not back off, even without a VIP")
+  func repeatedDrains() {
+    var replicas = ReplicaTestCluster {
+      ($0.virtualAddress, $0.servesAddresses) = (nil, true)
+    }
+    let first = replicas.elect()
+    for number in 1...3 {
+      for peer in 1...3 where peer != number {
+        replicas.step(number, .peerLevel(id(peer), .newest))
+      }
+    }
+    _ = replicas.call(first, .raiseLevel(to: nil))
+    func send(_ request: ClientRequest) {
+      _ = replicas.call(first, request)
+      replicas.advance(.milliseconds(300))
+    }
+    for round in 1...5 {
+      send(.write(Command(.service(.drain(id(first), true))).encoded()[...]))
+      #expect(replicas.leader != nil && replicas.leader != first, "round \(round)")
+      send(.write(Command(.service(.drain(id(first), false))).encoded()[...]))
+      send(.transferLeadership(to: id(first)))
+      #expect(replicas.leader == first)
+    }
+  }
+
   @Test("all nodes can stop at once, without delay")
   mutating func wholeCluster() {
     replicas.completesDrains = true

@@ -445,6 +445,7 @@ package struct Replica: Sendable {
       state.diskIsHung.toggle()
       watches.endUnservableWatches(&state)
     }
+    fitness.setDrained(services.isDrained)
     let isHealthy = fitness.isFit(at: state.now, diskIsFull: state.diskIsFull)
     let isFit = isHealthy && !services.isDrained && !state.settings.isWitness
     state.core.isFit = isFit && !state.isLeaving

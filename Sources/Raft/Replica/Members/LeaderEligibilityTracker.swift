@@ -20,6 +20,7 @@ struct LeaderEligibilityTracker: Sendable {
   /// The earliest time for another leadership transfer attempt.
   private(set) var backoffUntil = Instant(nanoseconds: 0)
   private var backoff: TimeSpan
+  private var wasDrained = false
   private let stallTimeout: TimeSpan
   private let minBackoff: TimeSpan
 
@@ -83,6 +84,12 @@ struct LeaderEligibilityTracker: Sendable {
     if now > backoffUntil + backoff * 8 { backoff = minBackoff }
     backoffUntil = now + backoff
     backoff = min(backoff * 2, Self.backoffCap)
+  }
+
+  /// Ends the backoff when the node is undrained, so that the next drain takes effect at once.
+  mutating func setDrained(_ isDrained: Bool) {
+    if wasDrained, !isDrained { (backoff, backoffUntil) = (minBackoff, Instant(nanoseconds: 0)) }
+    wasDrained = isDrained
   }
 
   func isStalled(at now: Instant) -> Bool {
