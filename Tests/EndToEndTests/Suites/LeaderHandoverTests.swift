@@ -90,6 +90,14 @@ extension EndToEnd {
       }
     }
 
+    @Test("a drain of the only voter succeeds with a warning")
+    func drainOnlyVoter() async throws {
+      try await Cluster.use(nodes: 1) { cluster in
+        let run = try await cluster.ctl("node", "drain", "1")
+        #expect(run.code == 0 && run.errors.contains("it remains the leader"), "\(run.errors)")
+      }
+    }
+
     @Test("a transfer to a dead node fails, says so, and the leader goes on")
     func transferToDeadNode() async throws {
       try await Cluster.use { cluster in

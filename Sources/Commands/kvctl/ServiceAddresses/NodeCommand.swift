@@ -1,4 +1,5 @@
 internal import ArgumentParser
+internal import ClientProtocol
 internal import ClusterAdmin
 internal import JSONText
 internal import KeyValueClient
@@ -13,8 +14,9 @@ struct NodeCommand: AsyncParsableCommand {
       abstract: "Move leadership and service addresses off a node.",
       discussion: """
         The node keeps its vote and its data. Waits until its addresses have moved and another \
-        node is the leader, and exits with 1 if that takes longer than --timeout. The node stays \
-        drained across restarts, until kvctl node undrain.
+        node is the leader, and exits with 1 if that takes longer than --timeout. The only voter \
+        keeps leading, with a warning. The node stays drained across restarts, until kvctl node \
+        undrain.
 
         Examples:
           kvctl node drain 2
@@ -29,28 +31,33 @@ struct NodeCommand: AsyncParsableCommand {
       guard members.contains(where: { $0.id.number == id.number }) else {
         throw CommandFailure("node \(id) is not a member: see kvctl member ls", status: .negative)
       }
+      let voters = members.filter { $0.standing == .voter || $0.standing == .leaving }
+      let isOnlyVoter = voters.map(\.id.number) == [id.number]
       try await client.drainMember(NodeID(id.number), ifUnknown: .sendAgain)
       var held: [ServiceAddressList.Address] = []
       let isDone = try await ServiceAddressPoller(client, connection.timeout).until { list in
         held = list.addresses.filter { $0.holder?.number == id.number }
         guard held.allSatisfy({ $0.pin != nil }), let leader = try await client.members().leader
         else { return false }
-        return leader.number != id.number
+        return leader.number != id.number || isOnlyVoter
       }
       guard held.allSatisfy({ $0.pin != nil }) else {
         throw CommandFailure(
           "node \(id) is drained, but still holds an address that no other node can take: see "
             + "kvctl address ls")
       }
+      guard isDone else {
+        throw CommandFailure(
+          "node \(id) is drained, but no other node has become the leader: see kvctl status for "
+            + "a voter that can lead")
+      }
       if let pinned = held.first?.address {
         throw CommandFailure(
           "node \(id) is drained, but keeps \(pinned), which is pinned: run kvctl address unpin "
             + "\(pinned) to move it")
       }
-      guard isDone else {
-        throw CommandFailure(
-          "node \(id) is drained, but no other node has become the leader: see kvctl status for "
-            + "a voter that can lead")
+      if isOnlyVoter {
+        Terminal.printError("warning: node \(id) is the only voter, so it remains the leader")
       }
     }
   }
