@@ -27,6 +27,7 @@ var (
 	drains       = flag.Uint("drains", 10, "node drains of the leader")
 	preferred    = flag.Uint("preferred", 10, "takeovers by a preferred node")
 	maxPause     = flag.Duration("max-pause", 250*time.Millisecond, "limit for one write")
+	stuckPause   = flag.Duration("stuck-pause", 400*time.Millisecond, "limit beside stuck clients")
 	kills        = flag.Uint("kills", 100, "kills of the leader's kvnode")
 	hostLosses   = flag.Uint("host-losses", 20, "losses of the leader's host")
 )

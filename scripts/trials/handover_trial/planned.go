@@ -13,7 +13,9 @@ type plannedScenario struct {
 	watch       *eventChecker
 	pollers     []*longPoller
 	queues      []*lockQueue
+	disk        *diskMonitor
 	watchPauses []time.Duration
+	stuckPauses []time.Duration
 }
 
 func runPlanned(c *cluster) {
@@ -22,7 +24,7 @@ func runPlanned(c *cluster) {
 	s := &plannedScenario{cluster: c, leader: c.awaitLeader(nil)}
 	s.startClients()
 	forbidsLostSYNs.Store(true)
-	s.writers.limitPauses()
+	s.disk = monitorDisk(*labDirectory)
 	s.repeat("undisturbed", 1, func(uint) { time.Sleep(time.Second) })
 	s.repeat("leader move", *moves, s.moveLeader)
 	s.repeat("rolling restart", *restarts, s.restartAll)
@@ -30,6 +32,7 @@ func runPlanned(c *cluster) {
 	s.repeat("preferred leader", *preferred, s.preferFollower)
 	s.repeat("member remove", 1, s.removeLeader)
 	results.beginStep("final checks")
+	s.checkMedianStuckPause()
 	for _, pause := range s.watchPauses {
 		results.addPause("watch events, all rounds", pause)
 	}
@@ -69,10 +72,29 @@ func (s *plannedScenario) startClients() {
 
 func hasStuckClients(round uint) bool { return round%2 == 0 }
 
+// allowedPause is longer beside stuck clients, for which a drain waits 100 ms.
+func allowedPause(round uint) time.Duration {
+	if hasStuckClients(round) && *stuckPause > *maxPause {
+		return *stuckPause
+	}
+	return *maxPause
+}
+
+// checkMedianStuckPause detects a slower drain, which --stuck-pause alone would let pass.
+func (s *plannedScenario) checkMedianStuckPause() {
+	if len(s.stuckPauses) == 0 {
+		return
+	}
+	if median := percentile(s.stuckPauses, 50); median > *maxPause {
+		results.violation(longPause, 1, "the median with stuck clients is %d ms", median.Milliseconds())
+	}
+}
+
 // repeat runs rounds of one operation, and checks all clients after each.
 func (s *plannedScenario) repeat(name string, rounds uint, operation func(round uint)) {
 	for round := uint(1); round <= rounds; round++ {
 		results.beginStep("%s %d", name, round)
+		s.writers.limit.Store(&pauseLimit{allowedPause(round), s.disk})
 		operation(round)
 		s.writers.awaitProgress()
 		for _, poller := range s.pollers {
@@ -84,6 +106,7 @@ func (s *plannedScenario) repeat(name string, rounds uint, operation func(round 
 		pause := s.writers.pauses.take()
 		if hasStuckClients(round) {
 			results.addPause(name+", with stuck clients", pause)
+			s.stuckPauses = append(s.stuckPauses, pause)
 		} else {
 			results.addPause(name, pause)
 		}

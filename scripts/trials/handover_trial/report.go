@@ -76,15 +76,20 @@ func (r *report) addPause(row string, pause time.Duration) {
 	r.pauses[row] = append(r.pauses[row], pause)
 }
 
+// percentile sorts `pauses`, which must not be empty.
+func percentile(pauses []time.Duration, p int) time.Duration {
+	sort.Slice(pauses, func(a, b int) bool { return pauses[a] < pauses[b] })
+	return pauses[(len(pauses)*p-1)/100]
+}
+
 func (r *report) printAndExit() {
 	r.mutex.Lock()
 	const columns = "%-44v %6v %6v %6v %6v\n"
 	fmt.Printf(columns, "longest pause in a round, ms", "rounds", "median", "p90", "max")
 	for _, row := range r.rows {
 		pauses := r.pauses[row]
-		sort.Slice(pauses, func(a, b int) bool { return pauses[a] < pauses[b] })
-		percentile := func(p int) int64 { return pauses[(len(pauses)*p-1)/100].Milliseconds() }
-		fmt.Printf(columns, row, len(pauses), percentile(50), percentile(90), percentile(100))
+		at := func(p int) int64 { return percentile(pauses, p).Milliseconds() }
+		fmt.Printf(columns, row, len(pauses), at(50), at(90), at(100))
 	}
 	fmt.Printf("\n%8d acknowledged writes\n%8d verified events\n", r.writes.Load(), r.events.Load())
 	for _, kind := range r.checked {

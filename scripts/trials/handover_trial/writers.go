@@ -61,8 +61,8 @@ type writerGroup struct {
 	// Set for clients of a node that crashes.
 	mayFail bool
 	pauses  pauseMeter
-	// Set while pauses are checked against --max-pause.
-	disk atomic.Pointer[diskMonitor]
+	// Nil while pauses are only measured.
+	limit atomic.Pointer[pauseLimit]
 
 	writers    []*writer
 	isStopping atomic.Bool
@@ -98,18 +98,21 @@ func (g *writerGroup) add(name string, interval time.Duration, write writeFuncti
 	}()
 }
 
-// limitPauses reports every later pause that exceeds --max-pause without the stalls of the disk.
-func (g *writerGroup) limitPauses() { g.disk.Store(monitorDisk(*labDirectory)) }
+// pauseLimit is the longest that a write may take, not counting the stalls of the disk.
+type pauseLimit struct {
+	longest time.Duration
+	disk    *diskMonitor
+}
 
 func (g *writerGroup) checkPause(w *writer, began time.Time) {
-	pause, disk := time.Since(began), g.disk.Load()
-	if disk == nil || pause <= *maxPause {
+	pause, limit := time.Since(began), g.limit.Load()
+	if limit == nil || pause <= limit.longest {
 		return
 	}
-	stalled := disk.stalledSince(began)
+	stalled := limit.disk.stalledSince(began)
 	text := fmt.Sprintf("%s waited %d ms, of which the disk stalled for %d ms", w.key,
 		pause.Milliseconds(), stalled.Milliseconds())
-	if pause-stalled > *maxPause {
+	if pause-stalled > limit.longest {
 		results.violation(longPause, 1, "%s", text)
 	} else {
 		printWithTime("%s", text)
