@@ -15,7 +15,6 @@ type plannedScenario struct {
 	queues      []*lockQueue
 	disk        *diskMonitor
 	watchPauses []time.Duration
-	stuckPauses []time.Duration
 }
 
 func runPlanned(c *cluster) {
@@ -32,7 +31,6 @@ func runPlanned(c *cluster) {
 	s.repeat("preferred leader", *preferred, s.preferFollower)
 	s.repeat("member remove", 1, s.removeLeader)
 	results.beginStep("final checks")
-	s.checkMedianStuckPause()
 	for _, pause := range s.watchPauses {
 		results.addPause("watch events, all rounds", pause)
 	}
@@ -81,17 +79,20 @@ func allowedPause(round uint) time.Duration {
 }
 
 // checkMedianStuckPause detects a slower drain, which --stuck-pause alone would let pass.
-func (s *plannedScenario) checkMedianStuckPause() {
-	if len(s.stuckPauses) == 0 {
+func checkMedianStuckPause(pauses []time.Duration) {
+	// The median of fewer rounds is nearly as noisy as a single one.
+	const minimumRounds = 10
+	if len(pauses) < minimumRounds {
 		return
 	}
-	if median := percentile(s.stuckPauses, 50); median > *maxPause {
+	if median := percentile(pauses, 50); median > *maxPause {
 		results.violation(longPause, 1, "the median with stuck clients is %d ms", median.Milliseconds())
 	}
 }
 
 // repeat runs rounds of one operation, and checks all clients after each.
 func (s *plannedScenario) repeat(name string, rounds uint, operation func(round uint)) {
+	var stuckPauses []time.Duration
 	for round := uint(1); round <= rounds; round++ {
 		results.beginStep("%s %d", name, round)
 		s.writers.limit.Store(&pauseLimit{allowedPause(round), s.disk})
@@ -103,15 +104,16 @@ func (s *plannedScenario) repeat(name string, rounds uint, operation func(round 
 		for _, queue := range s.queues {
 			queue.verify()
 		}
-		pause := s.writers.pauses.take()
+		pause, netPause := s.writers.pauses.take(), s.writers.netPauses.take()
 		if hasStuckClients(round) {
 			results.addPause(name+", with stuck clients", pause)
-			s.stuckPauses = append(s.stuckPauses, pause)
+			stuckPauses = append(stuckPauses, netPause)
 		} else {
 			results.addPause(name, pause)
 		}
 		s.watchPauses = append(s.watchPauses, s.watch.pauses.take())
 	}
+	checkMedianStuckPause(stuckPauses)
 }
 
 // handOver runs an action after which another node must lead.

@@ -63,6 +63,8 @@ type writerGroup struct {
 	pauses  pauseMeter
 	// Nil while pauses are only measured.
 	limit atomic.Pointer[pauseLimit]
+	// The pauses without the stalls of the disk, while there is a limit.
+	netPauses pauseMeter
 
 	writers    []*writer
 	isStopping atomic.Bool
@@ -106,10 +108,14 @@ type pauseLimit struct {
 
 func (g *writerGroup) checkPause(w *writer, began time.Time) {
 	pause, limit := time.Since(began), g.limit.Load()
-	if limit == nil || pause <= limit.longest {
+	if limit == nil {
 		return
 	}
 	stalled := limit.disk.stalledSince(began)
+	g.netPauses.record(began.Add(stalled))
+	if pause <= limit.longest {
+		return
+	}
 	text := fmt.Sprintf("%s waited %d ms, of which the disk stalled for %d ms", w.key,
 		pause.Milliseconds(), stalled.Milliseconds())
 	if pause-stalled > limit.longest {
