@@ -72,7 +72,7 @@ public struct NodeStatus: Hashable, Sendable {
   public var stateHash: UInt64
   public var revision: Revision
   public var keys: UInt64
-  /// Bytes of the data directory's log segments and snapshots.
+  /// Bytes of the log in use, without snapshots or preallocated space.
   public var diskBytes: UInt64
   public var reachable: Bool
   /// Warnings for the operator, one sentence each. Empty if the node is healthy.

@@ -102,7 +102,7 @@ package struct Limits: Hashable, Sendable {
   /// Maximum duration of each phase of a drain. Both must fit into the replica's drain timeout.
   package var drainTimeout = TimeAmount.seconds(1)
   /// How long a drain of the virtual IP waits for clients once the node's own work is done. It
-  /// covers a few round trips and a delayed ACK, and keeps the pause for others below 250 ms.
+  /// covers a few round trips and a delayed ACK. A stuck client pauses all others for this long.
   package var drainClientTimeout = TimeAmount.milliseconds(100)
   /// The delay between a drain's passes over the connections; short compared with an election.
   static let drainInterval = TimeAmount.milliseconds(1)
