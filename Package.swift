@@ -426,6 +426,7 @@ let testTargets: [Target] = [
     "Jepsen-style/Tests/LiveClusterTests",
     base + [
       "ClientProtocol", "Faults", "Histories", "Properties", "LiveCluster", "kvnode", "faultlab",
+      "KeyValueClient",
     ]),
   tests(
     "Jepsen-style/Tests/SimulatedWorldTests",

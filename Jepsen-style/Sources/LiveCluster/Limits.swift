@@ -19,6 +19,9 @@ enum Limits {
   static let minSuccessPercent = 99.0
   /// The maximum request latency after all faults are healed, in nanoseconds.
   static let responseTime: UInt64 = 2_000_000_000
+  /// A client timeout that does not end a request before `responseTime`. The client asks the server
+  /// to give up after three fifths of it.
+  static let longClientTimeout = Duration.nanoseconds(responseTime) * 7 / 4
   /// The maximum response size that `RawHTTPRequest` accepts.
   static let rawResponseBytes = 1 << 20
   /// The maximum replication lag of a node that reports itself as ready, in nanoseconds.

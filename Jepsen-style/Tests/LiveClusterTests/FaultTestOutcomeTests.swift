@@ -35,6 +35,22 @@ struct FaultTestOutcomeTests {
     #expect(!RecoveryStatistics(History(), after: 0).isRecovered)
   }
 
+  @Test("a client that is never served fails the run, however few requests it sent")
+  func unservedClient() {
+    let result = result { $0.recovery = measure(ok: 1000, timeouts: 2, of: .client(2)) }
+    #expect(result.conclusion == .failed)
+    #expect(result.description.contains("clients not served after the faults: 2"))
+    #expect(measure(ok: 1000, timeouts: 2, of: .client(1)).isRecovered)
+  }
+
+  @Test("a run just below the limit reports a percentage below it, and the errors")
+  func justBelowTheLimit() {
+    let result = result { $0.recovery = measure(ok: 488, timeouts: 5, of: .client(1)) }
+    #expect(result.conclusion == .failed)
+    #expect(result.description.contains("(98.9 %)"))
+    #expect(result.description.contains("not answered in time: 5 timeout"))
+  }
+
   @Test("requests started before the faults ended are not counted")
   func requestsDuringFaults() {
     var recorder = HistoryRecorder()
@@ -82,6 +98,20 @@ struct FaultTestOutcomeTests {
       } else {
         recorder.complete(.client(1), .ok, at: 2_000_000_000)
       }
+    }
+    return RecoveryStatistics(recorder.history, after: 0)
+  }
+
+  /// The successful requests are those of client 1.
+  private func measure(ok: Int, timeouts: Int, of client: HistoryProcess) -> RecoveryStatistics {
+    var recorder = HistoryRecorder()
+    for _ in 0..<ok {
+      recorder.invoke(.client(1), "read", at: 0)
+      recorder.complete(.client(1), .ok, at: 1)
+    }
+    for _ in 0..<timeouts {
+      recorder.invoke(client, "read", at: 0)
+      recorder.complete(client, .failed, at: 1, error: "timeout")
     }
     return RecoveryStatistics(recorder.history, after: 0)
   }

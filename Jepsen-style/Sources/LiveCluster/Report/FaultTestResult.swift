@@ -88,6 +88,14 @@ extension FaultTestResult: CustomStringConvertible {
         + (recovery.lastUnanswered.map {
           "; the last that was not began \($0 / 1_000_000) ms after them"
         } ?? ""))
+    if !recovery.failureCounts.isEmpty {
+      let counts = recovery.failureCounts.sorted { $0.key < $1.key }.map { "\($1) \($0)" }
+      lines.append("not answered in time: " + counts.joined(separator: ", "))
+    }
+    if !recovery.unservedClients.isEmpty {
+      let clients = recovery.unservedClients.map(\.description).sorted()
+      lines.append("clients not served after the faults: " + clients.joined(separator: ", "))
+    }
     lines += violations + harnessErrors.map { "harness: \($0)" }
     return lines.joined(separator: "\n")
   }
@@ -123,6 +131,7 @@ extension FaultTestResult: CustomStringConvertible {
     writer.beginObject()
     writer.member("requests", UInt64(recovery.requests))
     writer.member("answered", UInt64(recovery.completedInTime))
+    writer.member("unserved_clients", UInt64(recovery.unservedClients.count))
     writer.name("per_cent")
     writer.value(recovery.successPercent)
     writer.endObject()

@@ -9,10 +9,16 @@ package struct RecoveryStatistics: Equatable, Sendable {
   /// Nanoseconds from the end of the faults to the start of the last failed or slow request, or nil
   /// if there was none.
   package private(set) var lastUnanswered: UInt64?
+  /// The number of failed or slow requests, by error code or "slow".
+  package private(set) var failureCounts: [String: Int] = [:]
+  /// The clients that started requests and completed none in time. A blocked client sends so few
+  /// requests that the percentage does not reveal it.
+  package private(set) var unservedClients: Set<HistoryProcess> = []
 
   /// Evaluates the operations that started after the last fault was healed. `end` is that time, in
   /// nanoseconds since the start of the test run.
   package init(_ history: History, after end: UInt64) {
+    var servedClients: Set<HistoryProcess> = []
     for operation in history.operations {
       guard let startTime = operation.invokedAt, startTime >= end else { continue }
       requests += 1
@@ -21,16 +27,23 @@ package struct RecoveryStatistics: Equatable, Sendable {
         || operation.outcome == .failed && operation.error == WorkloadClient.contended
       if gotResponse, let ended = operation.completedAt, ended - startTime <= Limits.responseTime {
         completedInTime += 1
+        servedClients.insert(operation.process)
       } else {
         lastUnanswered = max(lastUnanswered ?? 0, startTime - end)
+        failureCounts[gotResponse ? "slow" : operation.error ?? "slow", default: 0] += 1
+        unservedClients.insert(operation.process)
       }
     }
+    unservedClients.subtract(servedClients)
   }
 
+  /// Rounded down to a tenth, so that a run just below the limit is not printed as meeting it.
   package var successPercent: Double {
-    requests == 0 ? 0 : 100 * Double(completedInTime) / Double(requests)
+    requests == 0 ? 0 : Double(1000 * completedInTime / requests) / 10
   }
 
-  /// Whether enough requests succeeded. False if there were no requests.
-  package var isRecovered: Bool { successPercent >= Limits.minSuccessPercent }
+  /// Whether enough requests succeeded, and some of every client. False without requests.
+  package var isRecovered: Bool {
+    successPercent >= Limits.minSuccessPercent && unservedClients.isEmpty
+  }
 }

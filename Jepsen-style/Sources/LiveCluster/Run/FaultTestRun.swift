@@ -70,11 +70,11 @@ package struct FaultTestRun: Sendable {
   private func runWorkload(
     _ nodes: ClusterProcesses, _ client: KeyValueClient, _ random: inout SeededRandom
   ) async throws -> FaultTestResult {
-    let stores = try await WorkloadRunner.connect(to: nodes)
+    let clientPairs = try await WorkloadRunner.connect(to: nodes)
     let stopwatch = Stopwatch()
     let recording = SharedHistoryRecorder(stopwatch)
     let nemesis = Nemesis(options.nemeses, on: nodes, client: client, stopwatch)
-    let load = WorkloadRunner(options.workload.make(), stores, recording)
+    let load = WorkloadRunner(options.workload.make(), clientPairs, recording)
     let faultsEnd = UInt64(max(1, options.seconds - options.recovery)) * 1_000_000_000
     let (nemesisRandom, loadRandom) = (random.split(), random.split())
     // Skip the etcdctl workload in mixed-version tests, because the older kvnode may not serve the
@@ -93,6 +93,7 @@ package struct FaultTestRun: Sendable {
       defer { end() }
       try await Task.sleep(for: .seconds(1))
       try await nemesis.run(until: faultsEnd, nemesisRandom)
+      load.beginRecovery()
       recoveredFrom = stopwatch.now
       recording.note("faults-end")
       try await Task.sleep(for: .seconds(options.recovery))

@@ -6,27 +6,41 @@ internal import RaftTypes
 internal import Synchronization
 
 /// Runs a workload with two clients per node, plus two that use the VIP if there is one.
-struct WorkloadRunner: Sendable {
-  private let workload: any Workload
-  private let clients: [WorkloadClient]
+final class WorkloadRunner: Sendable {
+  /// The two configurations that one client of the history uses, one operation at a time.
+  struct ClientPair: Sendable {
+    /// Gives up early, so that faults cause many retries and unknown outcomes.
+    let shortTimeout: KeyValueClient
+    /// Waits for as long as a recovered cluster may take to respond.
+    let longTimeout: KeyValueClient
 
-  init(_ workload: any Workload, _ stores: [KeyValueClient], _ recording: SharedHistoryRecorder) {
-    self.workload = workload
-    clients = stores.enumerated().map { number, store in
-      WorkloadClient(process: .client(Int64(number)), store: store, recording: recording)
+    init(_ make: (_ deadline: Duration, _ replyTimeout: Duration) -> KeyValueClient) {
+      shortTimeout = make(.seconds(2), .seconds(1))
+      longTimeout = make(Limits.longClientTimeout, Limits.longClientTimeout)
     }
+  }
+
+  private let workload: any Workload
+  private let pairs: [ClientPair]
+  private let recording: SharedHistoryRecorder
+  private let isRecovering = Atomic(false)
+
+  init(_ workload: any Workload, _ pairs: [ClientPair], _ recording: SharedHistoryRecorder) {
+    self.workload = workload
+    self.pairs = pairs
+    self.recording = recording
   }
 
   /// Creates the clients and waits until each has completed a request. A client's first request
   /// needs a slow password check. Without this wait, a busy machine would inject the first faults
   /// before there is any load.
-  static func connect(to nodes: ClusterProcesses) async throws(HarnessError) -> [KeyValueClient] {
+  static func connect(to nodes: ClusterProcesses) async throws(HarnessError) -> [ClientPair] {
     let endpoints = nodes.ids.map(nodes.endpoint) + (nodes.virtualAddress.map { [$0] } ?? [])
-    let stores = (endpoints + endpoints).map {
-      nodes.client(at: [$0], asRoot: false, deadline: .seconds(2), replyTimeout: .seconds(1))
+    let pairs = (endpoints + endpoints).map { endpoint in
+      ClientPair { nodes.client(at: [endpoint], asRoot: false, deadline: $0, replyTimeout: $1) }
     }
     let deadline = ContinuousClock.now + .seconds(30)
-    for store in stores {
+    for store in pairs.flatMap({ [$0.longTimeout, $0.shortTimeout] }) {
       while (try? await store.text("a/none") ?? "") == nil {
         guard .now < deadline else {
           throw HarnessError("a client is not served before the faults")
@@ -34,25 +48,36 @@ struct WorkloadRunner: Sendable {
         try? await Task.sleep(for: .milliseconds(50))
       }
     }
-    return stores
+    return pairs
   }
 
   var problems: [String] { workload.problems }
+
+  /// Makes all later operations use the long timeout, because their failures count against the run.
+  func beginRecovery() { isRecovering.store(true, ordering: .relaxed) }
 
   /// Runs all clients until the recording ends.
   func run(_ random: SeededRandom) async {
     var random = random
     await withTaskGroup(of: Void.self) { group in
-      for client in clients {
+      for number in pairs.indices {
         let random = random.split()
-        group.addTask { await self.run(client, random) }
+        group.addTask { await self.runClient(number, random) }
       }
     }
   }
 
-  private func run(_ client: WorkloadClient, _ random: SeededRandom) async {
+  private func client(_ number: Int, usesLongTimeout: Bool) -> WorkloadClient {
+    let store = usesLongTimeout ? pairs[number].longTimeout : pairs[number].shortTimeout
+    return WorkloadClient(process: .client(Int64(number)), store: store, recording: recording)
+  }
+
+  private func runClient(_ number: Int, _ random: SeededRandom) async {
     var random = random
-    while !client.recording.isFinished {
+    while !recording.isFinished {
+      // Recovery must be measured with connections and tokens that went through the faults.
+      let usesLongTimeout = isRecovering.load(ordering: .relaxed) || random.chance(1, in: 4)
+      let client = client(number, usesLongTimeout: usesLongTimeout)
       let gotResponse = await workload.performOperation(client, &random)
       // Pause between operations to limit CPU use, so that the whole test can run on two cores.
       let pause = gotResponse ? 1 + random.below(5) : 20 + random.below(30)
@@ -65,7 +90,8 @@ struct WorkloadRunner: Sendable {
   func readAll() async {
     let pending = VerificationReadQueue(workload.finalReads())
     await withTaskGroup(of: Void.self) { group in
-      for client in clients {
+      for number in pairs.indices {
+        let client = client(number, usesLongTimeout: true)
         group.addTask {
           var attemptsLeft = 2
           while attemptsLeft > 0, let read = pending.take() {
