@@ -7,6 +7,28 @@ import Testing
 /// The status response of a cluster at this feature level.
 private func status(level: Int) -> ScriptedServer.Action { .ok(#"{"level":\#(level),"nodes":[]}"#) }
 
+/// The responses of release 67a7e5d, of a cluster at level 1, and of one whose key table is full.
+private let keyRejections = [
+  (500, "internal_error", "a node of another version refused the command"),
+  (400, "bad_request", "its Idempotency-Key needs a higher cluster feature level"),
+  (429, "overloaded", "no room for another Idempotency-Key"),
+]
+
+/// Starts a server that accepts only writes without an idempotency key.
+private func serverRejectingKeys(_ status: Int, _ code: String, _ message: String) async throws
+  -> ScriptedServer
+{
+  try await ScriptedServer.start { _, request in
+    guard request.idempotencyKey != nil else { return .ok(#"{"revision":7}"#) }
+    return .reply(
+      status,
+      """
+      {"error":{"code":"\(code)","message":"\(message)","outcome":"not_applied",\
+      "retryable":false}}
+      """, headers: [])
+  }
+}
+
 extension ScriptedServer.ReceivedRequest {
   /// The value of the `Idempotency-Key` header.
   fileprivate var idempotencyKey: Substring? {
@@ -47,24 +69,41 @@ struct IdempotentWriteTests {
 
   @Test(
     "after a key is rejected, this and later writes are sent without one",
-    arguments: [
-      (500, "internal_error", "a node of another version refused the command"),
-      (429, "overloaded", "no room for another Idempotency-Key"),
-    ])
+    arguments: keyRejections)
   func refused(status: Int, code: String, message: String) async throws {
-    let server = try await ScriptedServer.start { _, request in
-      guard request.idempotencyKey != nil else { return .ok(#"{"revision":7}"#) }
-      return .reply(
-        status,
-        """
-        {"error":{"code":"\(code)","message":"\(message)","outcome":"not_applied",\
-        "retryable":false}}
-        """, headers: [])
-    }
+    let server = try await serverRejectingKeys(status, code, message)
     let client = KeyValueClient.of([server])
     try await client.put(ClientFixtures.key, ClientFixtures.value)
     try await client.put(ClientFixtures.key, ClientFixtures.value)
     #expect(server.requests.map { $0.idempotencyKey != nil } == [true, false, false])
+  }
+
+  @Test(
+    "after a lost response, a write that may be resent drops a rejected key",
+    arguments: keyRejections)
+  func resendsWithoutKey(httpStatus: Int, code: String, message: String) async throws {
+    let crashing = try await ScriptedServer.start { _, _ in .rawThenReset("") }
+    let other = try await serverRejectingKeys(httpStatus, code, message)
+    let response = try await KeyValueClient.of([crashing, other]).put(
+      ClientFixtures.key, ClientFixtures.value, ifUnknown: .sendAgain)
+    #expect(response.revision == Revision(7))
+    #expect(crashing.writeCount == 1)
+    #expect(other.requests.map { $0.idempotencyKey != nil } == [true, false])
+  }
+
+  @Test(
+    "after a lost response, any other write is never sent without its key",
+    arguments: keyRejections)
+  func keepsKey(httpStatus: Int, code: String, message: String) async throws {
+    let crashing = try await ScriptedServer.start { _, request in
+      request.line.hasPrefix("GET") ? status(level: 2) : .rawThenReset("")
+    }
+    let other = try await serverRejectingKeys(httpStatus, code, message)
+    let error = await failure { () throws(ClientError) in
+      try await KeyValueClient.of([crashing, other]).put(ClientFixtures.key, ClientFixtures.value)
+    }
+    #expect(error?.outcome == .unknown)
+    #expect(other.requests.map { $0.idempotencyKey != nil } == [true])
   }
 
   @Test("each write has a unique idempotency key")

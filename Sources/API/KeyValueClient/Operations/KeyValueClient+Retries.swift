@@ -58,7 +58,9 @@ extension KeyValueClient {
         failure = caught
       }
       if renewsAuthorization(sentAuthorization, of: credentials, after: failure.error) { continue }
-      if idempotencyKey != nil, !isUnknown, failure.mayBeIdempotencyKeyRejection {
+      // After an unknown outcome, a write without its key may be applied twice.
+      let mayDropKey = !isUnknown || retryPolicy == .deduplicatedWrite(ifUnknown: .sendAgain)
+      if idempotencyKey != nil, mayDropKey, failure.mayBeIdempotencyKeyRejection {
         idempotencyKeys.recordRejection(at: clock.now)
         idempotencyKey = nil
         continue
