@@ -6,6 +6,8 @@ internal import RaftTypes
 
 extension KeyValueClient {
   /// Acquires a lock. Throws `locked` if it does not become available within `request.wait`.
+  ///
+  /// After an error whose outcome is `unknown`, the lock may stay held until its TTL ends.
   public func lock(
     _ name: some Storable, _ request: LockRequest = LockRequest()
   ) async throws(ClientError) -> HeldLock {
@@ -15,6 +17,7 @@ extension KeyValueClient {
     var idempotencyKey = idempotencyKeys.next(at: .now)
     var (outage, failures) = (OutageTracker(configuration), 0)
     var random = SeededRandom(seed: .random(in: .min ... .max))
+    var mayBeGranted = false
     while true {
       let sent = ContinuousClock.now
       let remaining = Swift.max(.zero, deadline - sent)
@@ -31,9 +34,14 @@ extension KeyValueClient {
         }
       } catch {
         let lostQueuePosition = error.code == .leaseNotFound
+        // Only a retry with the same key learns the result of an earlier attempt.
+        if idempotencyKey != nil, lostQueuePosition || error.code == .locked {
+          mayBeGranted = false
+        }
+        if error.outcome == .unknown { mayBeGranted = true }
         guard error.outcome == .unknown || lostQueuePosition, remaining > Limits.minAttemptTime,
           !Task.isCancelled
-        else { throw error }
+        else { throw mayBeGranted ? error.withLockPossiblyHeld : error }
         if lostQueuePosition { idempotencyKey = idempotencyKeys.next(at: .now) }
         // A request that outlasted the normal timeouts was waiting in the lock's queue on a working
         // node, so reset the outage tracking and the backoff.
@@ -61,12 +69,24 @@ extension KeyValueClient {
     var sent = sent
     if .now - sent > timeToLive / 4 {
       sent = .now
-      try await renewLease(grant.lease)
+      do { try await renewLease(grant.lease) } catch {
+        throw error.code == .leaseNotFound ? error : error.withLockPossiblyHeld
+      }
     }
     let proof = LockGuard(name: name, token: grant.token)
     return HeldLock(
       name, grant.token,
       HeldLease(grant.lease, timeToLive, sent: sent, holding: proof, of: self))
+  }
+}
+
+extension ClientError {
+  /// The rejection of a later request does not undo an earlier grant.
+  fileprivate var withLockPossiblyHeld: ClientError {
+    guard outcome == .notApplied else { return self }
+    return ClientError(
+      code, message + "; this request may hold the lock until its TTL ends", outcome: .unknown,
+      retryable: retryable, leader: leader, cause: cause)
   }
 }
 
