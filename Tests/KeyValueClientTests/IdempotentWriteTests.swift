@@ -106,6 +106,16 @@ struct IdempotentWriteTests {
     #expect(other.requests.map { $0.idempotencyKey != nil } == [true])
   }
 
+  @Test("deleting every key is one request that all releases accept", arguments: [false, true])
+  func deletesAllOnce(all: Bool) async throws {
+    let server = try await ScriptedServer.start { _, _ in
+      .error(400, "bad_request", outcome: "not_applied", retryable: false)
+    }
+    _ = try? await KeyValueClient.of([server]).delete(.all, all: all)
+    #expect(server.requests.count == 1)
+    #expect(server.requests.allSatisfy { $0.line.hasPrefix("DELETE /v1/kv?start=%00&timeout_ms") })
+  }
+
   @Test("each write has a unique idempotency key")
   func uniqueKeys() async throws {
     let server = try await ScriptedServer.start { _, _ in .ok(#"{"revision":7}"#) }

@@ -53,28 +53,14 @@ extension KeyValueClient {
     try await delete(.key(key.storedBytes), holding: lock, ifUnknown: ifUnknown)
   }
 
-  /// Deletes every key in a range.
+  /// Deletes every key in a range. `KeyRange.all` and an empty prefix delete **all keys**.
   ///
-  /// - Parameter all: allows the range to cover the whole key space. The server otherwise rejects
-  ///   that, to protect against an accidentally empty prefix.
+  /// - Parameter all: has no effect. Requiring it would break programs written for any release.
   /// - Parameter lock: a lock that must still be held; otherwise `lockLost` is thrown.
   @discardableResult
   public func delete(
     _ range: KeyRange, all: Bool = false, holding lock: LockGuard? = nil,
     ifUnknown: UnknownOutcomePolicy = .fail
-  ) async throws(ClientError) -> DeleteResponse {
-    guard all else { return try await delete(range, withFlag: nil, lock, ifUnknown) }
-    do throws(ClientError) {
-      return try await delete(range, withFlag: "all", lock, ifUnknown)
-    } catch {
-      // Older servers reject the `all` parameter and do not need it.
-      guard error.code == .badRequest else { throw error }
-      return try await delete(range, withFlag: nil, lock, ifUnknown)
-    }
-  }
-
-  private func delete(
-    _ range: KeyRange, withFlag flag: String?, _ lock: LockGuard?, _ ifUnknown: UnknownOutcomePolicy
   ) async throws(ClientError) -> DeleteResponse {
     var target: RequestTarget
     if range.end == .single {
@@ -83,7 +69,6 @@ extension KeyValueClient {
       target = RequestTarget("/v1/kv")
       target.add(range.forDeletion)
     }
-    if let flag { target.add(flag, "true") }
     let request = HTTPRequest(.delete, target.text).holding(lock)
     return try await perform(request, .deduplicatedWrite(ifUnknown: ifUnknown)) {
       reply throws(ReplyDecodingError) in
