@@ -35,8 +35,9 @@ struct PutCommand: AsyncParsableCommand {
       If the response is lost, the write is retried with the same idempotency key and applied \
       only once.
 
-      This needs cluster feature level 2 (see kvctl cluster upgrade). At a lower level, put fails \
-      and reports that the outcome is unknown, unless you pass --resend to retry anyway.
+      This needs cluster feature level 2 (see kvctl cluster upgrade) and room in the cluster's \
+      table of such keys. Otherwise put fails and reports that the outcome is unknown, unless you \
+      pass --resend to retry anyway.
 
       With --resend, a stalled node may still apply the first attempt later and overwrite a newer \
       value. Use it only if no other client writes the key until every contacted node is running \
