@@ -1,5 +1,4 @@
 import ClientProtocol
-import Glibc
 import TestTraits
 import Testing
 
@@ -46,12 +45,11 @@ struct LockOutcomeTests {
       guard number == 0 else {
         return .error(503, "no_quorum", outcome: "not_applied", retryable: false)
       }
-      // A grant that takes a quarter of the TTL is renewed before it is returned.
-      usleep(10_000)
       return .ok(#"{"token":7,"lease":8}"#)
     }
     let error = await failure { () throws(ClientError) in
-      try await KeyValueClient.of([server]).lock("a", LockRequest(timeToLive: .milliseconds(20)))
+      // Any grant takes more than a quarter of this TTL, so it is renewed before it is returned.
+      try await KeyValueClient.of([server]).lock("a", LockRequest(timeToLive: .microseconds(1)))
     }
     #expect(error?.code == .noQuorum)
     #expect(error?.outcome == .unknown)
