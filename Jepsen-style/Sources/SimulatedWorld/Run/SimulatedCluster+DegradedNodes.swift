@@ -25,6 +25,7 @@ extension SimulatedCluster {
       }
     }
     let probe = makeProbe()
+    let inherited = leader?.logEnd.index ?? .zero
     var (problem, attempts, progress) = ("", 0, CatchUpProgress())
     while attempts < Self.stabilityAttempts {
       let (committed, backlog) = (oracle.lastCommitted, missingEntries(of: quorum))
@@ -39,7 +40,11 @@ extension SimulatedCluster {
       // received a snapshot in the smallest chunks.
       let isCatchingUp = progress.record(
         hasMoreEntries: missingEntries(of: quorum) < backlog, snapshotBytes: snapshotBytes(quorum))
-      if oracle.lastCommitted != committed || !isCatchingUp { attempts += 1 }
+      // With that limit, clients can also outpace replication. The probe's writes are committed
+      // only after the entries that were already waiting.
+      let isWaitingLegitimately =
+        oracle.lastCommitted == committed ? isCatchingUp : oracle.lastCommitted < inherited
+      if !isWaitingLegitimately { attempts += 1 }
     }
     // A promotion or a disk replacement can take the majority from the healthy nodes, and corrupt
     // entries may have their only intact copies on the others.
