@@ -7,13 +7,7 @@ import Testing
 
 @Suite("Locks with many waiters")
 struct LongLockQueueTests {
-  private final class Client {
-    let context: RequestContext
-    var grant: LockAcquisition.Grant?
-    var error: ClientError?
-
-    init(_ context: RequestContext) { self.context = context }
-  }
+  private typealias Client = LockRequestResult
 
   private let node = CountingNode()
   private let services: ClientRequestDispatcher
@@ -28,15 +22,10 @@ struct LongLockQueueTests {
   ) -> Client {
     let (id, caller) = (LeaseID(number), user.map { Caller.user($0, password: 0) })
     if !ownsLease { node.apply(.lease(.grant(id: id, timeToLive: 9000))) }
-    let client = Client(RequestContext(services, caller: caller, timeout: .seconds(5)))
     let acquisition = LockAcquisition(
       queue, slots: slots,
       lease: ownsLease ? .new(id, timeToLive: 9000, idempotencyKey: nil) : .existing(id))
-    LockWaiter.acquire(acquisition, .init(wait: wait), in: client.context) { result in
-      do throws(ClientError) { client.grant = try result.get() } catch { client.error = error }
-      client.context.end()
-    }
-    return client
+    return Client(acquisition, .init(wait: wait), as: caller, services)
   }
 
   private func fill(_ count: UInt64, slots: Int = 1) -> [Client] {

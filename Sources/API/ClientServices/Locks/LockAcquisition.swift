@@ -40,7 +40,7 @@ package struct LockAcquisition: Sendable {
   }
 
   private enum Stage {
-    case granting, enqueuing, waiting, reading, readingOwnKey, locating, renewing
+    case granting, enqueuing, waiting, reading, readingOwnKey, locating, renewing, leaving
   }
 
   let queue: LockQueue
@@ -64,6 +64,11 @@ package struct LockAcquisition: Sendable {
   /// A key ahead of the client in the lock queue that has no lease, and so blocks the lock until it
   /// is deleted manually.
   private var blockingKey: Bytes?
+  /// Whether the wait has ended, so that the client's key is deleted unless it holds the lock.
+  private var isGivingUp = false
+  private var hasLeftQueue = false
+  /// Whether a call that writes the client's key has ended with an unknown outcome.
+  private var mayHaveEnqueued = false
 
   /// - Parameter value: The value of the holder's key; ignored for a semaphore. If nil, an existing
   ///   key keeps its value.
@@ -106,6 +111,31 @@ package struct LockAcquisition: Sendable {
     do throws(ClientError) { return try evaluate(index) } catch { return .failed(error) }
   }
 
+  /// Returns the step after the client's wait has ended. `withdrawal` spares the key of a resent
+  /// request, so that key is deleted first. Otherwise it would come to hold the lock for a client
+  /// that was told that it had failed.
+  mutating func giveUp() -> NextAction {
+    guard isResent else { return .failed(lockedError) }
+    isGivingUp = true
+    return readQueue()
+  }
+
+  /// Records the failure of a call that is going to be repeated.
+  mutating func recordRetry(after error: ClientError) {
+    if stage == .enqueuing, error.outcome == .unknown { mayHaveEnqueued = true }
+  }
+
+  /// Corrects the outcome of the request's final error if the client's key may stay in the queue.
+  func reported(_ error: ClientError) -> ClientError {
+    let isUnconfirmed = hasIdempotencyKey && mayHaveEnqueued && writeRevision == nil && !isRejected
+    guard isResent && !hasLeftQueue || isUnconfirmed, error.outcome == .notApplied,
+      error.code != .leaseNotFound
+    else { return error }
+    return ClientError(
+      error.code, error.message + "; this request may hold the lock until its TTL ends",
+      outcome: .unknown, retryable: error.retryable, leader: error.leader, cause: error.cause)
+  }
+
   /// Keeps `lockedError` from naming a key that was deleted during the wait.
   mutating func updateBlockingKey(from index: LockQueueIndex) {
     guard let ownEntry, let position = index.position(of: ownEntry.key) else { return }
@@ -120,40 +150,41 @@ package struct LockAcquisition: Sendable {
   }
 
   /// The request that removes the client from the lock queue, or nil if there is nothing to undo.
-  /// It does not delete a key that has been rewritten since, because the client may have retried on
-  /// another node and hold the lock by now.
+  /// It deletes only the key that this request wrote, and only if it is unchanged, because the
+  /// client may have retried on another node and hold the lock by now.
   package var withdrawal: ClientRequest? {
-    guard let lease, !mayAlreadyHoldLock else { return nil }
-    let unchanged: Comparison.Target
-    switch (leaseSource, writeRevision) {
-    case (.new, _) where isRejected, (.new(_, _, nil), _): return Self.write(.lease(.revoke(lease)))
-    case (.new, _): unchanged = .version(1)
-    case (.existing, let revision?): unchanged = .modRevision(revision)
-    // This request is not known to have written the client's key in the lock queue, so do not
-    // delete the key. An earlier request or a retry with the same lease uses the same key, and may
-    // be holding the lock.
-    case (.existing, nil): return nil
+    guard let lease, !mayAlreadyHoldLock, !hasLeftQueue else { return nil }
+    if case .new = leaseSource, isRejected || !isRepeatable {
+      return Self.write(.lease(.revoke(lease)))
     }
-    return deletion(of: lease, if: unchanged)
+    // Without a known write, the key may be that of an earlier request or a retry with the same
+    // lease, which may be holding the lock.
+    guard let writeRevision else { return nil }
+    // The last write proves nothing after a resend: an abandoned attempt can be the later writer.
+    let soleWriter: [Comparison.Target] = hasIdempotencyKey ? [.version(1)] : []
+    return deletion(of: lease, if: [.modRevision(writeRevision)] + soleWriter)
   }
 
   /// Like `withdrawal`, but spares the lease, which the client may go on using at another node.
   var withdrawalUnlessResumed: ClientRequest? {
     guard let lease, let writeRevision else { return nil }
-    if case .new(_, _, _?) = leaseSource { return withdrawal }
-    return deletion(of: lease, if: .modRevision(writeRevision))
+    return hasIdempotencyKey ? withdrawal : deletion(of: lease, if: [.modRevision(writeRevision)])
   }
 
   /// Whether the same request, sent again, uses the same key in the queue.
   var isRepeatable: Bool { if case .new(_, _, nil) = leaseSource { false } else { true } }
 
-  private func deletion(of lease: LeaseID, if unchanged: Comparison.Target) -> ClientRequest {
-    let range = KeyRange.key(key(of: lease))
-    return Self.write(
+  private func deletion(of lease: LeaseID, if unchanged: [Comparison.Target]) -> ClientRequest {
+    let key = key(of: lease)
+    return Self.deletion(
+      of: key, if: unchanged.map { Comparison(range: .key(key), relation: .equal, target: $0) })
+  }
+
+  private static func deletion(of key: Bytes, if comparisons: [Comparison]) -> ClientRequest {
+    write(
       .transaction(
-        Transaction(
-          compare: [Comparison(range: range, relation: .equal, target: unchanged)],
-          success: [.delete(Delete(range: range))], failure: [])))
+        Transaction(compare: comparisons, success: [.delete(Delete(range: .key(key)))], failure: [])
+      ))
   }
 
   /// Whether the client's key has been observed in the lock queue.
@@ -162,13 +193,20 @@ package struct LockAcquisition: Sendable {
   /// Whether the client's key was in the queue before this request.
   var isReentry: Bool { ownEntry.map { $0.version > 1 } ?? false }
 
+  /// Whether another attempt with the same idempotency key has written the client's key too.
+  private var isResent: Bool { hasIdempotencyKey && isReentry }
+
+  private var hasIdempotencyKey: Bool {
+    if case .new(_, _, _?) = leaseSource { true } else { false }
+  }
+
   /// Whether it is still unknown if the client holds the lock through an earlier request.
   var mayAlreadyHoldLock: Bool {
     if case .existing = leaseSource { isReentry && !hasPosition } else { false }
   }
 
   /// The error returned when the client's wait time has elapsed.
-  var lockedError: ClientError {
+  private var lockedError: ClientError {
     let reason = blockingKey.map {
       "the key '\(String(decoding: $0, as: UTF8.self))' blocks the lock, and has no lease that "
         + "could expire; delete it, and store data under another prefix"
@@ -202,8 +240,7 @@ package struct LockAcquisition: Sendable {
       if case .failed(let error) = response, !error.isOutage, error.code != .compacted {
         throw error
       }
-      stage = .reading
-      return .submit(.read(queueQuery, .linearizable))
+      return readQueue()
     case .reading:
       let page = try response.page()
       readRevision = page.readRevision
@@ -218,7 +255,29 @@ package struct LockAcquisition: Sendable {
       guard case .renewed(let ttls) = try response.result().outcome else { throw .unexpectedReply }
       guard let timeToLive = ttls.first, timeToLive > 0 else { throw .positionLost }
       return try grant(timeToLive: timeToLive)
+    case .leaving:
+      guard case .transaction(let deletion) = try response.result().outcome else {
+        throw .unexpectedReply
+      }
+      guard deletion.succeeded else { return readQueue() }
+      hasLeftQueue = true
+      throw lockedError
     }
+  }
+
+  private mutating func readQueue() -> NextAction {
+    stage = .reading
+    return .submit(.read(queueQuery, .linearizable))
+  }
+
+  /// Deletes the client's key only while enough keys are ahead of it to fill every slot. Keys join
+  /// at the end of the queue, so no attempt of this request can have been granted the lock by then.
+  private mutating func leave(_ entry: KeyValue, after predecessors: [KeyValue]) -> NextAction {
+    stage = .leaving
+    let stillQueued = predecessors.map {
+      Comparison(range: .key($0.key), relation: .equal, target: .createRevision($0.createRevision))
+    }
+    return .submit(Self.deletion(of: entry.key, if: stillQueued))
   }
 
   private func key(of lease: LeaseID) -> Bytes {
@@ -277,6 +336,9 @@ package struct LockAcquisition: Sendable {
       guard let renewal else { return try grant(timeToLive: 0) }
       stage = .renewing
       return .submit(renewal)
+    }
+    if isGivingUp {
+      return leave(position.entry, after: index.predecessors(of: position.entry, count: slots))
     }
     stage = .waiting
     return .wait(position.entry, after: readRevision)

@@ -66,6 +66,18 @@ struct LockQueueIndex {
       blockingKey: keysWithoutLease.firstEntry.flatMap { $0.key < rank ? $0.value : nil })
   }
 
+  /// The last `count` entries before `entry`. This scans the queue, so it is only for a client that
+  /// leaves it.
+  func predecessors(of entry: KeyValue, count: Int) -> [KeyValue] {
+    var earlier: [KeyValue] = []
+    let end = Rank(entry)
+    entries.visit { rank, item in
+      if rank < end { earlier.append(item) }
+      return rank < end
+    }
+    return earlier.suffix(count)
+  }
+
   mutating func apply(_ events: [KeyEvent]) throws(ClientError) {
     for event in events {
       remove(event.key)

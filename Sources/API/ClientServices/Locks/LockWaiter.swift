@@ -32,7 +32,8 @@ package final class LockWaiter {
   private var shared: (monitor: LockQueueMonitor, use: RequestContext)?
   private var lookupFailingSince: Instant?
   private var isCallPending = false
-  private var isWaiting = false
+  /// The context of the watches, while the request waits for its turn.
+  private var waiting: RequestContext?
   private var hasWaited = false
   private var isWaitOver = false
 
@@ -53,7 +54,7 @@ package final class LockWaiter {
     let waiter = LockWaiter(acquisition, options, context)
     waiter.completion = completion
     waiter.scope.onEnd(waiter.abandon)
-    context.onInterrupt { if waiter.isWaiting { waiter.suspend() } }
+    context.onInterrupt { if waiter.waiting != nil { waiter.suspend() } }
     waiter.run(waiter.acquisition.start())
   }
 
@@ -84,6 +85,7 @@ package final class LockWaiter {
       guard options.outageTolerance.map({ scope.now.since(since) < $0 }) ?? true else {
         return finish(.failure(error))
       }
+      acquisition.recordRetry(after: error)
       return scope.schedule(after: Limits.retryDelay) { retry(since) }
     }
     // Retry an overload error instead of giving up the queue position. Brief overload is expected
@@ -129,9 +131,7 @@ package final class LockWaiter {
   }
 
   private func wait(as entry: KeyValue, after revision: Revision) {
-    guard options.wait?.nanoseconds != 0, !isWaitOver else {
-      return finish(.failure(acquisition.lockedError))
-    }
+    guard options.wait?.nanoseconds != 0, !isWaitOver else { return run(acquisition.giveUp()) }
     // A resumed wait inherits a lease of unknown age, and may end before its first periodic
     // renewal, as in a rolling restart.
     if !hasWaited, acquisition.isReentry, let renewal = acquisition.renewal {
@@ -139,11 +139,11 @@ package final class LockWaiter {
     }
     guard request.interruption == nil else { return suspend() }
     if !hasWaited { startTimers() }
-    isWaiting = true
     let (monitor, waiting) = (monitor(in: scope), scope.child())
+    self.waiting = waiting
     let wake: LockQueueMonitor.Listener = { [self] error in
       waiting.end()
-      isWaiting = false
+      self.waiting = nil
       guard let error else { return run(acquisition.handle(.progress(revision))) }
       scope.schedule(after: Limits.retryDelay) { [self] in run(acquisition.handle(.failed(error))) }
     }
@@ -174,9 +174,10 @@ package final class LockWaiter {
       isWaitOver = true
       // Time out now only if no call is in flight. An in-flight call may show that the client has
       // just acquired the lock.
-      guard isWaiting else { return }
+      guard let waiting = waiting.take() else { return }
+      waiting.end()
       if let shared { acquisition.updateBlockingKey(from: shared.monitor.index) }
-      finish(.failure(acquisition.lockedError))
+      run(acquisition.giveUp())
     }
   }
 
@@ -192,7 +193,7 @@ package final class LockWaiter {
     scope.end()
     request.adoptHeader(of: calls)
     if case .success = result { calls.end() } else { withdraw(delay: nil) }
-    completion(result)
+    completion(result.mapError(acquisition.reported))
   }
 
   /// Ends the request for a drain, and keeps the client's position for the request that resumes it.
