@@ -21,6 +21,7 @@ extension SimulatedCluster {
     guard isSafetyPhase, applications[index].attempt == attempt,
       statistics.operations < reduction.operations ?? .max
     else { return }
+    requireGrantsToLast(index)
     applications[index].attempt += 1
     let (attempt, request) = (attempt + 1, nextRequest(index))
     let node = nodes.pick(&clientRandom)
@@ -192,7 +193,18 @@ extension SimulatedCluster {
       fail("a\(index) gets \(grant), which \(holder) has")
     }
     applications[index].lock = lock
+    applications[index].grants.append(grant)
     statistics.serviceLocks += 1
+  }
+
+  /// The cleanup of an earlier attempt must not delete the key of a client that holds the lock.
+  private func requireGrantsToLast(_ index: Int) {
+    for grant in applications[index].grants {
+      let lock = LockGuard(name: grant.name, token: grant.token)
+      if oracle.responseChecker.store.isTakenAway(lock, from: grant.lease) {
+        fail("a\(index) loses \(grant) while its lease lasts")
+      }
+    }
   }
 
   /// Checks that a session survives for its TTL after each use, holds the last value written, and

@@ -1,5 +1,6 @@
 internal import BinaryCodec
 internal import ClientProtocol
+internal import ClientServices
 internal import Determinism
 
 /// A client of the multi-step APIs: locks, elections and web sessions. It sends one request at a
@@ -34,6 +35,8 @@ struct SimulatedLockAndSessionClient {
   /// Identifies the request in progress.
   var attempt: UInt64 = 0
   var lock: LockGuard?
+  /// Every lock that the client was granted, including those that it has released.
+  var grants: [LockAcquisition.Grant] = []
   /// A lock request whose result is unknown.
   var unfinished: Request?
   var session: ExpectedWebSession?

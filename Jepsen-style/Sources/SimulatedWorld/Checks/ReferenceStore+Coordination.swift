@@ -71,6 +71,11 @@ extension ReferenceStore {
     return queue.first.flatMap { $0.createRevision == lock.token ? nil : $0 }
   }
 
+  /// Whether a granted lock's key is gone while its lease lives. A release revokes the lease too.
+  func isTakenAway(_ lock: LockGuard, from lease: LeaseID) -> Bool {
+    leases[lease.number] != nil && !queue(lock).contains { $0.createRevision == lock.token }
+  }
+
   mutating func release(_ lock: LockGuard, _ next: UInt64) -> CommandResult {
     guard let first = queue(lock).first, first.createRevision == lock.token, let lease = first.lease
     else { return rejected(.lockLost) }
