@@ -20,7 +20,13 @@ private func serverRejectingKeys(_ status: Int, _ code: String, _ message: Strin
 {
   try await ScriptedServer.start { _, request in
     guard request.idempotencyKey != nil else { return .ok(#"{"revision":7}"#) }
-    return .reply(
+    return .rejection(status, code, message)
+  }
+}
+
+extension ScriptedServer.Action {
+  static func rejection(_ status: Int, _ code: String, _ message: String) -> Self {
+    .reply(
       status,
       """
       {"error":{"code":"\(code)","message":"\(message)","outcome":"not_applied",\
@@ -31,7 +37,7 @@ private func serverRejectingKeys(_ status: Int, _ code: String, _ message: Strin
 
 extension ScriptedServer.ReceivedRequest {
   /// The value of the `Idempotency-Key` header.
-  fileprivate var idempotencyKey: Substring? {
+  var idempotencyKey: Substring? {
     text.split(separator: "\r\n").first { $0.hasPrefix("Idempotency-Key: ") }?.dropFirst(17)
   }
 }
@@ -104,6 +110,24 @@ struct IdempotentWriteTests {
     }
     #expect(error?.outcome == .unknown)
     #expect(other.requests.map { $0.idempotencyKey != nil } == [true])
+  }
+
+  @Test(
+    "a write is not resent once the cluster may have forgotten its key, unless that is allowed",
+    arguments: [UnknownOutcomePolicy.fail, .sendAgain])
+  func forgottenKey(ifUnknown: UnknownOutcomePolicy) async throws {
+    let server = try await ScriptedServer.start { number, request in
+      if request.line.hasPrefix("GET") { return status(level: 2) }
+      return number == 0 ? .rawThenReset("") : .ok(#"{"revision":7}"#)
+    }
+    var configuration = KeyValueClient.of([server]).configuration
+    configuration.idempotencyKeyLifetime = .zero
+    let error = await failure { [configuration] () throws(ClientError) in
+      try await KeyValueClient(configuration).put(
+        ClientFixtures.key, ClientFixtures.value, ifUnknown: ifUnknown)
+    }
+    #expect(error?.outcome == (ifUnknown == .fail ? .unknown : nil))
+    #expect(server.writeCount == (ifUnknown == .fail ? 1 : 2))
   }
 
   @Test("deleting every key is one request that all releases accept", arguments: [false, true])

@@ -28,6 +28,35 @@ struct LockOutcomeTests {
     #expect(error?.outcome == expected)
   }
 
+  @Test("a retry cannot learn the result of an attempt whose key was rejected")
+  func rejectedKey() async throws {
+    let server = try await ScriptedServer.start { number, request in
+      guard request.idempotencyKey == nil else {
+        return .rejection(429, "overloaded", "no room for another Idempotency-Key")
+      }
+      return number == 1
+        ? .rawThenReset("") : .error(409, "locked", outcome: "not_applied", retryable: true)
+    }
+    let error = await failure { () throws(ClientError) in
+      try await KeyValueClient.of([server]).lock("a", LockRequest(wait: .seconds(2)))
+    }
+    #expect(error?.code == .locked && error?.outcome == .unknown)
+  }
+
+  @Test("a retry cannot learn the result of an attempt whose key the cluster may have forgotten")
+  func forgottenKey() async throws {
+    let server = try await ScriptedServer.start { number, _ in
+      number == 0
+        ? .rawThenReset("") : .error(409, "locked", outcome: "not_applied", retryable: true)
+    }
+    var configuration = KeyValueClient.of([server]).configuration
+    configuration.idempotencyKeyLifetime = .zero
+    let error = await failure { [configuration] () throws(ClientError) in
+      try await KeyValueClient(configuration).lock("a", LockRequest(wait: .seconds(2)))
+    }
+    #expect(error?.code == .locked && error?.outcome == .unknown)
+  }
+
   @Test("a rejection of the only attempt is not applied")
   func rejection() async throws {
     let server = try await ScriptedServer.start { _, _ in

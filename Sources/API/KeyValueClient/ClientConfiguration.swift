@@ -49,6 +49,8 @@ public struct ClientConfiguration: Sendable {
   /// Whether the endpoints belong to another system, such as an etcd cluster being imported. If so,
   /// the default credentials are never sent.
   var isExternalCluster = false
+  /// How long after sending an idempotency key the client relies on the cluster to know it.
+  var idempotencyKeyLifetime = Limits.idempotencyKeyLifetime
 
   /// Reloads the default credentials if `error` says that they were rejected. Returns true if they
   /// changed, so that a retry may succeed.

@@ -67,6 +67,9 @@ enum Limits {
   static let tokenRenewal: Duration = .seconds(3600)
   /// How long a client stops sending idempotency keys after the cluster has rejected one.
   static let idempotencyKeyPause: Duration = .seconds(60)
+  /// A cluster retains an idempotency key for ten minutes. One minute is left for a resent write to
+  /// reach the log.
+  static let idempotencyKeyLifetime: Duration = .seconds(540)
   /// The random pause after a conflicting change of a service address, so that writers spread out.
   static let conflictPauseMilliseconds = 5...100
 }

@@ -15,9 +15,10 @@ extension KeyValueClient {
     let deadline = ContinuousClock.now + request.wait
     // A retry with the same idempotency key keeps its position in the queue.
     var idempotencyKey = idempotencyKeys.next(at: .now)
+    let dropKey = { idempotencyKey = nil }
     var (outage, failures) = (OutageTracker(configuration), 0)
     var random = SeededRandom(seed: .random(in: .min ... .max))
-    var mayBeGranted = false
+    var earlier = UnresolvedLockAttempts(keyLifetime: configuration.idempotencyKeyLifetime)
     while true {
       let sent = ContinuousClock.now
       let remaining = Swift.max(.zero, deadline - sent)
@@ -25,7 +26,7 @@ extension KeyValueClient {
       do throws(ClientError) {
         grant = try await perform(
           .lock(name, request, wait: remaining), .write(ifUnknown: .fail),
-          idempotencyKey: idempotencyKey,
+          idempotencyKey: idempotencyKey, onKeyRejection: dropKey,
           retry: .lock(name, request, wait: Swift.max(.zero, deadline - .now))
         ) { reply throws(ReplyDecodingError) in
           try JSONReplyParser.document(reply.body) { scanner throws(JSONError) in
@@ -34,14 +35,10 @@ extension KeyValueClient {
         }
       } catch {
         let lostQueuePosition = error.code == .leaseNotFound
-        // Only a retry with the same key learns the result of an earlier attempt.
-        if idempotencyKey != nil, lostQueuePosition || error.code == .locked {
-          mayBeGranted = false
-        }
-        if error.outcome == .unknown { mayBeGranted = true }
+        earlier.record(error, key: idempotencyKey, sent: sent)
         guard error.outcome == .unknown || lostQueuePosition, remaining > Limits.minAttemptTime,
           !Task.isCancelled
-        else { throw mayBeGranted ? error.withLockPossiblyHeld : error }
+        else { throw earlier.mayBeGranted ? error.withLockPossiblyHeld : error }
         if lostQueuePosition { idempotencyKey = idempotencyKeys.next(at: .now) }
         // A request that outlasted the normal timeouts was waiting in the lock's queue on a working
         // node, so reset the outage tracking and the backoff.

@@ -22,16 +22,18 @@ extension KeyValueClient {
   /// for the operation as a whole.
   /// - Parameters:
   ///   - callerKey: the idempotency key of a write that the caller retries itself.
+  ///   - onKeyRejection: called before the write is sent without its idempotency key.
   ///   - retry: the request for each later attempt, if it changes over time.
   func perform<Response>(
     _ request: HTTPRequest, _ retryPolicy: RequestRetryPolicy,
-    idempotencyKey callerKey: String? = nil, retry: @autoclosure () -> HTTPRequest? = nil,
+    idempotencyKey callerKey: String? = nil, onKeyRejection: (() -> Void)? = nil,
+    retry: @autoclosure () -> HTTPRequest? = nil,
     _ decode: (HTTPReply) throws(ReplyDecodingError) -> Response
   ) async throws(ClientError) -> Response {
     try beginRequest()
     defer { endRequest() }
     let clock = ContinuousClock()
-    let deadline = clock.now + configuration.deadline + request.wait
+    var deadline = clock.now + configuration.deadline + request.wait
     var random = SeededRandom(seed: .random(in: .min ... .max))
     var rotation = EndpointRotation(
       configuration.endpoints, preferred: preferredEndpoint.current(at: clock.now))
@@ -63,6 +65,7 @@ extension KeyValueClient {
       if idempotencyKey != nil, mayDropKey, failure.mayBeIdempotencyKeyRejection {
         idempotencyKeys.recordRejection(at: clock.now)
         idempotencyKey = nil
+        onKeyRejection?()
         continue
       }
       attempts += 1
@@ -70,6 +73,8 @@ extension KeyValueClient {
       var canRetry = retryPolicy.allowsResending(after: failure.error)
       if !canRetry, retryPolicy.usesIdempotencyKey, idempotencyKey != nil, failure.error.isLostReply
       {
+        // Once the cluster has forgotten the key, it would apply the write again.
+        deadline = min(deadline, startTime + configuration.idempotencyKeyLifetime)
         canRetry = await supportsIdempotencyKeys(until: deadline)
       }
       guard canRetry, !(request.isRejectionFinal && failure.isFromServer), !Task.isCancelled else {
