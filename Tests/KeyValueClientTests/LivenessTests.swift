@@ -12,6 +12,15 @@ struct LivenessTests {
     return await KeyValueClient(configuration).probe(endpoint, peer: peer)
   }
 
+  @Test("a node that requires TLS is running, and its cluster is unknown")
+  func requiresTLS() async throws {
+    let server = try await ScriptedServer.start { _, _ in
+      .rejection(400, "bad_request", "this port speaks TLS, not plain HTTP: use https://")
+    }
+    let result = await probe(server.endpoint)
+    #expect(!result.isAbsent && result.description.contains("requires TLS"), "\(result)")
+  }
+
   private func kind(_ liveness: LivenessProbeResult) -> String {
     switch liveness {
     case .node: "node"

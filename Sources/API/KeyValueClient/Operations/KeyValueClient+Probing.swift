@@ -43,7 +43,11 @@ extension KeyValueClient {
       return .alive(Self.withoutAdvice(error.description))
     }
     guard reply.status < 300 else {
-      let message = ErrorReplyParser.read(reply.body).map { ": " + Self.withoutAdvice($0.message) }
+      let error = ErrorReplyParser.read(reply.body)
+      if error?.cause == .tlsRequired {
+        return .alive("it requires TLS, so its cluster is unknown")
+      }
+      let message = error.map { ": " + Self.withoutAdvice($0.message) }
       return .alive("HTTP \(reply.status)\(message ?? "")")
     }
     do throws(ReplyDecodingError) {

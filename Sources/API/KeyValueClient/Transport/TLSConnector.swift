@@ -97,7 +97,12 @@ package final class TLSConnector: Sendable {
         throw HTTPTransportError.notSent("the client key is not in PEM format, or is encrypted")
       }
     }
-    return try NIOSSLContext(configuration: configuration)
+    do { return try NIOSSLContext(configuration: configuration) } catch is BoringSSLError
+      where settings.authority == nil
+    {
+      throw HTTPTransportError.notSent(
+        "cannot load this machine's CA certificates: " + untrustedAdvice, cause: .tlsRejected)
+    }
   }
 
   private static func certificates(
