@@ -169,6 +169,27 @@ final class BackupTests {
     for text in ["", "ab.", "ab.x", "ab.1.2", "xy"] { #expect(BackupSelector(text) == nil) }
   }
 
+  @Test("an epoch is selected by its name in the files, or else by the number that status shows")
+  func selectedEpoch() throws {
+    try runNode(1...40)
+    func selected(_ text: String) throws -> [String] {
+      try BackupReader(files, only: BackupSelector(text)).histories.map(\.description)
+    }
+    func backUp(_ cluster: ClusterID) throws {
+      _ = try BackupWriter(files, of: NodeID(1), in: cluster).write(
+        seconds[60].store.view(), descriptor(60, in: cluster), now: 60, throttle: { _ in },
+        canDecode: { _ in true })
+    }
+    let second = ClusterID(0xab, epoch: 2)
+    try backUp(second.with(epochID: 1))
+    #expect(try selected("ab.2") == ["ab"] && selected("ab.3") == [])
+    try backUp(second.with(epochID: 2))
+    #expect(try selected("ab.2") == ["ab.4398046511106", "ab.8796093022210"])
+    #expect(try selected("ab.4398046511106") == ["ab"])
+    try backUp(second)
+    #expect(try selected("ab.2") == ["ab"])
+  }
+
   @Test("a gap is reported, never skipped, and another node's files can fill it")
   func gap() throws {
     try runNode(1...40)

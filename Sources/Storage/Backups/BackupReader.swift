@@ -55,7 +55,8 @@ package struct BackupReader<Files: FileSystem> {
   package init(_ files: Files, only selector: BackupSelector? = nil) throws(FileSystemError) {
     self.files = files
     func list() throws(FileSystemError) -> [BackupFile] {
-      BackupFile.all(try files.list("")).filter { selector?.matches($0.cluster) ?? true }
+      let listed = BackupFile.all(try files.list(""))
+      return selector?.select(listed) ?? listed
     }
     // Read the heartbeats before listing the backup files. A running node keeps updating its
     // heartbeat, which could otherwise refer to log files created after the listing.

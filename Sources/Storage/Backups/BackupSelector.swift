@@ -37,8 +37,13 @@ package struct BackupSelector: Hashable, Sendable, CustomStringConvertible {
     return selectors
   }
 
-  func matches(_ cluster: ClusterID) -> Bool {
-    cluster.number == number && epochWord ?? cluster.epochWord == cluster.epochWord
+  /// Status shows an epoch without its ID. That form selects all recoveries with that epoch number,
+  /// unless it is also the exact name of one.
+  func select(_ files: [BackupFile]) -> [BackupFile] {
+    let own = files.filter { $0.cluster.number == number }
+    guard let epochWord else { return own }
+    let exact = own.filter { $0.cluster.epochWord == epochWord }
+    return exact.isEmpty ? own.filter { $0.cluster.epoch == epochWord } : exact
   }
 
   package var description: String {
