@@ -64,6 +64,35 @@ extension EndToEnd {
       }
     }
 
+    @Test("a configuration that cannot be parsed is not taken for a new machine")
+    func invalidConfiguration() async throws {
+      try await Cluster.use(nodes: 1, starting: false) { cluster in
+        let path = cluster.scratch.path + "/node.yaml"
+        try TestDirectory.write(Array("node:\n\tid: 1\n".utf8), to: path)
+        let run = try await cluster.kvctl(["setup", "--config", path])
+        #expect(run.code != 0 && run.errors.contains(path), "\(run)")
+        #expect(!run.errors.contains("--host"), "\(run)")
+      }
+    }
+
+    @Test("after a forgotten --restore, moving the named files away lets the restore succeed")
+    func forgottenRestore() async throws {
+      try await Cluster.use(nodes: 1) { cluster in
+        let (root, file) = (cluster.scratch.path + "/machine", cluster.scratch.path + "/backup")
+        try #require(try await cluster.ctl("snapshot", "save", file).code == 0)
+        cluster.killAll()
+        let arguments = setup(in: root, beside: cluster)
+        try #require(try await cluster.kvctl(arguments).code == 0)
+        let rejected = try await cluster.kvctl(arguments + ["--restore", file])
+        #expect(rejected.code == 1, "\(rejected)")
+        for word in rejected.errors.split(separator: " ") where word.hasPrefix(root) {
+          if unlink(String(word)) != 0 { TestDirectory.remove(String(word)) }
+        }
+        let restored = try await cluster.kvctl(arguments + ["--restore", file])
+        #expect(restored.code == 0, "\(restored)")
+      }
+    }
+
     @Test("--vip none warns that a configured VIP stays")
     func keptVIP() async throws {
       try await Cluster.use(nodes: 1) { cluster in

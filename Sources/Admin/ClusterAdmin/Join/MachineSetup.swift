@@ -93,8 +93,11 @@ package struct MachineSetup {
   }
 
   /// The node that a configuration file describes, if it has data.
-  package static func configuredNode(in configuration: String) -> BasicNodeConfiguration? {
-    let file = (try? ConfigurationFile(path: configuration)).flatMap(BasicNodeConfiguration.init)
+  package static func configuredNode(in configuration: String) throws(CommandFailure)
+    -> BasicNodeConfiguration?
+  {
+    let file = try NodeConfigFileEditor(at: configuration).original
+      .flatMap(BasicNodeConfiguration.init)
     return file?.data.map { access($0 + "/identity", F_OK) == 0 } == true ? file : nil
   }
 

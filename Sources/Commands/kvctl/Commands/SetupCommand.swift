@@ -143,7 +143,7 @@ struct SetupCommand: AsyncParsableCommand {
   func run() async throws {
     // If this machine is already set up, take the host, ports and data directory from its
     // configuration.
-    if host == nil, let known = MachineSetup.configuredNode(in: config), let node = known.data {
+    if host == nil, let known = try MachineSetup.configuredNode(in: config), let node = known.data {
       var repeated = self
       (repeated.host, repeated.data) = (known.client.host, try Paths.absolute(node + "/.."))
       (repeated.clientPort, repeated.peerPort) = (known.client.port, known.peer.port)
@@ -230,10 +230,12 @@ struct SetupCommand: AsyncParsableCommand {
     let setup = try await setup(on: host, transaction, dialer: dialer)
     if let existing = setup.existing {
       guard restore == nil else {
+        let password = RootPassword(in: setup.directory)
+        let files = existing.data + (password.exists ? " and \(password.file)" : "")
         throw CommandFailure(
           "this machine is already node \(existing.id); nothing was changed. If an earlier run "
             + "restored the cluster, check it with kvctl status. To discard its data instead, "
-            + "stop the service, move \(existing.data) away, and restore again")
+            + "stop the service, move \(files) away, and restore again")
       }
       InterruptSignal.watch(includingHangup: true)
       try await setup.start(existing.id)
