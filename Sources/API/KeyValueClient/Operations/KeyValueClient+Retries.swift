@@ -37,8 +37,7 @@ extension KeyValueClient {
     var random = SeededRandom(seed: .random(in: .min ... .max))
     var rotation = EndpointRotation(
       configuration.endpoints, preferred: preferredEndpoint.current(at: clock.now))
-    var isUnknown = false
-    var attempts = 0
+    var (isUnknown, attempts) = (false, 0)
     var idempotencyKey =
       retryPolicy.usesIdempotencyKey ? idempotencyKeys.next(at: clock.now) : callerKey
     var outage = OutageTracker(configuration)
@@ -60,9 +59,7 @@ extension KeyValueClient {
         failure = caught
       }
       if renewsAuthorization(sentAuthorization, of: credentials, after: failure.error) { continue }
-      // After an unknown outcome, a write without its key may be applied twice.
-      let mayDropKey = !isUnknown || retryPolicy == .deduplicatedWrite(ifUnknown: .sendAgain)
-      if idempotencyKey != nil, mayDropKey, failure.mayBeIdempotencyKeyRejection {
+      if idempotencyKey != nil, retryPolicy.dropsKey(after: failure, isUnknown: isUnknown) {
         idempotencyKeys.recordRejection(at: clock.now)
         idempotencyKey = nil
         onKeyRejection?()
@@ -337,6 +334,12 @@ extension ClientError {
 extension RequestRetryPolicy {
   fileprivate var usesIdempotencyKey: Bool {
     if case .deduplicatedWrite = self { true } else { false }
+  }
+
+  /// After an unknown outcome, a write without its idempotency key may be applied twice.
+  fileprivate func dropsKey(after failure: RequestAttemptError, isUnknown: Bool) -> Bool {
+    failure.mayBeIdempotencyKeyRejection
+      && (!isUnknown || self == .deduplicatedWrite(ifUnknown: .sendAgain))
   }
 
   func allowsResending(after error: ClientError) -> Bool {
