@@ -3,6 +3,7 @@ import ClientProtocol
 import ClientServices
 import Determinism
 import KeyValueStore
+import RaftTypes
 import Testing
 
 @Suite("A lock request that was resent with its idempotency key")
@@ -88,6 +89,65 @@ struct ResentLockRequestTests {
   @Test("does not hide an unknown outcome of joining the queue behind a later rejection")
   func unknownJoin() {
     #expect(failToJoin(.unknown, .notApplied).error?.outcome == .unknown)
+  }
+
+  @Test("ends soon after its wait on an overloaded node")
+  func overload() {
+    let resent = resend(after: 1, wait: wait)
+    node.advance()
+    node.failure = ClientError(.overloaded, "", outcome: .notApplied, retryable: true)
+    node.advance(wait + .seconds(1))
+    #expect(resent.error?.code == .locked && resent.error?.outcome == .unknown)
+  }
+
+  @Test("takes constant work to leave, also if many leave a semaphore at once")
+  func manyLeave() {
+    let (slots, count) = (40, 40)
+    for lease in 1...UInt64(slots) { _ = request(lease, slots: slots) }
+    let leases = resentLease..<resentLease + UInt64(count)
+    let first = leases.map { request($0, slots: slots) }
+    node.advance()
+    for attempt in first { attempt.context.end() }
+    let resent = leases.map { request($0, slots: slots, wait: wait) }
+    node.advance(.seconds(1))
+    let before = node.store.appliedIndex.number
+    node.advance(wait)
+    #expect(resent.allSatisfy { $0.error?.outcome == .notApplied })
+    #expect(node.store.appliedIndex.number - before == UInt64(count))
+  }
+
+  @Test("reports an unknown outcome while an earlier copy of its write can still arrive")
+  func lateCopy() {
+    _ = request(1, slots: 1)
+    node.advance()
+    let first = request(resentLease, slots: 1, wait: wait)
+    node.step()
+    node.failure = ClientError(.timeout, "", outcome: .unknown, retryable: true)
+    node.step()
+    node.failure = nil
+    node.advance(.seconds(5))
+    #expect(first.error?.code == .locked && first.error?.outcome == .unknown)
+  }
+
+  @Test("keeps its lock if an earlier attempt to follow the same redirect cleans up late")
+  func repeatedRedirect() {
+    func follow() -> LockRequestResult {
+      var acquisition = LockAcquisition(
+        queue, lease: .new(LeaseID(resentLease), timeToLive: 60_000, idempotencyKey: nil))
+      acquisition.isResumed = true
+      defer { node.advance() }
+      return LockRequestResult(acquisition, .init(), as: nil, services)
+    }
+    _ = request(1, slots: 1)
+    let first = follow()
+    node.failure = ClientError(.noQuorum, "", outcome: .notApplied, retryable: true)
+    first.context.end()
+    node.advance()
+    node.failure = nil
+    release(1)
+    let second = follow()
+    node.advance(wait)
+    #expect(second.grant != nil && node.store.statistics.keys == 1)
   }
 
   @Test("reports an unknown outcome if it cannot leave the queue")

@@ -36,6 +36,9 @@ enum Limits {
   static let reconnectGrace = TimeSpan.seconds(1)
   /// The same after a drain. It covers the rest of the handover, a lost SYN and gRPC's backoff.
   static let handoverGrace = TimeSpan.seconds(5)
+  /// How long a resent lock request may take to leave the queue after its wait has ended. Clients
+  /// allow two seconds for the response by default.
+  static let leaveTimeout = TimeSpan.seconds(1)
   /// Lets the replica reject a call that has just been submitted, before it counts as under way.
   static let interruptDelay = TimeSpan.milliseconds(1)
   /// How long a node keeps trying to remove a client's key from a lock queue after the client has

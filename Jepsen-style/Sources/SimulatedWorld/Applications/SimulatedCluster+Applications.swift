@@ -199,6 +199,9 @@ extension SimulatedCluster {
 
   /// The cleanup of an earlier attempt must not delete the key of a client that holds the lock.
   private func requireGrantsToLast(_ index: Int) {
+    // A delayed copy of a grant can create a lease again after its release.
+    let leases = oracle.responseChecker.store.leases
+    applications[index].grants.removeAll { leases[$0.lease.number] == nil }
     for grant in applications[index].grants {
       let lock = LockGuard(name: grant.name, token: grant.token)
       if oracle.responseChecker.store.isTakenAway(lock, from: grant.lease) {

@@ -35,7 +35,7 @@ struct SimulatedLockAndSessionClient {
   /// Identifies the request in progress.
   var attempt: UInt64 = 0
   var lock: LockGuard?
-  /// Every lock that the client was granted, including those that it has released.
+  /// The locks that the client was granted, until their leases are seen to have ended.
   var grants: [LockAcquisition.Grant] = []
   /// A lock request whose result is unknown.
   var unfinished: Request?

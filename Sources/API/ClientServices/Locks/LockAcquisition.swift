@@ -46,6 +46,8 @@ package struct LockAcquisition: Sendable {
   let queue: LockQueue
   /// How many keys of the queue one call reads, or nil for a whole page.
   package var readLimit: UInt32? = Limits.shortQueueKeys
+  /// Whether a redirect supplied the lease, which every repetition of that request then shares.
+  package var isResumed = false
   private let value: Bytes?
   private let slots: Int
   let leaseSource: Lease
@@ -67,7 +69,7 @@ package struct LockAcquisition: Sendable {
   /// Whether the wait has ended, so that the client's key is deleted unless it holds the lock.
   private var isGivingUp = false
   private var hasLeftQueue = false
-  /// Whether a call that writes the client's key has ended with an unknown outcome.
+  /// Whether a call that writes the client's key had an unknown outcome, and so may apply late.
   private var mayHaveEnqueued = false
 
   /// - Parameter value: The value of the holder's key; ignored for a semaphore. If nil, an existing
@@ -127,7 +129,7 @@ package struct LockAcquisition: Sendable {
 
   /// Corrects the outcome of the request's final error if the client's key may stay in the queue.
   func reported(_ error: ClientError) -> ClientError {
-    let isUnconfirmed = hasIdempotencyKey && mayHaveEnqueued && writeRevision == nil && !isRejected
+    let isUnconfirmed = mayHaveEnqueued && (hasIdempotencyKey || isResumed) && !isRejected
     guard isResent && !hasLeftQueue || isUnconfirmed, error.outcome == .notApplied,
       error.code != .leaseNotFound
     else { return error }
@@ -150,11 +152,11 @@ package struct LockAcquisition: Sendable {
   }
 
   /// The request that removes the client from the lock queue, or nil if there is nothing to undo.
-  /// It deletes only the key that this request wrote, and only if it is unchanged, because the
-  /// client may have retried on another node and hold the lock by now.
+  /// If a retry shares the lease, it deletes only the key that this request wrote, and only if that
+  /// is unchanged, because the retry may hold the lock by now.
   package var withdrawal: ClientRequest? {
     guard let lease, !mayAlreadyHoldLock, !hasLeftQueue else { return nil }
-    if case .new = leaseSource, isRejected || !isRepeatable {
+    if case .new = leaseSource, isRejected || !(isRepeatable || isResumed) {
       return Self.write(.lease(.revoke(lease)))
     }
     // Without a known write, the key may be that of an earlier request or a retry with the same
@@ -206,7 +208,7 @@ package struct LockAcquisition: Sendable {
   }
 
   /// The error returned when the client's wait time has elapsed.
-  private var lockedError: ClientError {
+  var lockedError: ClientError {
     let reason = blockingKey.map {
       "the key '\(String(decoding: $0, as: UTF8.self))' blocks the lock, and has no lease that "
         + "could expire; delete it, and store data under another prefix"
@@ -270,14 +272,16 @@ package struct LockAcquisition: Sendable {
     return .submit(.read(queueQuery, .linearizable))
   }
 
-  /// Deletes the client's key only while enough keys are ahead of it to fill every slot. Keys join
-  /// at the end of the queue, so no attempt of this request can have been granted the lock by then.
-  private mutating func leave(_ entry: KeyValue, after predecessors: [KeyValue]) -> NextAction {
+  /// Deletes the client's key only while these holders fill every slot, so that no attempt of this
+  /// request can have been granted the lock.
+  private mutating func leave(_ entry: KeyValue, beside holders: [KeyValue]) -> NextAction {
     stage = .leaving
-    let stillQueued = predecessors.map {
+    let stillHeld = holders.map {
       Comparison(range: .key($0.key), relation: .equal, target: .createRevision($0.createRevision))
     }
-    return .submit(Self.deletion(of: entry.key, if: stillQueued))
+    let unchanged = Comparison(
+      range: .key(entry.key), relation: .equal, target: .modRevision(entry.modRevision))
+    return .submit(Self.deletion(of: entry.key, if: [unchanged] + stillHeld))
   }
 
   private func key(of lease: LeaseID) -> Bytes {
@@ -337,9 +341,7 @@ package struct LockAcquisition: Sendable {
       stage = .renewing
       return .submit(renewal)
     }
-    if isGivingUp {
-      return leave(position.entry, after: index.predecessors(of: position.entry, count: slots))
-    }
+    if isGivingUp { return leave(position.entry, beside: index.holders) }
     stage = .waiting
     return .wait(position.entry, after: readRevision)
   }

@@ -57,6 +57,16 @@ struct LockQueueIndex {
     return last
   }
 
+  var holders: [KeyValue] {
+    let slots = queue.slots(first: first)
+    var found: [KeyValue] = []
+    entries.visit { _, entry in
+      found.append(entry)
+      return found.count < slots
+    }
+    return found
+  }
+
   func position(of key: Bytes) -> Position? {
     guard let rank = ranks[Key(bytes: key)], let entry = entries[rank], let lastHolder else {
       return nil
@@ -64,18 +74,6 @@ struct LockQueueIndex {
     return Position(
       entry: entry, isHolder: rank <= lastHolder, slots: queue.slots(first: first),
       blockingKey: keysWithoutLease.firstEntry.flatMap { $0.key < rank ? $0.value : nil })
-  }
-
-  /// The last `count` entries before `entry`. This scans the queue, so it is only for a client that
-  /// leaves it.
-  func predecessors(of entry: KeyValue, count: Int) -> [KeyValue] {
-    var earlier: [KeyValue] = []
-    let end = Rank(entry)
-    entries.visit { rank, item in
-      if rank < end { earlier.append(item) }
-      return rank < end
-    }
-    return earlier.suffix(count)
   }
 
   mutating func apply(_ events: [KeyEvent]) throws(ClientError) {

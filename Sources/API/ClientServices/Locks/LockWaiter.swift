@@ -131,7 +131,7 @@ package final class LockWaiter {
   }
 
   private func wait(as entry: KeyValue, after revision: Revision) {
-    guard options.wait?.nanoseconds != 0, !isWaitOver else { return run(acquisition.giveUp()) }
+    guard options.wait?.nanoseconds != 0, !isWaitOver else { return giveUp() }
     // A resumed wait inherits a lease of unknown age, and may end before its first periodic
     // renewal, as in a rolling restart.
     if !hasWaited, acquisition.isReentry, let renewal = acquisition.renewal {
@@ -177,8 +177,15 @@ package final class LockWaiter {
       guard let waiting = waiting.take() else { return }
       waiting.end()
       if let shared { acquisition.updateBlockingKey(from: shared.monitor.index) }
-      run(acquisition.giveUp())
+      giveUp()
     }
+  }
+
+  private func giveUp() {
+    scope.schedule(after: Limits.leaveTimeout) { [self] in
+      finish(.failure(acquisition.lockedError))
+    }
+    run(acquisition.giveUp())
   }
 
   private func scheduleRenewal() {
@@ -197,7 +204,8 @@ package final class LockWaiter {
   }
 
   /// Ends the request for a drain, and keeps the client's position for the request that resumes it.
-  /// That request rewrites the key. If none does, the key is deleted.
+  /// That request rewrites the key. If none does, the key is deleted, or ends with its lease if the
+  /// request had been resent.
   private func suspend() {
     guard let withdrawal = acquisition.withdrawalUnlessResumed,
       acquisition.isRepeatable || request.interruption == .redirect

@@ -46,8 +46,9 @@ enum LockRoutes {
       let lease = LockAcquisition.Lease.new(
         id, timeToLive: body.timeToLive,
         idempotencyKey: request.fields.options?.idempotencyKey)
-      let acquisition = LockAcquisition(
+      var acquisition = LockAcquisition(
         request.queue, value: body.value, slots: body.slots, lease: lease)
+      acquisition.isResumed = resumed != nil
       LockWaiter.acquire(acquisition, options, in: context) { result in
         if context.interruption == .redirect {
           let total = waited + context.now.since(start).milliseconds
