@@ -32,12 +32,7 @@ struct SnapshotTransfersTests {
   }
 
   private func isOpen(_ path: String, on disk: FaultInjectingFileSystem) -> Bool {
-    (0..<1024).contains { descriptor in
-      var target = [CChar](repeating: 0, count: 4096)
-      let length = readlink("/proc/self/fd/\(descriptor)", &target, target.count)
-      return target.prefix(max(length, 0)).elementsEqual(
-        "\(disk.root)/\(path)".utf8CString.dropLast())
-    }
+    OpenFiles.descriptorCount(of: "\(disk.root)/\(path)") > 0
   }
 
   @Test("a fully sent snapshot is closed and not read again")
