@@ -64,6 +64,20 @@ struct ResentLockRequestTests {
     #expect(later.grant != nil && node.store.statistics.keys == 1)
   }
 
+  @Test("a delayed call takes no lock from an attempt that was already waiting", arguments: 0...3)
+  func delayedCall(steps: Int) {
+    let waiter = resend(after: 1, wait: .seconds(60))
+    node.advance()
+    _ = request(resentLease, slots: 1, wait: .zero)
+    for _ in 0..<steps { node.step() }
+    node.failure = ClientError(.noQuorum, "", outcome: .notApplied, retryable: true)
+    node.step()
+    node.failure = nil
+    release(1)
+    node.advance(wait)
+    #expect(waiter.grant != nil && node.store.statistics.keys == 1)
+  }
+
   /// Grants a request its lease, and then fails its attempts to join the queue with these errors.
   private func failToJoin(_ outcomes: ClientError.Outcome...) -> LockRequestResult {
     let first = request(resentLease, slots: 1)
