@@ -3,6 +3,9 @@ import GuardCore
 import NetworkTypes
 import SimulatedHosts
 
+@testable import AddressGuard
+@testable import LinuxNetwork
+
 /// Performs operations on one address, and describes what a guard and a client see afterwards.
 final class HostScriptRunner {
   enum Step: Sendable {
@@ -74,12 +77,27 @@ final class HostScriptRunner {
       ("carrier", link?.hasCarrier == true), ("intact", try network.areRulesIntact()),
       ("pinned", addresses.contains(where: \.isPinned)),
       ("route", try network.route(to: backend) != nil),
-      ("firewall", try link != nil && network.firewallProblem(for: traffic) != nil),
+      ("firewall", try link != nil && isBlocked(traffic)),
       ("resolves", try host.resolves(address)), ("accepts", try host.accepts(address)),
       ("forwards", try host.forwards(address)),
     ]
     let listed = addresses.map { "\($0.network)\($0.isManaged ? " managed" : "")" }.sorted()
     return ([link?.name ?? "no link"] + listed + facts.filter(\.1).map(\.0)).joined(separator: ", ")
+  }
+
+  /// Linux's check gets a few milliseconds of processor time per call, so its first result can take
+  /// several calls. Until then a guard reports the traffic as unknown, and asks again.
+  private func isBlocked(_ traffic: ServiceTraffic) throws -> Bool {
+    var problem: String?
+    let waited = try NamespaceLab.wait(upTo: 5000) {
+      do throws(HostNetworkError) { problem = try network.firewallProblem(for: traffic) } catch {
+        guard error == HostNetworkError(FirewallInspector.inProgress) else { throw error }
+        return false
+      }
+      return true
+    }
+    _ = try NamespaceLab.require(waited)
+    return problem != nil
   }
 
   private static func isTested(_ link: HostObservation.Link) -> Bool {
