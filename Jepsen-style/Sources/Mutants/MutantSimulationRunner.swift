@@ -13,7 +13,21 @@ public struct MutantSimulationRunner: ~Copyable {
     var isClean = false
     var isHung = false
     var lastOutputTime = ContinuousClock.now
+    var processorTimeAtLastOutput = Duration.zero
+
+    /// Zero once the process has exited.
+    var processorTime: Duration {
+      var (clock, time) = (clockid_t(), timespec())
+      guard clock_getcpuclockid(process.processIdentifier, &clock) == 0,
+        clock_gettime(clock, &time) == 0
+      else { return .zero }
+      return Duration(time)
+    }
   }
+
+  /// The processor time without output after which a child process counts as hung. A hang kills the
+  /// mutant, so a limit on elapsed time would let a busy machine hide survivors.
+  var processorTimeLimit = Duration.seconds(60)
 
   private let program: String
   private let seeds: Int
@@ -21,9 +35,8 @@ public struct MutantSimulationRunner: ~Copyable {
   private var children: [RunningMutant] = []
 
   private static let concurrency = 2
-  // The maximum time without output before a child process counts as hung. One simulation takes
-  // under a second; the rest is margin for a loaded machine.
-  private static let outputTimeout = Duration.seconds(60)
+  // Ends a child process that is deadlocked, and so uses no processor time.
+  private static let outputTimeout = Duration.seconds(1800)
 
   /// - Parameters:
   ///   - program: The executable built from the mutated sources.
@@ -76,7 +89,7 @@ public struct MutantSimulationRunner: ~Copyable {
     poll(&polled, nfds_t(polled.count), 1000)
     for index in children.indices {
       if polled[index].revents != 0, !Self.readOutput(&children[index]) { return index }
-      if children[index].lastOutputTime.duration(to: .now) > Self.outputTimeout {
+      if hasHung(children[index]) {
         children[index].isHung = true
         kill(children[index].process.processIdentifier, SIGKILL)
       }
@@ -84,11 +97,16 @@ public struct MutantSimulationRunner: ~Copyable {
     return nil
   }
 
+  private func hasHung(_ child: RunningMutant) -> Bool {
+    child.processorTime - child.processorTimeAtLastOutput > processorTimeLimit
+      || child.lastOutputTime.duration(to: .now) > Self.outputTimeout
+  }
+
   /// Parses a child's available output. Returns false at end of file.
   private static func readOutput(_ child: inout RunningMutant) -> Bool {
     let data = child.output.availableData
     guard !data.isEmpty else { return false }
-    child.lastOutputTime = .now
+    (child.lastOutputTime, child.processorTimeAtLastOutput) = (.now, child.processorTime)
     child.buffer += data
     while let end = child.buffer.firstIndex(of: UInt8(ascii: "\n")) {
       let line = String(decoding: child.buffer[..<end], as: UTF8.self)
