@@ -123,6 +123,27 @@ struct WatchHistoryTests {
     #expect(events == [KeyEvent(.delete(key: bytes("a")))])
   }
 
+  @Test("a watch cannot start at a revision whose deletions feature level 1 has dropped")
+  func deletionCompactedAtFirstLevel() throws {
+    var store = Store()
+    store.put("a", "1")
+    store.delete(.key(bytes("a")))
+    let revision = store.revision
+    store.apply(.compact(revision))
+    store.put("b", "1")
+    store.raise(to: .newest)
+    let before = WatchPosition(Revision(revision.number - 1))
+    for copy in [store, try store.restored()] {
+      #expect(copy.stateHash == store.stateHash)
+      #expect(throws: StoreRejection.compacted(oldest: revision.next)) {
+        try copy.view().changes(after: before, Self.all)
+      }
+    }
+    store.delete(.key(bytes("b")))
+    store.apply(.compact(store.revision))
+    #expect(try store.restored().oldestChange == store.revision)
+  }
+
   @Test("the changed keys are those of the events, unless there are too many")
   func changedKeys() throws {
     var (store, random) = (Store(bulkDeleteThreshold: 1000), SeededRandom(seed: 1))

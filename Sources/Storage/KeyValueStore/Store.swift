@@ -88,6 +88,9 @@ public struct Store: Sendable {
       contents.addresses.claim(claim, in: entry.term, at: entry.logTime)
     case .level(let level):
       advance(to: entry.index, time: entry.logTime)
+      if contents.level == .first, level >= .boundedWork, contents.compacted > Revision(0) {
+        contents.legacyCompaction = LegacyCompactionTable(revision: contents.compacted)
+      }
       contents.raiseLevel(to: level)
       if contents.level >= IdempotencyTable.uniqueKeysLevel {
         contents.idempotency.removeDuplicates()

@@ -23,6 +23,7 @@ public struct StoreView: Sendable {
   var timestamps = RevisionTimeTable()
   var services = ServiceAddressTable()
   var auth = AuthTable()
+  var legacyCompaction: LegacyCompactionTable?
   /// The history of claims, acquisitions and releases of the virtual IP.
   public internal(set) var addresses = VIPClaimHistory()
   /// The cluster's feature level as of the applied index.

@@ -63,6 +63,8 @@ struct RoundTripTests {
       level < .newest ? [.redefineService, .confirmService, .pinService] : []
     let available = CommandKind.allCases.filter { !later.contains($0) }
     var (kinds, tables) = (Set(available), Set(SnapshotTableTag.allCases))
+    // Only a store that was compacted at level 1 has this table; `fullTable` covers it.
+    tables.remove(.legacyCompaction)
     for kind in (0..<3).flatMap({ _ in random.shuffled(available) }) {
       for command in random.commands(kind, on: pair.original) {
         try command.operation.checkSizes()

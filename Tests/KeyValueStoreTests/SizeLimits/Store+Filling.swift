@@ -27,6 +27,12 @@ extension Store {
         delete(.all)
       }
       #expect(contents.deletions.itemCount == 2000)
+    case .legacyCompaction:
+      self = Store()
+      put("k", "")
+      apply(.compact(revision))
+      raise(to: .newest)
+      #expect(contents.legacyCompaction?.revision == revision)
     case .leases: for _ in 0..<5000 { apply(.lease(.grant(id: nil, timeToLive: .max))) }
     case .operations:
       put("k", String(repeating: "v", count: 3950))

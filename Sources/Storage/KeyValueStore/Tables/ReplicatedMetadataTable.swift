@@ -28,6 +28,7 @@ enum SnapshotTableTag: UInt8, CaseIterable {
   case moments = 6
   case rights = 7
   case services = 32
+  case legacyCompaction = 33
 
   /// The maximum size in bytes of one snapshot item of this table. Auth items are bounded only by
   /// their 32-bit length field, because a role is encoded as one item and release 0.2.0 did not
@@ -56,7 +57,9 @@ extension StoreView {
     let legacy: [any ReplicatedMetadataTable] = [sessions, addresses]
     guard level > .first else { return legacy }
     let middle: [any ReplicatedMetadataTable] = [deletions, leases, idempotency, timestamps]
-    return legacy + middle + (level > FeatureLevel(2) ? [auth, services] : [services])
+    var all = legacy + middle + (level > FeatureLevel(2) ? [auth, services] : [services])
+    if let legacyCompaction { all.append(legacyCompaction) }
+    return all
   }
 
   /// Restores and validates one table item from a snapshot.
@@ -92,6 +95,13 @@ extension StoreView {
     case .services:
       try Self.check(version, of: ServiceAddressTable.self)
       try services.restoreItem(from: &reader)
+    case .legacyCompaction:
+      try Self.check(version, of: LegacyCompactionTable.self)
+      let boundary = Revision(try reader.readUInt64())
+      guard level >= .boundedWork, legacyCompaction == nil, boundary <= compacted else {
+        throw .inconsistent("the compaction of feature level 1 is invalid")
+      }
+      legacyCompaction = LegacyCompactionTable(revision: boundary)
     }
   }
 
@@ -101,7 +111,7 @@ extension StoreView {
     switch name {
     case .rights: auth.rehash()
     case .services: services.rehash()
-    case .sessions, .addresses, .deletions, .leases, .operations, .moments: break
+    case .sessions, .addresses, .deletions, .leases, .operations, .moments, .legacyCompaction: break
     }
   }
 

@@ -32,7 +32,8 @@ public struct ChangePage: Sendable {
 extension StoreView {
   /// The oldest revision from which a watch can receive every change.
   public var oldestChange: Revision {
-    keepsBoundaryDeletes && compacted > Revision(0) ? compacted : compacted.next
+    let isWhole = keepsBoundaryDeletes && compacted != legacyCompaction?.revision
+    return isWhole && compacted > Revision(0) ? compacted : compacted.next
   }
 
   /// Whether deletions at exactly the compacted revision are kept. Feature level 1 drops them.
