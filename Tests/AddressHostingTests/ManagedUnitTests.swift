@@ -35,10 +35,17 @@ struct ManagedUnitTests {
     #expect(!host.requests.contains(.release(Term(7))))
   }
 
-  @Test("survivors block a takeover beyond the stop timeout, and silence does not clear them")
-  func survivors() throws {
+  @Test(
+    "survivors block a takeover beyond the stop timeout, and silence does not clear them",
+    arguments: [false, true])
+  func survivors(isFirstTakeover: Bool) throws {
     let host = try ScriptedHost.withUnit()
     host.hold(for: .seconds(1))
+    if !isFirstTakeover {
+      host.entry.hold = AddressAssignment(
+        number: 7, node: NodeID(1), life: 1, linger: .zero, since: .zero, reason: .free)
+      host.update()
+    }
     host.beginRelease()
     host.reply(.released(Term(7)))
     for status in [HostCondition.Status.isFalse, .unknown, nil] {
