@@ -13,7 +13,7 @@ import WriteAheadLog
 extension ClientAPIBackend {
   var summary: EtcdNodeSummary {
     EtcdNodeSummary(
-      oldestRevision: replica?.replica.state.store.oldestRevision ?? Revision(1),
+      oldestRevision: replica?.replica.state.store.reportedOldestRevision ?? Revision(1),
       holdsVirtualAddress: replica?.replica.isServingVIP == true,
       isEncrypted: security?.requiresClientTLS ?? false)
   }

@@ -87,7 +87,7 @@ final class ClientAPIBackend: NodeStateSource {
     return NodeHealth(
       isAlive: true, disk: replica.state.settings.incarnation,
       cluster: replica.state.settings.cluster,
-      status: status, oldestRevision: replica.state.store.oldestRevision,
+      status: status, oldestRevision: replica.state.store.reportedOldestRevision,
       leader: replica.leaderHint,
       lag: lag, isReplayingLog: replica.isReplayingLog,
       checks: [
