@@ -17,7 +17,14 @@ final class MaintenanceChecker {
   private var pending = 0
   private var failure: String?
 
-  init(_ world: SimulatedCluster) {
+  init(_ world: SimulatedCluster) throws(SimulationViolation) {
+    // A stuck drain outlasts the healing of the other faults, and its deadline resets requests.
+    if let listener = world.leader?.process?.services.vipListener, listener.hasStuckDrain {
+      let hasEnded = try world.poll(until: world.now + Self.timeout) {
+        !listener.hasStuckDrain && world.isAddressSettled
+      }
+      guard hasEnded else { throw SimulationViolation("maintenance: a stuck drain never ends") }
+    }
     (self.world, firstTerm) = (world, world.leader?.process?.view.term ?? .zero)
     began = world.now
   }

@@ -13,7 +13,10 @@ extension SimulatedCluster {
     guard let listener else { return }
     guard let step = steps.first else { return completion() }
     // Some drains never end, so that the replica's own deadline is needed.
-    if isSafetyPhase, clientRandom.chance(1, in: 40) { return }
+    if isSafetyPhase, clientRandom.chance(1, in: 40) {
+      listener.hasStuckDrain = true
+      return
+    }
     if step == .finishConnections { listener.isAccepting = false }
     let longest = TimeSpan.seconds(1)
     let end =

@@ -1,6 +1,8 @@
 /// A process's client sockets at one address.
 final class SimulatedListener {
   var isAccepting = true
+  /// An injected fault, which lasts until the replica gives up on the drain.
+  var hasStuckDrain = false
   /// Changes whenever a drain in progress is canceled.
   private(set) var generation = 0
   private var requests: [(id: Int, onReset: () -> Void)] = []
@@ -15,7 +17,7 @@ final class SimulatedListener {
     return { [weak self, id = lastID] in self?.requests.removeAll { $0.id == id } }
   }
 
-  func resume() { (isAccepting, generation) = (true, generation + 1) }
+  func resume() { (isAccepting, hasStuckDrain, generation) = (true, false, generation + 1) }
 
   func reset() {
     resume()
