@@ -35,8 +35,6 @@ public struct MutantSimulationRunner: ~Copyable {
   private var children: [RunningMutant] = []
 
   private static let concurrency = 2
-  // Ends a child process that is deadlocked, and so uses no processor time.
-  private static let outputTimeout = Duration.seconds(1800)
 
   /// - Parameters:
   ///   - program: The executable built from the mutated sources.
@@ -99,7 +97,7 @@ public struct MutantSimulationRunner: ~Copyable {
 
   private func hasHung(_ child: RunningMutant) -> Bool {
     child.processorTime - child.processorTimeAtLastOutput > processorTimeLimit
-      || child.lastOutputTime.duration(to: .now) > Self.outputTimeout
+      || child.lastOutputTime.duration(to: .now) > .seconds(MutatedPackage.deadlockSeconds)
   }
 
   /// Parses a child's available output. Returns false at end of file.

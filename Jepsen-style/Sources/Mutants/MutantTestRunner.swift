@@ -3,12 +3,18 @@ import Foundation
 /// Runs the unit test that is expected to detect a mutant, using a test bundle with the mutants
 /// compiled in.
 public struct MutantTestRunner {
+  /// The processor time after which a test counts as hung. A hang kills the mutant, so a limit on
+  /// elapsed time would let a busy machine hide survivors.
+  var processorSecondsLimit = 120
+
   private let bundle: String
 
   /// Swift Testing's exit status if no test matches.
   private static let noTests: Int32 = 69
   /// The exit status of timeout(1) when the time limit is reached.
   private static let timedOut: Int32 = 124
+  /// The exit statuses of env(1), timeout(1) and prlimit(1) when they cannot start their command.
+  private static let notStarted: ClosedRange<Int32> = 125...127
 
   public init(bundle: String) { self.bundle = bundle }
 
@@ -19,13 +25,19 @@ public struct MutantTestRunner {
     // Enable slow tests: a skipped test counts as passed, so the mutant would appear to survive.
     let status = try MutatedPackage.run(
       [
-        "QUOIN_SLOW_TESTS=1", "\(MutatedPackage.variable)=\(number)", "timeout", "120", bundle,
-        "--testing-library",
-        "swift-testing", "--filter", Self.filter(test),
+        "QUOIN_SLOW_TESTS=1", "\(MutatedPackage.variable)=\(number)",
+        "timeout", "--kill-after=10", "\(MutatedPackage.deadlockSeconds)",
+        "prlimit", "--cpu=\(processorSecondsLimit)",
+        bundle, "--testing-library", "swift-testing", "--filter", Self.filter(test),
       ], log: bundle + ".log")
     guard status != Self.noTests else { throw .noTest(mutant: mutant.name, test: test) }
+    guard !Self.notStarted.contains(status) else { throw .unreadable(path: bundle) }
     let outcome: MutationTestResult.Outcome =
-      status == 0 ? .survived : status == Self.timedOut ? .hung : .detected("the test fails")
+      switch status {
+      case 0: .survived
+      case SIGKILL, Self.timedOut: .hung
+      default: .detected("the test fails")
+      }
     return MutationTestResult(name: mutant.name, outcome: outcome, seeds: 1, replay: test)
   }
 

@@ -7,6 +7,8 @@ public struct MutatedPackage: Sendable {
   /// The name of the executable that runs simulation seeds.
   static let host = "MutantHost"
   static let variable = "MUTANT"
+  /// The elapsed time that ends a mutant that is deadlocked, and so uses no processor time.
+  static let deadlockSeconds = 1800
 
   private let catalog: MutantCatalog
   private let directory: String
