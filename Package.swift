@@ -287,7 +287,7 @@ let harnessTargets: [Target] = [
   library("Jepsen-style/Sources/Mutants"),
   .executableTarget(
     name: "MutantHost", dependencies: ["Faults", "SimulatedWorld", "SmallWorlds"],
-    path: "Jepsen-style/Sources/MutantHost", swiftSettings: settings),
+    path: "Jepsen-style/Sources/MutantHost", swiftSettings: settings, linkerSettings: linking),
   .executableTarget(
     name: "faultlab",
     dependencies: [

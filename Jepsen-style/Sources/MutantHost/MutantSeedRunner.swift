@@ -4,7 +4,7 @@ import SimulatedWorld
 
 /// The executable that `faultlab mutants` builds from the mutated sources. It runs one simulation
 /// per seed until an invariant is violated, and prints a line before each seed and one for the
-/// result. It must have no external dependencies.
+/// result. It must have no external dependencies, and start no threads.
 ///
 /// The arguments are the seed count, the first seed, a preferred fault profile (or "any") and a
 /// preferred node count (or 0). If the profile argument names an `ExhaustiveMutantCheck`, that

@@ -23,9 +23,12 @@ public struct MutatedPackage: Sendable {
   /// - Returns: The path of the executable.
   public func buildSimulator() throws(MutantError) -> String {
     try copy(["Sources", "Jepsen-style/Sources"], tested: false)
+    // The shipped build has no exclusivity checks either. The host has one thread, so its reference
+    // counts need not be atomic.
     try build([
       "QUOIN_EXECUTABLES=\(Self.host)", "swift", "build", "-c", "release", "-debug-info-format",
-      "none", "--product", Self.host, "--package-path", directory,
+      "none", "-Xswiftc", "-enforce-exclusivity=unchecked", "-Xswiftc", "-assume-single-threaded",
+      "--product", Self.host, "--package-path", directory,
     ])
     return "\(directory)/.build/release/\(Self.host)"
   }
@@ -38,7 +41,9 @@ public struct MutatedPackage: Sendable {
       ["Sources", "Tests", "Jepsen-style/Sources", "Jepsen-style/Tests", "scripts"], tested: true)
     let tests = Set(catalog.mutants.compactMap(\.test)).sorted()
     let targets = Set(tests.map { $0.prefix { $0 != "." } }).sorted().joined(separator: " ")
+    // A test bundle cannot have the static runtime that scripts/faultlab selects for the simulator.
     try build([
+      "--unset=QUOIN_STATIC_RUNTIME",
       "QUOIN_SLOW_TESTS=1", "bash", "\(directory)/scripts/test", "--only", targets,
       tests.map(MutantTestRunner.filter).joined(separator: "|"),
     ])
