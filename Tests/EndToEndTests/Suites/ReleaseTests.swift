@@ -90,6 +90,17 @@ extension EndToEnd.ReleaseTests {
           let change = try await node.watch(.prefix("gone"), from: oldest).first { _ in true }
           #expect(change?.revision == compacted.next)
         }
+
+        // The second compaction has nothing left to discard.
+        for _ in 1...2 {
+          let result = try await cluster.ctl("compact", "--keep", "1")
+          #expect(result.code == 0, "\(result.errors)")
+          #expect(result.output.contains("begins at revision \(compacted.next.number)"))
+          let error = await #expect(throws: ClientError.self) {
+            try await client.get("gone", revision: compacted)
+          }
+          #expect(error?.code == .compacted)
+        }
       }
     }
   }

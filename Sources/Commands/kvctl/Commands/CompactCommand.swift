@@ -58,8 +58,14 @@ struct CompactCommand: AsyncParsableCommand {
     ).revision
     let wanted = Revision(newest.number > count ? newest.number - count + 1 : 1)
     let present = try await client.node().oldestRevision ?? Revision(1)
-    guard wanted > present else { return present }
-    try await client.compact(before: wanted)
-    return wanted
+    // After a raise from feature level 1, the revision before `present` can still be readable.
+    guard wanted >= present, wanted > Revision(1) else { return present }
+    do throws(ClientError) {
+      try await client.compact(before: wanted)
+      return wanted
+    } catch {
+      guard error.code == .compacted else { throw error }
+      return max(wanted, try await client.node().oldestRevision ?? wanted)
+    }
   }
 }
