@@ -56,9 +56,14 @@ struct MutantsCommand: ParsableCommand {
   private func test(
     _ mutants: [(Int, Mutant)], _ catalog: MutantCatalog, _ summary: inout MutationTestSummary
   ) throws {
-    guard !mutants.isEmpty else { return }
+    guard let (_, first) = mutants.first else { return }
     let run = MutantTestRunner(
       bundle: try MutatedPackage(catalog, in: folder + "/tested").buildTests())
+    // If the runner cannot set its limits, every test fails, and every mutant would seem killed.
+    if try run.run(first, number: 0).outcome.isKill {
+      print("\(first.test ?? "") fails under the runner's time limits with no mutant enabled")
+      throw ExitCode(1)
+    }
     for (number, mutant) in mutants { summary.report(try run.run(mutant, number: number), catalog) }
   }
 
