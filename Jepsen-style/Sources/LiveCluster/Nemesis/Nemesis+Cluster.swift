@@ -7,13 +7,14 @@ internal import RaftTypes
 extension Nemesis {
   /// Transfers leadership to a random other node.
   func transfer(_ random: inout SeededRandom) async -> ActiveFault? {
-    let before = await leader()
+    // A transfer to the leader succeeds and changes nothing, so the leader must be known.
+    guard let before = (try? await transferClient.status())?.leader else { return nil }
     let others = nodes.ids.filter { $0 != before }
     let target = others.pick(&random)
     let outcome: FaultInjectionResult
     do {
-      let leader = try await client.transferLeadership(to: target)
-      outcome = .injected("\(leader) leads after \(before.map(\.description) ?? "nobody")")
+      let leader = try await transferClient.transferLeadership(to: target)
+      outcome = .injected("\(leader) leads after \(before)")
     } catch {
       outcome = .notInjected("\(error.code.rawValue): \(error.message)")
     }

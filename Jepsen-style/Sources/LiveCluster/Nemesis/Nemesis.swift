@@ -8,8 +8,10 @@ internal import Synchronization
 /// Injects faults of the given kinds, several at a time, and records which of them took effect.
 package final class Nemesis: Sendable {
   let nodes: ClusterProcesses
-  /// A client for all nodes, used for leadership and membership requests.
+  /// A client for all nodes, used for status and membership requests.
   let client: KeyValueClient
+  /// Waits longer, because the leader drains the VIP's clients for up to 2 s before a transfer.
+  let transferClient: KeyValueClient
   let claims: FaultTargetReservations
   let stopwatch: Stopwatch
   private let kinds: [NemesisKind]
@@ -28,6 +30,7 @@ package final class Nemesis: Sendable {
     self.kinds = kinds
     self.nodes = nodes
     self.client = client
+    transferClient = nodes.client(deadline: .seconds(4), replyTimeout: .seconds(4))
     self.stopwatch = stopwatch
     claims = FaultTargetReservations(maxDamaged: (nodes.ids.count - 1) / 2)
   }
