@@ -73,14 +73,22 @@ extension EndToEnd {
         // The new user gets the same password as root.
         let file = ["--password-file", cluster.data + "/root-password"]
         #expect(try await run(["user", "add", "eve"] + file + login).code == 0)
+        let restricted = cluster.clientFlags + ["--user", "eve:\(password)"]
         for (arguments, cause) in [
           (commands[3], "may not write"), (["compact", "--keep", "1"], "role root"),
         ] {
-          let denied = try await run(
-            arguments + cluster.clientFlags + ["--user", "eve:\(password)"])
+          let denied = try await run(arguments + restricted)
           #expect(
             denied.code != 0 && denied.errors.contains(cause), "\(arguments): \(denied.errors)")
         }
+        let compacted = try await run(commands[4] + login)
+        // A follower can apply the compaction after the response.
+        let repeated = try await eventually("a compaction with nothing to discard succeeds") {
+          () -> String? in
+          let result = try await run(commands[4] + restricted)
+          return result.code == 0 ? result.output : nil
+        }
+        #expect(repeated == compacted.output)
         #expect(try await run(["cluster", "down", "--data", cluster.data]).code == 0)
       }
     }

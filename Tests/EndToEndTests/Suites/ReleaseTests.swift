@@ -63,6 +63,20 @@ extension EndToEnd.ReleaseTests {
       }
     }
 
+    @Test("a compaction on its nodes reports no revision that is already discarded")
+    func compactionOnReleasedNodes() async throws {
+      try await Cluster.use(nodes: 1, starting: false) { cluster in
+        try await RollingUpgrade(cluster, from: release).start()
+        try await cluster.waitUntilServing()
+        for value in 1...3 { try await cluster.client.put("key", "\(value)") }
+        let compacted = try await cluster.ctl("compact", "--keep", "1")
+        #expect(compacted.output == "history begins at revision 4\n", "\(compacted.errors)")
+        let longer = try await cluster.ctl("compact", "--keep", "3")
+        #expect(longer.code == 1 && longer.output.isEmpty, "\(longer.output)")
+        #expect(longer.errors.contains("oldest kept is 4"), "\(longer.errors)")
+      }
+    }
+
     @Test("the history of a deleted key is found after its compaction, before and after the raise")
     func historyAfterCompaction() async throws {
       try await Cluster.use(starting: false) { cluster in

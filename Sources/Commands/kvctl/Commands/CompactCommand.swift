@@ -64,8 +64,13 @@ struct CompactCommand: AsyncParsableCommand {
       try await client.compact(before: wanted)
       return wanted
     } catch {
-      guard error.code == .compacted else { throw error }
-      return max(wanted, try await client.node().oldestRevision ?? wanted)
+      // As in earlier releases, a history that is short enough requires no permission.
+      if error.code == .permissionDenied, wanted == present { return present }
+      // A node of the first release names its oldest revision only in the error.
+      guard error.code == .compacted, let oldest = try await client.node().oldestRevision else {
+        throw error
+      }
+      return max(wanted, oldest)
     }
   }
 }
