@@ -32,8 +32,8 @@ struct SnapshotStream {
     try await exchange.executeThenClose { inbound, outbound in
       var parts = inbound.makeAsyncIterator()
       do {
-        try await outbound.write(.head(request))
-        try await outbound.write(.end(nil))
+        // The server can respond to the head and close the connection before a second write.
+        try await outbound.write(contentsOf: [.head(request), .end(nil)])
       } catch {
         throw lost(error.shortDescription)
       }
