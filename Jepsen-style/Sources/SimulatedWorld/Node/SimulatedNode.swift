@@ -164,7 +164,8 @@ final class NodeProcess {
   var peers: PeerSet?
   /// The highest applied index that the node had exposed to clients before this process started.
   var servedBeforeStart = LogIndex.zero
-  var outOfMemorySince: Instant?
+  var isOutOfMemory = false
+  var memoryChecker = MemoryLimitChecker()
   var truncationChecker = LogTruncationChecker()
   var outcomeChecker = WriteOutcomeChecker()
 

@@ -41,6 +41,7 @@ extension SimulatedCluster {
     try checkQuorumContact(node, process.view)
     try checkLeaseReads(node, old, process.view)
     try checkLeases(node, old, process.view)
+    process.memoryChecker.record(inputs)
     try checkMemory(node, effects.storage)
     if transcript.isTracing { traceIteration(node, old, process.view) }
     try applyEffects(effects, node, process)

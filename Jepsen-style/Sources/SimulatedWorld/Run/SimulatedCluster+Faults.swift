@@ -83,38 +83,32 @@ extension SimulatedCluster {
   }
 
   private func exhaustMemory(_ node: SimulatedNode, _ span: TimeSpan) -> Bool {
-    guard node.isUp, node.pausedUntil == nil, node.process?.outOfMemorySince == nil else {
+    guard node.isUp, node.pausedUntil == nil, node.process?.isOutOfMemory != true else {
       return false
     }
-    node.process?.outOfMemorySince = now
+    node.process?.isOutOfMemory = true
     enqueue(.memoryLow(true), to: node)
     schedule(.memoryRestored(node.nodeIndex, runID: node.runID), in: span)
     return true
   }
 
-  /// Checks that a leader stops appending puts once it has been at its memory limit for one second.
-  /// It may still append internal entries and deletes. The one-second grace period is for writes
-  /// that were accepted earlier but not yet appended.
   func checkMemory(_ node: SimulatedNode, _ jobs: [StorageJob]) throws(SimulationViolation) {
-    guard let process = node.process, let since = process.outOfMemorySince,
-      since + .seconds(1) < now,
-      process.view.isLeader
+    guard let process = node.process, process.memoryChecker.isAtLimit, process.view.isLeader
     else { return }
     for case .log(let write) in jobs {
       guard case .append(let entries) = write.change else { continue }
       for entry in entries where entry.term == process.view.term {
-        guard case .command(let bytes) = entry.payload, !SafetyOracle.values(in: bytes).isEmpty
-        else {
-          continue
-        }
-        throw SimulationViolation("memory: \(node.id) has none left and takes \(entry.position) in")
+        guard case .command(let bytes) = entry.payload, !process.memoryChecker.mayAppend(bytes)
+        else { continue }
+        throw SimulationViolation(
+          "memory: \(node.id) appends \(entry.position), a put that it received at its limit")
       }
     }
   }
 
   func memoryRestored(_ node: SimulatedNode) {
-    guard node.process?.outOfMemorySince != nil else { return }
-    node.process?.outOfMemorySince = nil
+    guard node.process?.isOutOfMemory == true else { return }
+    node.process?.isOutOfMemory = false
     enqueue(.memoryLow(false), to: node)
   }
 
