@@ -166,8 +166,8 @@ final class DrainTests {
   @Test("the holder leaves its own removal to its successor")
   func removal() throws {
     try http.request("DELETE", "/v1/cluster/members/3?timeout_ms=900")
-    // Failed queries predict no rejection.
-    for _ in 1...2 { http.node.reply(.failed(.unexpectedReply)) }
+    #expect(http.node.pendingCalls.map(\.call.waitsForTransfer) == [false])
+    http.node.reply(.failed(.transferRequired))
     drain()
     #expect(try http.response().headers["location"] == "./3?timeout_ms=900" && isComplete)
     #expect(http.node.pendingCalls.map(\.call.request) == [.transferLeadership(to: nil)])

@@ -97,6 +97,11 @@ public struct ClientError: Error, Hashable, Sendable {
     outcome: .notApplied, retryable: true)
 
   /// Returns a non-retryable error for invalid input.
+  /// See `ClientCall.waitsForTransfer`.
+  package static let transferRequired = ClientError(
+    .changeUnderWay, "leadership must move before this membership change; retry shortly",
+    outcome: .notApplied, retryable: true)
+
   package static func badRequest(_ message: String) -> ClientError {
     ClientError(.badRequest, message, outcome: .notApplied, retryable: false)
   }

@@ -59,6 +59,10 @@ public struct ClientCall: Hashable, Sendable {
   /// The consistency of a read-only transaction. Not encoded, because such transactions are never
   /// forwarded.
   package var transactionConsistency = Consistency.linearizable
+  /// Whether a membership change may wait for the leadership transfer that precedes a leader's
+  /// removal. If not, it fails with `transferRequired`. Not encoded, because a transfer drains only
+  /// the leader's own clients.
+  package var waitsForTransfer = true
 
   public init(
     _ request: ClientRequest, minIndex: LogIndex? = nil, timeoutMilliseconds: UInt32,

@@ -94,7 +94,11 @@ package struct Replica: Sendable {
     address.reconcile(mayClaim: shutdown.acceptsClients, &state)
     reconcileFitness()
     if case .leading? = reported, let successor = state.core.successorBeforeRemoval {
-      handover.begin(to: successor, &state)
+      if requests.returnChangeBeforeTransfer(&state) {
+        state.core.transferBeforeRemovalFailed()
+      } else {
+        handover.begin(to: successor, &state)
+      }
     }
     if handover.isActive { reconcileHandover() }
     if state.isLeaving {

@@ -151,6 +151,26 @@ extension EndToEnd {
       }
     }
 
+    @Test(
+      "the leader's removal at the VIP gets a response if a voter returns during the request",
+      arguments: ["/v1/cluster/members/1/demote", "/v3/cluster/member/remove"])
+    func returningVoter(path: String) async throws {
+      try await Cluster.use { cluster in
+        try await cluster.makeLeader(1)
+        try await cluster.waitForFaultTolerance(1)
+        let connection = try await eventually("the VIP listens") { try? RawConnection(cluster.vip) }
+        try cluster.signal(2, SIGSTOP)
+        try connection.send(RawConnection.Request.post(path, #"{"ID":1}"#).bytes)
+        // Long enough to count as down in a status, but within the leader's check of the quorum.
+        try await Task.sleep(for: .milliseconds(350))
+        try cluster.signal(2, SIGCONT)
+        #expect(try connection.reply()?.status == 503)
+        try await cluster.waitForFaultTolerance(1)
+        let demoted = try await cluster.ctl("member", "demote", "1")
+        #expect(demoted.code == 0, "\(demoted.errors)")
+      }
+    }
+
     @Test("a site switch finishes although the first of its voters is drained")
     func switchToDrained() async throws {
       try await Cluster.use { cluster in

@@ -136,7 +136,8 @@ extension EndToEnd {
     @Test("a learner that is promoted in a drill only raises an alert")
     func drill() async throws {
       try await Cluster.use { cluster in
-        try #require(try await cluster.ctl("member", "demote", "3").code == 0)
+        let demoted = try await cluster.ctl("member", "demote", "3")
+        try #require(demoted.code == 0, "\(demoted.errors)")
         try await cluster.waitForConvergence()
         try await recover(cluster, 3)
         for id in [1, 2] {

@@ -42,12 +42,13 @@ package final class ClientRequestDispatcher {
   /// `receiver` gets exactly one response.
   package func submit(
     _ request: ClientRequest, as caller: Caller?, timeout: TimeSpan, minIndex: LogIndex?,
-    transactionConsistency: Consistency = .linearizable, to receiver: any ClientReplyReceiver,
-    tag: UInt64
+    transactionConsistency: Consistency = .linearizable, waitsForTransfer: Bool = true,
+    to receiver: any ClientReplyReceiver, tag: UInt64
   ) {
     var call = ClientCall(
       request, minIndex: minIndex, timeoutMilliseconds: timeout.callTimeout, caller: caller)
     call.transactionConsistency = transactionConsistency
+    call.waitsForTransfer = waitsForTransfer
     guard audit != nil || caller == nil && hasIgnoredCredential else {
       return port.submit(call, from: receiver, tag: tag)
     }

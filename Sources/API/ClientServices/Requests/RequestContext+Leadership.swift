@@ -1,4 +1,4 @@
-internal import ClientProtocol
+package import ClientProtocol
 package import RaftTypes
 
 // A leader releases the virtual IP before it transfers leadership, so the result of a transfer
@@ -23,36 +23,23 @@ extension RequestContext {
     }
   }
 
-  /// Transfers leadership before the leader is removed or demoted. If that interrupts the request,
-  /// the membership is unchanged, and the client can repeat the request at the successor. Other
-  /// errors are left for the membership change to report. Leadership stays if that change is going
-  /// to be rejected.
-  package func yieldLeadership(
-    before change: MembershipChange, _ completion: @escaping Completion<Void>
+  /// Submits a membership change for a client that may be connected to the virtual IP.
+  ///
+  /// A change that waited for a leadership transfer would hold up the transfer's drain, and then
+  /// lose its response. So the replica returns such a change, and the transfer is requested here.
+  /// If that interrupts the request, the membership is unchanged, and the client can repeat the
+  /// request at the successor. A failed transfer is repeated until the deadline.
+  package func changeMembershipAtVIP(
+    _ change: MembershipChange, _ completion: @escaping Completion<ClientReply.Body>
   ) {
-    predictRejection(of: change) { isRejected in
-      guard !isRejected else { return completion(.success(())) }
-      self.transferLeadership(to: nil) {
-        completion($0 == .failure(.interrupted) ? .failure(.interrupted) : .success(()))
+    limitDuration(to: timeout)
+    submit(.changeMembership(change), as: caller, waitsForTransfer: false) { reply in
+      guard case .failed(.transferRequired) = reply.body else {
+        return completion(.success(reply.body))
       }
-    }
-  }
-
-  /// Looks for the two lasting reasons that a leader cannot leave: the quorum and a pin. The
-  /// replica still decides, so a wrong prediction costs only a needless transfer or the response.
-  private func predictRejection(of change: MembershipChange, _ next: @escaping (Bool) -> Void) {
-    submit(.clusterStatus) { reply in
-      // The quorum shrinks with the loss of a voter only if their number is even.
-      if case .status(let status) = reply.body, status.canLose == 0,
-        !status.nodes.count(where: { $0.standing == .voter }).isMultiple(of: 2)
-      {
-        return next(true)
-      }
-      guard case .remove(let member) = change else { return next(false) }
-      self.submit(.services(.overview)) { reply in
-        guard case .services(.overview(let overview)) = reply.body else { return next(false) }
-        let assignments = overview.lines.compactMap(\.entry.hold)
-        next(assignments.contains { $0.node == member && $0.pin?.isRestored == false })
+      self.transferLeadership(to: nil) { result in
+        guard result != .failure(.interrupted) else { return completion(.failure(.interrupted)) }
+        self.changeMembershipAtVIP(change, completion)
       }
     }
   }

@@ -145,7 +145,7 @@ package final class RequestContext {
 
   func submit(
     _ request: ClientRequest, as caller: Caller?, minIndex: LogIndex? = nil,
-    _ completion: @escaping (ClientReply) -> Void
+    waitsForTransfer: Bool = true, _ completion: @escaping (ClientReply) -> Void
   ) {
     guard !isEnded else { return }
     let remaining = deadline == .distantFuture ? timeout : min(timeout, deadline.since(now))
@@ -159,7 +159,8 @@ package final class RequestContext {
     newestCall = call
     services.submit(
       request, as: caller, timeout: remaining, minIndex: minIndex ?? self.minIndex,
-      transactionConsistency: transactionConsistency, to: call, tag: 0)
+      transactionConsistency: transactionConsistency, waitsForTransfer: waitsForTransfer, to: call,
+      tag: 0)
   }
 
   /// A call that awaits its reply. A context lists its calls, so that ending it frees their

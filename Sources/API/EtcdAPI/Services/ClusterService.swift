@@ -33,7 +33,8 @@ enum ClusterService {
       return view.membership.voters == [id] ? .notEnoughMembers : nil
     }
     func submit(_ summary: EtcdNodeSummary) {
-      change(.remove(id), context, completion, rejection) { view in
+      change(.remove(id), atVIP: summary.holdsVirtualAddress, context, completion, rejection) {
+        view in
         // Omit the removed member from the response. Its removal is committed, but a voter remains
         // briefly in the Raft joint configuration.
         let members = view.membership.members.values.filter { $0.id != id }
@@ -42,15 +43,7 @@ enum ClusterService {
     }
     readMembership(context, completion) { view in
       if let status = rejection(view) { return completion(.failure(status)) }
-      context.fetch(context.node.fetchSummary) { summary in
-        guard id == context.node.header.node, summary.holdsVirtualAddress else {
-          return submit(summary)
-        }
-        context.request.yieldLeadership(before: .remove(id)) { result in
-          guard case .failure(let error) = result else { return submit(summary) }
-          completion(.failure(GRPCStatus(error)))
-        }
-      }
+      context.fetch(context.node.fetchSummary) { submit($0) }
     }
   }
 
@@ -176,16 +169,23 @@ enum ClusterService {
   /// - Parameter rejection: Derives etcd's specific error from the current membership, if a
   ///   concurrent change made this one invalid.
   private static func change(
-    _ change: MembershipChange, _ context: EtcdCallContext,
+    _ change: MembershipChange, atVIP: Bool = false, _ context: EtcdCallContext,
     _ completion: @escaping UnaryCall.ResponseHandler,
     _ rejection: @escaping (MembershipView) -> GRPCStatus?,
     _ next: @escaping (MembershipView) -> Void
   ) {
-    context.submit(.changeMembership(change)) { reply in
-      if case .membership(let view) = reply.body { return next(view) }
-      let status = reply.body.status
+    func finish(_ body: ClientReply.Body) {
+      if case .membership(let view) = body { return next(view) }
+      let status = body.status
       guard status.code == .invalidArgument else { return completion(.failure(status)) }
       readMembership(context, completion) { completion(.failure(rejection($0) ?? status)) }
+    }
+    guard atVIP else { return context.submit(.changeMembership(change)) { finish($0.body) } }
+    context.request.changeMembershipAtVIP(change) { result in
+      switch result {
+      case .success(let body): finish(body)
+      case .failure(let error): completion(.failure(GRPCStatus(error)))
+      }
     }
   }
 

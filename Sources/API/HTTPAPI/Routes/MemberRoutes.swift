@@ -45,7 +45,7 @@ enum MemberRoutes {
     }
   }
 
-  /// Like `change`, for a change that ends the member's leadership. The holder of the virtual IP
+  /// Like `change`, for a change that can end this node's leadership. The holder of the virtual IP
   /// could not respond afterward, so it leaves the request to its successor.
   private static func removeVote(
     _ make: @escaping @Sendable (NodeID) -> MembershipChange
@@ -56,13 +56,7 @@ enum MemberRoutes {
       try request.validateHeaderOptions(for: nil)
       return try request.serve(limits) {
         (context, completion: @escaping Completion<ClientReply.Body>) in
-        func submit() {
-          context.submit(.changeMembership(make(id))) { completion(.success($0.body)) }
-        }
-        guard id == context.header.node else { return submit() }
-        context.yieldLeadership(before: make(id)) { result in
-          if case .failure(let error) = result { completion(.failure(error)) } else { submit() }
-        }
+        context.changeMembershipAtVIP(make(id), completion)
       } render: { reply, response throws(ClientError) in
         if case .failed(let error) = reply { throw error }
         try ReplyRenderer.members.render(reply, &response)

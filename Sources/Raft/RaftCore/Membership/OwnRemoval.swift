@@ -16,6 +16,9 @@ extension RaftNode {
     if case .deferred(let successor)? = role.leadership?.ownRemoval { successor } else { nil }
   }
 
+  /// The request whose membership change has been accepted, but not appended.
+  package var pendingChangeRequest: RequestID? { role.leadership?.pendingChange?.requestID }
+
   /// A requested change is rejected, for its caller to repeat until the request's deadline. An
   /// automatic step has no deadline, so it goes ahead.
   package mutating func transferBeforeRemovalFailed() {

@@ -494,6 +494,18 @@ struct ClientRequestCoordinator: Sendable {
     fail(rejection.ticket, error, &node)
   }
 
+  /// Fails the membership change that the Raft core has deferred until a leadership transfer, if
+  /// its requester cannot wait for that. It does not count as a failed write, because the requester
+  /// repeats it.
+  /// - Returns: Whether there was such a change. The caller must then withdraw it from the core.
+  mutating func returnChangeBeforeTransfer(_ node: inout ReplicaState) -> Bool {
+    guard let requestID = node.core.pendingChangeRequest,
+      calls[requestID]?.call.waitsForTransfer == false, let call = calls.remove(requestID)
+    else { return false }
+    deliver(.failed(.transferRequired), to: call.origin, &node)
+    return true
+  }
+
   var awaitsSnapshot: Bool { calls.all.contains { $0.value.awaitedSnapshot != nil } }
 
   mutating func snapshotWritten(_ position: LogPosition, bytes: UInt64, _ node: inout ReplicaState)
