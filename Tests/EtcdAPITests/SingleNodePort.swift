@@ -42,8 +42,7 @@ final class SingleNodePort: ClientCallPort, EtcdNodeDelegate {
   }
 
   func fetchSummary(_ completion: @escaping Completion<EtcdNodeSummary>) {
-    let summary = EtcdNodeSummary(
-      oldestRevision: oldestRevision, holdsVirtualAddress: false, isEncrypted: false)
+    let summary = EtcdNodeSummary(oldestRevision: oldestRevision, isEncrypted: false)
     complete(completion, with: summary)
   }
 

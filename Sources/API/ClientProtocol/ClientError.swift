@@ -96,12 +96,12 @@ public struct ClientError: Error, Hashable, Sendable {
     .starting, "this node has restarted and is still applying its log; retry, or use another node",
     outcome: .notApplied, retryable: true)
 
-  /// Returns a non-retryable error for invalid input.
-  /// See `ClientCall.waitsForTransfer`.
+  /// The error for a membership change that may not wait (`ClientCall.waitsForTransfer`).
   package static let transferRequired = ClientError(
     .changeUnderWay, "leadership must move before this membership change; retry shortly",
     outcome: .notApplied, retryable: true)
 
+  /// Returns a non-retryable error for invalid input.
   package static func badRequest(_ message: String) -> ClientError {
     ClientError(.badRequest, message, outcome: .notApplied, retryable: false)
   }

@@ -34,13 +34,11 @@ package protocol EtcdNodeDelegate: AnyObject {
 package struct EtcdNodeSummary: Sendable {
   /// The oldest revision that can be read here.
   let oldestRevision: Revision
-  let holdsVirtualAddress: Bool
   /// Whether clients must use TLS.
   let isEncrypted: Bool
 
-  package init(oldestRevision: Revision, holdsVirtualAddress: Bool, isEncrypted: Bool) {
+  package init(oldestRevision: Revision, isEncrypted: Bool) {
     self.oldestRevision = oldestRevision
-    self.holdsVirtualAddress = holdsVirtualAddress
     self.isEncrypted = isEncrypted
   }
 }

@@ -156,15 +156,23 @@ extension EndToEnd {
       arguments: ["/v1/cluster/members/1/demote", "/v3/cluster/member/remove"])
     func returningVoter(path: String) async throws {
       try await Cluster.use { cluster in
-        try await cluster.makeLeader(1)
-        try await cluster.waitForFaultTolerance(1)
-        let connection = try await eventually("the VIP listens") { try? RawConnection(cluster.vip) }
-        try cluster.signal(2, SIGSTOP)
-        try connection.send(RawConnection.Request.post(path, #"{"ID":1}"#).bytes)
-        // Long enough to count as down in a status, but within the leader's check of the quorum.
-        try await Task.sleep(for: .milliseconds(350))
-        try cluster.signal(2, SIGCONT)
-        #expect(try connection.reply()?.status == 503)
+        // On a busy machine the voter can return too late, and the change is rejected.
+        _ = try await eventually("the request moves leadership", within: .seconds(30)) {
+          try await cluster.makeLeader(1)
+          try await cluster.waitForFaultTolerance(1)
+          guard let connection = try? RawConnection(cluster.vip) else { return nil as Bool? }
+          try cluster.signal(2, SIGSTOP)
+          try connection.send(RawConnection.Request.post(path, #"{"ID":1}"#).bytes)
+          // Long enough to count as down in a status, but within the leader's check of the quorum.
+          try await Task.sleep(for: .milliseconds(350))
+          try cluster.signal(2, SIGCONT)
+          let reply = try #require(try connection.reply())
+          try #require(reply.status == 503, "\(reply.text)")
+          return reply.text.contains("quorum") || reply.text.contains("unhealthy") ? nil : true
+        }
+        _ = try await eventually("another node leads") {
+          try await cluster.leader() != 1 ? true : nil
+        }
         try await cluster.waitForFaultTolerance(1)
         let demoted = try await cluster.ctl("member", "demote", "1")
         #expect(demoted.code == 0, "\(demoted.errors)")

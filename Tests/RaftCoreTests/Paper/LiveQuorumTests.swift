@@ -67,6 +67,31 @@ struct LiveQuorumTests {
     try expectProgress()
   }
 
+  /// Replaces the leader, up to the step that waits for a transfer.
+  private mutating func deferReplacement() throws {
+    cluster.servers[leader]?.core?.defersOwnRemoval = true
+    cluster.addServer(RaftTestCluster.member(5))
+    try cluster.change(.replace(leader, with: RaftTestCluster.member(5)), at: leader)
+    try cluster.run(atMost: .seconds(2)) { [leader] in $0[leader].successorBeforeRemoval != nil }
+  }
+
+  @Test("no change waits for the transfer that precedes the leader's replacement")
+  mutating func duringReplacement() throws {
+    try deferReplacement()
+    let requestID = try cluster.change(.move([moved(live)]), at: leader)
+    #expect(cluster.requests.rejectedChanges[requestID] == .changeUnderWay)
+  }
+
+  @Test("a failed transfer does not let the leader remove itself at a later request")
+  mutating func afterFailedTransfer() throws {
+    try deferReplacement()
+    cluster.servers[leader]?.core?.transferBeforeRemovalFailed()
+    try cluster.change(.demote(leader), at: leader)
+    try cluster.run(for: .milliseconds(100))
+    #expect(cluster[leader].successorBeforeRemoval != nil)
+    #expect(cluster[leader].membership?.voters.contains(leader) == true)
+  }
+
   @Test("a cluster with a failed voter can grow, and replace it")
   mutating func growsAndReplaces() throws {
     try inject(.crash)

@@ -86,7 +86,8 @@ struct MembershipChangeAtVIPTests {
     let response = send(.demote(leader), for: .seconds(2))
     #expect(response.value != nil && rejection(response) == nil)
     #expect(cluster.replicas[cluster.follower].replica.core.membership?.isVoter(leader) == false)
-    #expect(cluster[cluster.leader].events.map(\.outcome) == ["done"])
+    let audited = cluster[cluster.leader].events.map(\.action)
+    #expect(audited == ["move the leadership", "change the members"])
   }
 
   @Test("one of two voters can leave, although the cluster tolerates no failure")

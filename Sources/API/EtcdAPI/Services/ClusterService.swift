@@ -33,8 +33,7 @@ enum ClusterService {
       return view.membership.voters == [id] ? .notEnoughMembers : nil
     }
     func submit(_ summary: EtcdNodeSummary) {
-      change(.remove(id), atVIP: summary.holdsVirtualAddress, context, completion, rejection) {
-        view in
+      change(.remove(id), context, completion, rejection) { view in
         // Omit the removed member from the response. Its removal is committed, but a voter remains
         // briefly in the Raft joint configuration.
         let members = view.membership.members.values.filter { $0.id != id }
@@ -169,7 +168,7 @@ enum ClusterService {
   /// - Parameter rejection: Derives etcd's specific error from the current membership, if a
   ///   concurrent change made this one invalid.
   private static func change(
-    _ change: MembershipChange, atVIP: Bool = false, _ context: EtcdCallContext,
+    _ change: MembershipChange, _ context: EtcdCallContext,
     _ completion: @escaping UnaryCall.ResponseHandler,
     _ rejection: @escaping (MembershipView) -> GRPCStatus?,
     _ next: @escaping (MembershipView) -> Void
@@ -180,7 +179,9 @@ enum ClusterService {
       guard status.code == .invalidArgument else { return completion(.failure(status)) }
       readMembership(context, completion) { completion(.failure(rejection($0) ?? status)) }
     }
-    guard atVIP else { return context.submit(.changeMembership(change)) { finish($0.body) } }
+    guard case .remove = change else {
+      return context.submit(.changeMembership(change)) { finish($0.body) }
+    }
     context.request.changeMembershipAtVIP(change) { result in
       switch result {
       case .success(let body): finish(body)

@@ -13,6 +13,9 @@ extension RaftNode {
       else { throw .changeUnderWay }
       let next = try membership.applying(by: change)
       guard needsProbe(next) else { return reconfigure(next, requestID) }
+      // A probe would wait for the transfer, whose drain would wait for this request.
+      guard successorBeforeRemoval == nil else { throw .changeUnderWay }
+      role.leadership?.ownRemoval = .notRequested
       let pending = PendingMembershipChange(next: next, requestID: requestID, probe: beginProbe())
       role.leadership?.pendingChange = pending
     } catch {

@@ -14,7 +14,6 @@ extension ClientAPIBackend {
   var summary: EtcdNodeSummary {
     EtcdNodeSummary(
       oldestRevision: replica?.replica.state.store.reportedOldestRevision ?? Revision(1),
-      holdsVirtualAddress: replica?.replica.isServingVIP == true,
       isEncrypted: security?.requiresClientTLS ?? false)
   }
 

@@ -68,7 +68,7 @@ final class UninitializedNodeResponder: ClientCallPort, NodeStateSource {
   var snapshot: EtcdSnapshot? { nil }
   var metrics: NodeMetricsSample.ReplicaSample? { nil }
   var summary: EtcdNodeSummary {
-    EtcdNodeSummary(oldestRevision: Revision(1), holdsVirtualAddress: false, isEncrypted: false)
+    EtcdNodeSummary(oldestRevision: Revision(1), isEncrypted: false)
   }
 
   func announceAddress() {}
