@@ -76,6 +76,8 @@ struct VacateTests {
       try await mustUndrain(after: [.rejected(.internalError, retryable: false)])
     }
     #expect(failure?.message.contains("--no-drain") == true)
+    // The member may have been removed earlier.
+    #expect(failure?.message.hasPrefix("nothing was changed") == true)
     #expect(try await mustUndrain(after: [.rejected(.notFound, retryable: false)]) == false)
   }
 }

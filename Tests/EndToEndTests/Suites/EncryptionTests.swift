@@ -189,6 +189,16 @@ extension EndToEnd {
       }
     }
 
+    @Test("cluster up --secure says what a cluster from init --secure lacks")
+    func upAfterInit() async throws {
+      try await Cluster.use(nodes: 1, starting: false) { cluster in
+        _ = try await cluster.kvctl(["cluster", "init", "--secure"] + cluster.layout)
+        let up = try await cluster.kvctl(
+          ["cluster", "up", "--secure", "--detach"] + cluster.layout)
+        #expect(up.code == 2 && up.errors.contains("has no root-password"), "\(up.errors)")
+      }
+    }
+
     @Test("cluster up --secure makes a cluster that only root gets into, also after a restart")
     func rootOnly() async throws {
       try await Cluster.use(nodes: 1, starting: false) { cluster in

@@ -98,8 +98,9 @@ struct ClusterUpCommand: AsyncParsableCommand {
       try layout.checkCompatible(with: cluster)
       guard !secure || RootPassword(in: directory).exists else {
         throw CommandFailure(
-          "\(directory) was created without --secure: start it without that flag, then run kvctl "
-            + "cluster secure --data \(dataDirectory.data) and kvctl auth enable", status: .usage)
+          "\(directory) has no root-password from cluster up --secure: start it without that flag. "
+            + "If it lacks TLS, run kvctl cluster secure --data \(dataDirectory.data); if it lacks "
+            + "authentication, run kvctl auth enable", status: .usage)
       }
       return cluster
     }

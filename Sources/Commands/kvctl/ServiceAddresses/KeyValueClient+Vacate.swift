@@ -19,8 +19,8 @@ extension KeyValueClient {
       // A release without this route has no service addresses.
       if error.code == .notFound { return false }
       throw CommandFailure(
-        "node \(member.number) was not removed, because its service addresses could not be listed "
-          + "(--no-drain skips this step): \(error.message)",
+        "nothing was changed, because the service addresses of node \(member.number) could not be "
+          + "listed (--no-drain skips this step): \(error.message)",
         status: CommandFailure.Status(error), cause: error.cause)
     }
     let movable = list.addresses.filter {
