@@ -126,10 +126,13 @@ final class MaintenanceChecker {
       && world.nodes.contains { $0.process?.view.term ?? .zero > firstTerm.next }
   }
 
-  /// With the smallest append limits, a follower may never make up for such a stall. If it is
-  /// stopping, it then cannot apply enough entries for a read before its drain times out.
+  /// With small append limits, a follower may never make up for such a stall, and with one entry
+  /// per append, not for any latency spike. If it is stopping, it then cannot apply enough entries
+  /// for a read before its drain times out.
   private func isFromLaggingNode(_ error: ClientError, _ id: NodeID) -> Bool {
-    error.code == .stopping && world.node(id).hardStateStallEnd ?? began > began
+    let hasStalled = world.node(id).hardStateStallEnd ?? began > began
+    let appendsSingleEntries = world.parameters.appendBytes <= 100
+    return error.code == .stopping && (hasStalled || appendsSingleEntries)
       && world.leader?.process?.replica.state.core.votersInStep.contains(id) == false
   }
 
