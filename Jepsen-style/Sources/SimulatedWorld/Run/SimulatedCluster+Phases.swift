@@ -243,6 +243,8 @@ extension SimulatedCluster {
     }
     for index in clients.indices { clients[index].leaderHint = nil }
     try runReadyNodes()
+    // A node that was told to stop while it was frozen can exit as soon as it thaws.
+    for node in subset where !node.isUp { try start(node) }
     try finishRestarts(of: subset)
   }
 
