@@ -92,6 +92,31 @@ struct LiveQuorumTests {
     #expect(cluster[leader].membership?.voters.contains(leader) == true)
   }
 
+  @Test(
+    "a failed transfer does not let the leader remove itself in a later replacement",
+    arguments: [true, false])
+  mutating func replacementAfterFailedTransfer(failsBeforeCancellation: Bool) throws {
+    try deferReplacement()
+    if failsBeforeCancellation { cluster.servers[leader]?.core?.transferBeforeRemovalFailed() }
+    try cluster.change(.remove(NodeID(5)), at: leader)
+    try cluster.run(for: .milliseconds(100))
+    cluster.servers[leader]?.core?.transferBeforeRemovalFailed()
+    try #require(cluster[leader].isLeader && cluster[leader].membership?.members[NodeID(5)] == nil)
+    cluster.addServer(RaftTestCluster.member(6))
+    try cluster.change(.replace(leader, with: RaftTestCluster.member(6)), at: leader)
+    try cluster.run(for: .seconds(2))
+    #expect(cluster[leader].successorBeforeRemoval != nil)
+    #expect(cluster[leader].membership?.voters.contains(leader) == true)
+  }
+
+  @Test("the leader's replacement goes ahead once its transfer has failed")
+  mutating func replacementWithoutTransfer() throws {
+    try deferReplacement()
+    cluster.servers[leader]?.core?.transferBeforeRemovalFailed()
+    try cluster.run(for: .seconds(2))
+    #expect(cluster[live].membership?.voters == [live, failed, NodeID(5)].sorted())
+  }
+
   @Test("a cluster with a failed voter can grow, and replace it")
   mutating func growsAndReplaces() throws {
     try inject(.crash)

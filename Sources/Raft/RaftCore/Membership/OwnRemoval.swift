@@ -6,7 +6,8 @@ package import RaftTypes
 enum OwnRemoval: Hashable, Sendable {
   case notRequested
   case deferred(successor: NodeID)
-  /// The transfer has failed.
+  /// The transfer has failed. This ends with the next configuration, so that it cannot let a later
+  /// replacement skip its transfer.
   case permitted
 }
 

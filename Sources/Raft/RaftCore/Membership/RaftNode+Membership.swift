@@ -129,6 +129,7 @@ extension RaftNode {
 
   private mutating func reconfigure(_ next: Membership, _ requestID: RequestID? = nil) {
     role.leadership?.probes = SortedMap()
+    if role.leadership?.ownRemoval == .permitted { role.leadership?.ownRemoval = .notRequested }
     appendAsLeader(
       [Proposal(ticket: requestID ?? 0, payload: .membership(next))], logTime,
       announce: requestID != nil)
