@@ -2,6 +2,7 @@ internal import ClientProtocol
 internal import ClientServices
 internal import Determinism
 internal import Faults
+internal import KeyValueStore
 internal import RaftCore
 internal import RaftTypes
 internal import Replica
@@ -71,7 +72,7 @@ final class MaintenanceChecker {
       guard listener.isAccepting, node != nil || target.process?.view.holdsAddress == true,
         let context = services.open(nil, as: world.trustedCaller, timeout: Self.timeout)
       else { return false }
-      submit(in: context, listener, at: node.map { "\($0.id)" } ?? "the VIP") {
+      submit(in: context, to: target, listener, at: node.map { "\($0.id)" } ?? "the VIP") {
         self.send(to: node)
       }
       return true
@@ -79,14 +80,14 @@ final class MaintenanceChecker {
   }
 
   private func submit(
-    in context: RequestContext, _ listener: SimulatedListener, at address: String,
-    then next: @escaping () -> Void
+    in context: RequestContext, to node: SimulatedNode, _ listener: SimulatedListener,
+    at address: String, then next: @escaping () -> Void
   ) {
     let isRead = world.clientRandom.chance(1, in: 4)
     let task: SimulatedClient.OperationKind =
       isRead ? .read(key: 0) : .write(key: 0, value: world.newValue())
     pending += 1
-    let start = world.now
+    let (start, applied) = (world.now, node.process?.replica.state.store.appliedIndex)
     let answered = listener.track { [self] in
       if hasHardStateStalled(since: start), hasQuorumStalled { return }
       fail("a request at \(address) is reset")
@@ -97,7 +98,7 @@ final class MaintenanceChecker {
       pending -= 1
       if case .failed(let error) = reply.body,
         !(hasHardStateStalled(since: start) && isFromFailedElection(error)),
-        !isRead || !isFromLaggingNode(error, reply.stamp.node)
+        !isRead || !isFromLaggingNode(error, node, appliedAtStart: applied)
       {
         return fail("a request at \(address) fails: \(error)")
       }
@@ -128,12 +129,16 @@ final class MaintenanceChecker {
 
   /// With small append limits, a follower may never make up for such a stall, and with one entry
   /// per append, not for any latency spike. If it is stopping, it then cannot apply enough entries
-  /// for a read before its drain times out.
-  private func isFromLaggingNode(_ error: ClientError, _ id: NodeID) -> Bool {
-    let hasStalled = world.node(id).hardStateStallEnd ?? began > began
-    let appendsSingleEntries = world.parameters.appendBytes <= 100
-    return error.code == .stopping && (hasStalled || appendsSingleEntries)
-      && world.leader?.process?.replica.state.core.votersInStep.contains(id) == false
+  /// for a read before its drain times out. Small appends excuse no node that applies nothing.
+  private func isFromLaggingNode(
+    _ error: ClientError, _ node: SimulatedNode, appliedAtStart: LogIndex?
+  ) -> Bool {
+    let hasStalled = node.hardStateStallEnd ?? began > began
+    let hasAdvanced =
+      node.process?.replica.state.store.appliedIndex ?? .zero > appliedAtStart ?? .zero
+    let advancesSlowly = world.parameters.appendBytes <= 100 && hasAdvanced
+    return error.code == .stopping && (hasStalled || advancesSlowly)
+      && world.leader?.process?.replica.state.core.votersInStep.contains(node.id) == false
   }
 
   private func fail(_ description: String) { failure = failure ?? description }
