@@ -176,6 +176,7 @@ class UpgradeDrill:
         for host in self._cluster.hosts:
             host.must("dpkg --purge quoin")
             files = host.must("find /etc /run/systemd/system -name '*quoin*'")
+            files += host.must("find /run/quoin-units -type s")
             if files or _tables(host):
                 raise Failed(f"the purge left {files} {_tables(host)} on {host.name}")
             host.must("systemctl start haproxy && systemctl is-active haproxy")
