@@ -15,6 +15,8 @@ final class SimulatedSnapshotWorker {
   private var writing: [SnapshotJob] = []
   private var transferring: [SnapshotJob] = []
   private var busy: [JobQueue] = []
+  /// How much this node has stored of the last snapshot that it was sent.
+  private(set) var incoming: (position: LogPosition, bytes: UInt64)?
 
   init(_ disk: SimulatedDisk, chunkBytes: Int) {
     self.disk = disk
@@ -45,6 +47,9 @@ final class SimulatedSnapshotWorker {
       case .transferring: transferring.removeFirst()
       }
     let outcome = perform(job)
+    for case .chunkStored(let position, let bytes?) in outcome.inputs {
+      incoming = (position, bytes)
+    }
     return (outcome, begin(queue))
   }
 

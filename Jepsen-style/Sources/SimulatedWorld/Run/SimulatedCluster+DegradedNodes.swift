@@ -61,14 +61,16 @@ extension SimulatedCluster {
     return quorum.reduce(0) { $0 + committed - min(committed, $1.logEnd.index.number) }
   }
 
-  /// The bytes of unfinished snapshot transfers that these nodes have acknowledged.
+  /// The bytes of unfinished snapshot transfers that these nodes have stored. The leader's own count
+  /// returns to zero at each rejected append, although the transfer resumes where it was.
   func snapshotBytes(_ quorum: [SimulatedNode]) -> UInt64 {
     guard case .leader(let leadership)? = leader?.process?.replica.state.core.role else { return 0 }
     return quorum.reduce(0) { sum, node in
-      guard case .snapshotting(let transfer)? = leadership.progress[node.id]?.flow else {
-        return sum
-      }
-      return sum + transfer.received
+      guard case .snapshotting(let transfer)? = leadership.progress[node.id]?.flow,
+        let incoming = node.process?.snapshots.incoming,
+        incoming.position == transfer.snapshot.position
+      else { return sum }
+      return sum + incoming.bytes
     }
   }
 
