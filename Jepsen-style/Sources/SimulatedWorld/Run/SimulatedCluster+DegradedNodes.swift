@@ -61,7 +61,7 @@ extension SimulatedCluster {
     return quorum.reduce(0) { $0 + committed - min(committed, $1.logEnd.index.number) }
   }
 
-  /// The bytes of unfinished snapshot transfers that these nodes have stored. The leader's own count
+  /// The bytes of unfinished snapshot transfers that these nodes have stored. The leader's count
   /// returns to zero at each rejected append, although the transfer resumes where it was.
   func snapshotBytes(_ quorum: [SimulatedNode]) -> UInt64 {
     guard case .leader(let leadership)? = leader?.process?.replica.state.core.role else { return 0 }
