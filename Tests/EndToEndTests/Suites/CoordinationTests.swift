@@ -100,18 +100,28 @@ extension EndToEnd {
       }
     }
 
+    /// Starts `kvctl lock` and returns it with its key once its command runs. The key appears
+    /// before the grant, and a client that loses it that early just queues again.
+    private func launchHolder(
+      _ options: [String], in cluster: Cluster
+    ) async throws -> (Cluster.RunningCommand, KeyValue) {
+      let file = cluster.scratch.path + "/runs"
+      let holder = try cluster.launch(
+        try #require(BinaryPaths.current).kvctl,
+        options + ["--", "sh", "-c", "echo yes > \(file); exec sleep 60"])
+      _ = try await eventually("the command runs") { TestDirectory.text(file).first }
+      let queue = try await cluster.client.page(RangeQuery(range: .prefix("l/")))
+      return (holder, try #require(queue.items.first))
+    }
+
     @Test("kvctl lock returns its command's exit status, and stops it when the lock is lost")
     func command() async throws {
       try await Cluster.use(nodes: 1) { cluster in
         let options = ["lock", "l", "--ttl", "2s"] + cluster.clientFlags
         #expect(try await cluster.kvctl(options + ["--", "sh", "-c", "exit 7"]).code == 7)
 
-        let holder = try cluster.launch(
-          try #require(BinaryPaths.current).kvctl, options + ["--", "sleep", "60"])
-        let lease = try await eventually("the lock is held") {
-          try await cluster.client.page(RangeQuery(range: .prefix("l/"))).items.first?.lease
-        }
-        try await cluster.client.revokeLease(lease)
+        let (holder, entry) = try await launchHolder(options, in: cluster)
+        try await cluster.client.revokeLease(try #require(entry.lease))
         let ended = try await holder.finish()
         #expect(ended.code == 3)
         #expect(ended.hasOneErrorLine)
@@ -121,12 +131,8 @@ extension EndToEnd {
     @Test("kvctl lock reports why it stopped its command when the cluster is unreachable")
     func unreachableCluster() async throws {
       try await Cluster.use(nodes: 1) { cluster in
-        let file = cluster.scratch.path + "/runs"
-        let holder = try cluster.launch(
-          try #require(BinaryPaths.current).kvctl,
-          ["lock", "l", "--ttl", "2s"] + cluster.clientFlags
-            + ["--", "sh", "-c", "echo yes > \(file); exec sleep 60"])
-        _ = try await eventually("the command runs") { TestDirectory.text(file).first }
+        let options = ["lock", "l", "--ttl", "2s"] + cluster.clientFlags
+        let (holder, _) = try await launchHolder(options, in: cluster)
         try cluster.kill(1)
         let ended = try await holder.finish()
         #expect(ended.code == 3 && ended.hasOneErrorLine)
@@ -137,13 +143,9 @@ extension EndToEnd {
     func deletedLockKey() async throws {
       try await Cluster.use(nodes: 1) { cluster in
         let options = ["lock", "l", "--ttl", "2s"] + cluster.clientFlags
-        let program = try #require(BinaryPaths.current).kvctl
-        let holder = try cluster.launch(program, options + ["--", "sleep", "60"])
-        let lockKey = try await eventually("the lock is held") {
-          try await cluster.client.page(RangeQuery(range: .prefix("l/"))).items.first?.key
-        }
+        let (holder, entry) = try await launchHolder(options, in: cluster)
         #expect(try await cluster.kvctl(options + ["--wait", "0"]).code == 3)
-        try await cluster.client.delete(lockKey)
+        try await cluster.client.delete(entry.key)
         #expect(try await holder.finish().code == 3)
       }
     }
