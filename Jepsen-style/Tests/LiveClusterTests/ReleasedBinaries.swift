@@ -23,10 +23,12 @@ struct ReleasedBinaries: CustomStringConvertible, Sendable {
   /// Decompresses `program` into `directory` and returns its path.
   func unpack(_ program: String, into directory: String) throws -> String {
     let path = "\(directory)/\(program)-\(description)"
-    _ = try ExternalCommand.run([
-      "sh", "-c", "xz --decompress --stdout \"$0\" > \"$1\" && chmod 755 \"$1\"",
-      "\(self.directory)/\(program).xz", path,
-    ])
+    // This needs several seconds of processor time, which it shares with the other lanes of tests.
+    _ = try ExternalCommand.run(
+      [
+        "sh", "-c", "xz --decompress --stdout \"$0\" > \"$1\" && chmod 755 \"$1\"",
+        "\(self.directory)/\(program).xz", path,
+      ], timeoutSeconds: 120)
     return path
   }
 }
