@@ -22,6 +22,8 @@ enum Limits {
   /// A client timeout that does not end a request before `responseTime`. The client asks the server
   /// to give up after three fifths of it.
   static let longClientTimeout = Duration.nanoseconds(responseTime) * 7 / 4
+  /// A `KeyValueClient` exchanges its password for a token at a request this long after its first.
+  static let clientLoginDelay = Duration.milliseconds(500)
   /// The maximum response size that `RawHTTPRequest` accepts.
   static let rawResponseBytes = 1 << 20
   /// The maximum replication lag of a node that reports itself as ready, in nanoseconds.

@@ -31,24 +31,36 @@ final class WorkloadRunner: Sendable {
     self.recording = recording
   }
 
-  /// Creates the clients and waits until each has completed a request. A client's first request
-  /// needs a slow password check. Without this wait, a busy machine would inject the first faults
-  /// before there is any load.
+  /// Creates the clients and waits until each has completed a request and is logging in.
+  ///
+  /// A password check takes seconds on a busy machine. Without this wait, the first faults would
+  /// precede the load, and a client without a token would wait for a restarted node's check.
   static func connect(to nodes: ClusterProcesses) async throws(HarnessError) -> [ClientPair] {
     let endpoints = nodes.ids.map(nodes.endpoint) + (nodes.virtualAddress.map { [$0] } ?? [])
     let pairs = (endpoints + endpoints).map { endpoint in
       ClientPair { nodes.client(at: [endpoint], asRoot: false, deadline: $0, replyTimeout: $1) }
     }
+    try await completeOneRequest(withEachOf: pairs)
+    if nodes.security != nil {
+      try? await Task.sleep(for: Limits.clientLoginDelay)
+      try await completeOneRequest(withEachOf: pairs)
+    }
+    return pairs
+  }
+
+  private static func completeOneRequest(withEachOf pairs: [ClientPair]) async throws(HarnessError)
+  {
     let deadline = ContinuousClock.now + .seconds(30)
+    // Only a success leads to a login, and a `get` of a missing key is answered with an error.
+    let query = RangeQuery(range: .key(Array("a/none".utf8)[...]))
     for store in pairs.flatMap({ [$0.longTimeout, $0.shortTimeout] }) {
-      while (try? await store.text("a/none") ?? "") == nil {
+      while (try? await store.page(query)) == nil {
         guard .now < deadline else {
           throw HarnessError("a client is not served before the faults")
         }
         try? await Task.sleep(for: .milliseconds(50))
       }
     }
-    return pairs
   }
 
   var problems: [String] { workload.problems }
