@@ -109,7 +109,9 @@ struct EtcdctlWorkload: Sendable {
     _ arguments: [String], input: String = "", at node: NodeID, dialSeconds: Int = 1
   ) async throws(ClientError) -> [String] {
     let (script, log) = (directory + "/etcdctl.in", directory + "/etcdctl.out")
-    var options = ["--dial-timeout", "\(dialSeconds)s", "--command-timeout", "2s", "--endpoints"]
+    // The command's timeout starts before etcdctl connects and logs in.
+    var options = ["--dial-timeout", "\(dialSeconds)s", "--command-timeout", "\(dialSeconds + 1)s"]
+    options.append("--endpoints")
     options.append((nodes.security == nil ? "http://" : "https://") + "\(nodes.endpoint(node))")
     if let file = nodes.security?.caFile {
       options += [
