@@ -132,6 +132,7 @@ struct LeaderHandoverTests {
 
   @Test("a stopping node forwards requests until its own clients have drained")
   mutating func stopOrder() {
+    replicas.raiseLevel(to: .newest)
     begin(.stop)
     #expect(!replicas[leader].drainsClients)
     replicas.step(leader, .addressDrained)
@@ -140,6 +141,24 @@ struct LeaderHandoverTests {
     #expect(writes(at: leader) == true)
     replicas.step(leader, .clientsDrained)
     #expect(replicas[leader].hasStopped)
+  }
+
+  @Test(
+    "a write that is delayed on its way to a stopping leader succeeds at every level",
+    arguments: [FeatureLevel.first, FeatureLevel(4), .newest], [Cause.stop, .move])
+  mutating func delayedForward(level: FeatureLevel, cause: Cause) throws {
+    if level > .first { replicas.raiseLevel(to: level) }
+    replicas.completesDrains = true
+    let tag = replicas.send(follower, .put("key", "value"))
+    let delayed = try #require(replicas.takeInFlight().last).1.frame
+    begin(cause)
+    if cause == .move { replicas.step(leader, .stop) }
+    // From level 5, the follower needs no response, so the former leader does not wait.
+    #expect(replicas[leader].hasStopped == (level == .newest))
+    if !replicas[leader].hasStopped { replicas.step(leader, .frame(delayed, from: id(follower))) }
+    replicas.advance(Settings.lan.electionMost)
+    #expect(replicas[leader].hasStopped)
+    #expect(replicas.isWritten(follower, tag))
   }
 
   @Test("repeated drains of a leader do not back off, even without a VIP")

@@ -101,6 +101,7 @@ package struct Replica: Sendable {
       }
     }
     if handover.isActive { reconcileHandover() }
+    if case .leading? = reported { shutdown.recordLeadership(at: state.now) }
     if state.isLeaving {
       shutdown.reconcile(services, &handover, &state)
       reconcileHandover()
@@ -203,7 +204,7 @@ package struct Replica: Sendable {
     case .timePassed: break
     case .stop: shutdown.begin(services, &state)
     case .addressDrained: handover.drained(at: state.now)
-    case .clientsDrained: shutdown.clientsDrained(at: state.now)
+    case .clientsDrained: shutdown.clientsDrained(&state)
     }
   }
 

@@ -1,4 +1,6 @@
+internal import ClientProtocol
 internal import Determinism
+internal import KeyValueStore
 internal import RaftCore
 internal import RaftTypes
 
@@ -18,6 +20,7 @@ struct ShutdownSequence: Sendable {
 
   private var stage = Stage.running
   private var leadershipDeadline = Instant.distantFuture
+  private var lastLed: Instant?
   private(set) var nextDeadline = Instant.distantFuture
 
   var acceptsClients: Bool {
@@ -33,8 +36,17 @@ struct ShutdownSequence: Sendable {
     (stage, nextDeadline) = (.movingServices, node.now + services.handoverTimeout(node))
   }
 
-  mutating func clientsDrained(at now: Instant) {
-    if case .drainingClients = stage { nextDeadline = now }
+  mutating func recordLeadership(at now: Instant) { lastLed = now }
+
+  mutating func clientsDrained(_ node: inout ReplicaState) {
+    guard case .drainingClients = stage else { return }
+    // Writes that followers forwarded before the election may still be in transit. Without a
+    // `ForwardedWriteID`, only this node's response tells a follower that it may resend them.
+    if let lastLed, !node.core.isLeader, node.store.level < ForwardedWriteID.level {
+      nextDeadline = min(nextDeadline, lastLed + node.settings.consensus.electionMost)
+    } else {
+      nextDeadline = node.now
+    }
   }
 
   mutating func reconcile(
