@@ -88,8 +88,10 @@ final class MaintenanceChecker {
       isRead ? .read(key: 0) : .write(key: 0, value: world.newValue())
     pending += 1
     let (start, applied) = (world.now, node.process?.replica.state.store.appliedIndex)
-    let answered = listener.track { [self] in
+    let term = node.process?.view.term ?? .zero
+    let answered = listener.track { [self, unowned node] in
       if hasHardStateStalled(since: start), hasQuorumStalled { return }
+      if hasHardStateStalled(since: began), hasLostContestedTerm(node, term) { return }
       fail("a request at \(address) is reset")
     }
     context.submit(task.request(nil, timeToLive: .zero, .linearizable)) { [self] reply in
@@ -125,6 +127,12 @@ final class MaintenanceChecker {
   private func isFromFailedElection(_ error: ClientError) -> Bool {
     error.code == .noQuorum && error.outcome == .notApplied
       && world.nodes.contains { $0.process?.view.term ?? .zero > firstTerm.next }
+  }
+
+  /// A candidate that passed its pre-vote during that election can then depose the winner, which
+  /// must release the VIP without a drain. The term in which the work began is never excused.
+  private func hasLostContestedTerm(_ node: SimulatedNode, _ term: Term) -> Bool {
+    term > firstTerm && node.process?.view.term ?? .zero > term
   }
 
   /// With small append limits, a follower may never make up for such a stall, and with one entry
