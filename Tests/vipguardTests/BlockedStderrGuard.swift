@@ -31,8 +31,11 @@ final class BlockedStderrGuard {
     defer { posix_spawn_file_actions_destroy(&actions) }
     posix_spawn_file_actions_addopen(&actions, 2, "\(directory)/errors", O_WRONLY, 0)
     let program = try #require(Self.program)
-    // A guard removes leftovers, so it must not see this machine's network.
-    let arguments: [String] = ["unshare", "--net", program, "--socket", "\(directory)/socket"]
+    // A guard removes leftovers, so it must not see this machine's network. Without env(1), it
+    // would inherit this thread's blocked signals, and survive them whatever it does.
+    let arguments: [String] = [
+      "unshare", "--net", "env", "--default-signal", program, "--socket", "\(directory)/socket",
+    ]
     let argv = arguments.map { strdup($0) } + [nil]
     defer { for argument in argv { free(argument) } }
     var pid = pid_t()

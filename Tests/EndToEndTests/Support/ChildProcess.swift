@@ -41,7 +41,11 @@ final class ChildProcess: Sendable {
     defer { posix_spawnattr_destroy(&attributes) }
     sigemptyset(&none)
     posix_spawnattr_setsigmask(&attributes, &none)
-    posix_spawnattr_setflags(&attributes, Int16(POSIX_SPAWN_SETSIGMASK))
+    // It would also inherit ignored signals, such as SIGHUP under nohup.
+    var all = sigset_t()
+    sigfillset(&all)
+    posix_spawnattr_setsigdefault(&attributes, &all)
+    posix_spawnattr_setflags(&attributes, Int16(POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF))
     var pid: pid_t = 0
     let code = posix_spawn(&pid, program, &actions, &attributes, argv, variables)
     guard code == 0 else { throw SpawnError(program: program, code: code) }

@@ -77,8 +77,9 @@ class HostDrill:
         print("==> An interrupted setup is undone", flush=True)
         override = _override_start(self._n1, "sleep 600")
         is_starting = "systemctl show -p SubState quoin-kvnode | grep -q start-pre"
+        # If the trial runs under nohup, kvctl would inherit an ignored SIGHUP.
         command = (
-            f"kvctl setup --host 10.0.0.1 {_CHANGES} & "
+            f"env --default-signal=HUP kvctl setup --host 10.0.0.1 {_CHANGES} & "
             f"until {is_starting}; do sleep 0.2; done; kill -HUP $!; wait $!"
         )
         self._expect_undone(self._n1, f"({command})", "interrupted")
