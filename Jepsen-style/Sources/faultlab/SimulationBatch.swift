@@ -116,7 +116,7 @@ final class SimulationBatch: Sendable {
         \(total.writesResent) resent, \(total.writesHiddenBySnapshot) hidden by a snapshot; \
         \(total.barriers) barriers
         \(total.leaderBatches) batches of several leaders sent to observers; \
-        \(total.plannedHandovers) planned handovers under load, without a failed request
+        \(total.plannedHandovers) planned handovers under load
         \(total.movesInterrupted) moves of service addresses interrupted by a change of leader
         \(total.connectionsKept) balanced connections kept through a failover; \
         \(total.redefinitionsAtRest) groups changed at rest

@@ -91,7 +91,7 @@ final class MaintenanceChecker {
     let term = node.process?.view.term ?? .zero
     let answered = listener.track { [self, unowned node] in
       if hasHardStateStalled(since: start), hasQuorumStalled { return }
-      if hasHardStateStalled(since: began), hasLostContestedTerm(node, term) { return }
+      if hasLostContestedTerm(node, term) { return }
       fail("a request at \(address) is reset")
     }
     context.submit(task.request(nil, timeToLive: .zero, .linearizable)) { [self] reply in
@@ -129,10 +129,11 @@ final class MaintenanceChecker {
       && world.nodes.contains { $0.process?.view.term ?? .zero > firstTerm.next }
   }
 
-  /// A candidate that passed its pre-vote during that election can then depose the winner, which
-  /// must release the VIP without a drain. The term in which the work began is never excused.
+  /// A candidate whose campaign for `term` stalled campaigns again. That can depose the winner,
+  /// which must release the VIP without a drain. The term in which the work began is never excused.
   private func hasLostContestedTerm(_ node: SimulatedNode, _ term: Term) -> Bool {
     term > firstTerm && node.process?.view.term ?? .zero > term
+      && world.nodes.contains { $0 !== node && $0.stalledCampaignTerm == term }
   }
 
   /// With small append limits, a follower may never make up for such a stall, and with one entry

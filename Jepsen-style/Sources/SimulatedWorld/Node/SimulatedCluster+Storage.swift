@@ -19,6 +19,11 @@ extension SimulatedCluster {
       process.storage.hasPendingHardState
     else { return }
     node.hardStateStallEnd = node.syncEnd
+    if case .candidate = process.replica.state.core.role,
+      node.syncEnd >= now + settings.electionLeast
+    {
+      node.stalledCampaignTerm = process.replica.state.core.term
+    }
     note("\(node.id)", "hard state stalls for \(node.syncEnd.since(now).milliseconds) ms")
   }
 

@@ -27,6 +27,8 @@ final class SimulatedNode {
   var syncEnd = Instant(nanoseconds: 0)
   /// The end of the latest slow sync that delayed the hard state, and so every Raft message.
   var hardStateStallEnd: Instant?
+  /// The latest term in which such a sync delayed the node's vote requests by an election timeout.
+  var stalledCampaignTerm: Term?
   /// The last synced log position, which must survive restarts.
   var synced = LogPosition.origin
   /// The first index that was being overwritten when the process crashed. Recovery may find either
