@@ -3,13 +3,6 @@ struct DiskCorruptor {
   let cluster: Cluster
   let node: Int
 
-  /// Flips a bit of the byte at `offset`.
-  func flipBit(_ path: String, at offset: Int) throws {
-    let full = "\(cluster.directory(node))/\(path)"
-    let before = TestDirectory.read(full)[offset]
-    try TestDirectory.write([before ^ 0x10], to: full, at: offset)
-  }
-
   /// Flips a bit every 50,000 bytes in each snapshot, wherever `isHit` accepts the relative offset
   /// (0 to 1).
   /// - Returns: The number of snapshots.
@@ -19,10 +12,10 @@ struct DiskCorruptor {
       .filter { $0.hasPrefix("snapshot-") }
     for name in names {
       let path = "\(cluster.directory(node))/snapshots/\(name)"
-      let bytes = TestDirectory.read(path)
-      for offset in stride(from: 1000, to: bytes.count, by: 50_000)
-      where isHit(Double(offset) / Double(bytes.count)) {
-        try TestDirectory.write([bytes[offset] ^ 0x10], to: path, at: offset)
+      let size = TestDirectory.read(path).count
+      for offset in stride(from: 1000, to: size, by: 50_000)
+      where isHit(Double(offset) / Double(size)) {
+        try TestDirectory.flipBit(in: path, at: offset)
       }
     }
     return names.count
@@ -50,7 +43,10 @@ struct DiskCorruptor {
     }
     let hit = records.suffix(count).filter { $0.isHit }
     // The offset is past the 64-byte record header.
-    for record in hit { try flipBit(record.segment, at: record.offset + 70) }
+    for record in hit {
+      let path = "\(cluster.directory(node))/\(record.segment)"
+      try TestDirectory.flipBit(in: path, at: record.offset + 70)
+    }
     return hit.count
   }
 
