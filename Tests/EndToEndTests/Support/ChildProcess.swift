@@ -54,8 +54,14 @@ final class ChildProcess: Sendable {
 
   deinit { killAndWait() }
 
+  /// Sends a signal. For SIGSTOP, also waits until the process has stopped, because its other
+  /// threads keep running until the one that receives the signal is scheduled.
   func signal(_ number: Int32) {
-    termination.withLock { if $0 == nil { kill(pid, number) } }
+    termination.withLock { termination in
+      guard termination == nil, kill(pid, number) == 0, number == SIGSTOP else { return }
+      var info = siginfo_t()
+      while waitid(P_PID, id_t(pid), &info, WSTOPPED | WEXITED | WNOWAIT) < 0, errno == EINTR {}
+    }
   }
 
   /// Returns how the process terminated, or nil if it is still running.
