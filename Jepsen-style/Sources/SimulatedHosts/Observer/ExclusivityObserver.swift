@@ -11,6 +11,7 @@ package final class ExclusivityObserver {
   package var areReportsTimely = false
   /// A first takeover waits only for members.
   package var isMember: (Int) -> Bool = { _ in true }
+  package var onOverlap: (IPAddress) -> Void = { _ in }
   package private(set) var overlaps = 0
 
   private let hosts: [SimulatedHost]
@@ -57,6 +58,7 @@ package final class ExclusivityObserver {
     guard hosts.count(where: { $0.kernel.answers(address) || $0.kernel.forwards(address) }) > 1
     else { return }
     overlaps += 1
+    onOverlap(address)
     segment.forgetNeighbor(address)
     report(
       "two holders of the address: \(address)", hosts.filter { isAccountable($0, for: address) })

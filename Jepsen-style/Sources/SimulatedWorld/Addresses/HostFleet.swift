@@ -12,6 +12,8 @@ struct HostFleet {
   let nemesis: HostNemesis
   let exclusivity: ExclusivityObserver
   let reachability: ReachabilityObserver
+  /// When each address last had two holders.
+  var overlappedAt = SortedMap<IPAddress, Instant>()
 
   init(_ hosts: [SimulatedHost], on segment: SimulatedSegment, _ random: SeededRandom) {
     (self.hosts, self.segment) = (hosts, segment)

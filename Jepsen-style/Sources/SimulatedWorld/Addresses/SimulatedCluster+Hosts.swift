@@ -30,6 +30,7 @@ extension SimulatedCluster: HostScheduler, SimulatedHostDelegate {
     let fleet = HostFleet(nodes.compactMap(\.host), on: segment, random.split())
     self.fleet = fleet
     fleet.exclusivity.toleratesOverlaps = !isClockDriftBounded
+    fleet.exclusivity.onOverlap = { [unowned self] in self.fleet?.overlappedAt[$0] = now }
     fleet.exclusivity.areReportsTimely =
       parameters.faultEvery == nil && parameters.lossPerMille == 0
     fleet.exclusivity.isMember = { [unowned self] index in

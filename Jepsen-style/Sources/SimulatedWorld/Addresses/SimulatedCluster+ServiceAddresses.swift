@@ -232,13 +232,27 @@ extension SimulatedCluster {
     try run(until: now + max(settings.electionMost * 3, SwarmConfiguration.checkInterval * 3))
   }
 
+  /// Excessive drift can give a balancer two holders, which misdirects the replies to the new one's
+  /// backend checks until its next announcement. They time out later, and rightly move the address.
+  private func mayFailBackendChecks(_ service: ServiceAddress) -> Bool {
+    guard !isClockDriftBounded, !service.options.balancers.isEmpty,
+      let overlappedAt = fleet?.overlappedAt[service.address]
+    else { return false }
+    return now < overlappedAt + .seconds(3)
+  }
+
   /// Checks that a flapping health check does not move any address.
   func checkAddressesAreStable() throws(SimulationViolation) {
     guard parameters.services > 0, let leader, let term = leader.process?.view.term else { return }
-    let before = leader.process?.replica.state.store.services.entries.values.map(\.hold?.number)
+    let excused = serviceAddresses.filter(mayFailBackendChecks).map(\.address)
+    let assignments = {
+      leader.process?.replica.state.store.services.entries.values
+        .filter { !excused.contains($0.service.address) }.map(\.hold?.number)
+    }
+    let before = assignments()
     try flapChecks(at: leader)
     guard self.leader === leader, leader.process?.view.term == term else { return }
-    let after = leader.process?.replica.state.store.services.entries.values.map(\.hold?.number)
+    let after = assignments()
     // If only witnesses are left, the assignments of dead holders may still be expiring.
     let haveExpired =
       !nodes.contains { canServe($0.id) }

@@ -13,6 +13,7 @@ final class MaintenanceChecker {
 
   private unowned let world: SimulatedCluster
   private let firstTerm: Term
+  private let firstApplied: LogIndex
   private let began: Instant
   private var isSending = true
   private var pending = 0
@@ -27,6 +28,7 @@ final class MaintenanceChecker {
       guard hasEnded else { throw SimulationViolation("maintenance: a stuck drain never ends") }
     }
     (self.world, firstTerm) = (world, world.leader?.process?.view.term ?? .zero)
+    firstApplied = world.leader?.process?.view.applied ?? .zero
     began = world.now
   }
 
@@ -100,6 +102,7 @@ final class MaintenanceChecker {
       pending -= 1
       if case .failed(let error) = reply.body,
         !(hasHardStateStalled(since: start) && isFromFailedElection(error)),
+        isRead || !isFromStopWithoutSuccessor(error, node, since: start),
         !isRead || !isFromLaggingNode(error, node, appliedAtStart: applied)
       {
         return fail("a request at \(address) fails: \(error)")
@@ -148,6 +151,20 @@ final class MaintenanceChecker {
     let advancesSlowly = world.parameters.appendBytes <= 100 && hasAdvanced
     return error.code == .stopping && (hasStalled || advancesSlowly)
       && world.leader?.process?.replica.state.core.votersInStep.contains(node.id) == false
+  }
+
+  /// If small appends leave every possible successor behind, a stopping leader exits without a
+  /// transfer. Below level 5, a follower cannot then learn the outcome of a forwarded write
+  /// (decision 73). A voter that applies nothing is no excuse.
+  private func isFromStopWithoutSuccessor(
+    _ error: ClientError, _ node: SimulatedNode, since start: Instant
+  ) -> Bool {
+    guard error.code == .connectionLost, error.outcome == .unknown,
+      world.parameters.appendBytes <= 100, let store = node.process?.replica.state.store,
+      store.level < ForwardedWriteID.level, let voters = world.membership?.voters.map(world.node)
+    else { return false }
+    return voters.contains { $0 !== node && $0.stoppedWithoutSuccessorAt ?? start > start }
+      && voters.compactMap(\.process).allSatisfy { $0.view.applied > firstApplied }
   }
 
   private func fail(_ description: String) { failure = failure ?? description }

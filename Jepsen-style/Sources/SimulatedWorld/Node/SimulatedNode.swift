@@ -29,6 +29,8 @@ final class SimulatedNode {
   var hardStateStallEnd: Instant?
   /// The latest term in which such a sync delayed the node's vote requests by an election timeout.
   var stalledCampaignTerm: Term?
+  /// When the node last stopped cleanly as leader, with no other up-to-date voter but a witness.
+  var stoppedWithoutSuccessorAt: Instant?
   /// The last synced log position, which must survive restarts.
   var synced = LogPosition.origin
   /// The first index that was being overwritten when the process crashed. Recovery may find either
