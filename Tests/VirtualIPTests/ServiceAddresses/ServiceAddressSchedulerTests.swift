@@ -77,4 +77,14 @@ struct ServiceAddressSchedulerTests {
     let hold = try #require(leader.entries[0].hold)
     #expect(hold.node == recalled.node && hold.number > recalled.number && !hold.isRecalled)
   }
+
+  @Test("a new term cancels the wakeup of the previous one, even without a step-down")
+  func reelection() throws {
+    var leader = SchedulerHarness()
+    leader.run(seconds: 1)
+    try #require(leader.scheduler.nextDeadline < .distantFuture)
+    leader.scheduler.becomeLeader(Term(2), at: leader.now)
+    #expect(leader.scheduler.nextDeadline == .distantFuture)
+    #expect(leader.scheduler.isDue(at: leader.now))
+  }
 }

@@ -65,6 +65,9 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     proposals = SortedMap()
     unassignedSince = SortedMap()
     hasChanges = true
+    // A single voter can be re-elected without a call to `stepDown`. Its old deadline would stay
+    // due until the term's first entry is applied, because `decide` does not run before then.
+    nextDeadline = .distantFuture
   }
 
   package mutating func stepDown() { nextDeadline = .distantFuture }
