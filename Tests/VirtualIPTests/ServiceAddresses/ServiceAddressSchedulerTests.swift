@@ -82,7 +82,8 @@ struct ServiceAddressSchedulerTests {
   func reelection() throws {
     var leader = SchedulerHarness()
     leader.run(seconds: 1)
-    try #require(leader.scheduler.nextDeadline < .distantFuture)
+    leader.scheduler.becomeLeader(Term(1), at: leader.now)
+    try #require(leader.scheduler.nextDeadline < .distantFuture, "the same term keeps it")
     leader.scheduler.becomeLeader(Term(2), at: leader.now)
     #expect(leader.scheduler.nextDeadline == .distantFuture)
     #expect(leader.scheduler.isDue(at: leader.now))
