@@ -45,7 +45,9 @@ final class MaintenanceChecker {
     try world.run(until: world.now + world.clientDelay() * 4)
     switch work {
     case .move: _ = world.sendOperatorRequest(follower, .transferLeadership(to: nil))
-    case .restartLeader: world.enqueue(.stop, to: leader)
+    case .restartLeader:
+      leader.process?.shutdownTransfers = ShutdownTransfers()
+      world.enqueue(.stop, to: leader)
     case .restartFollower: world.enqueue(.stop, to: follower)
     case .demoteLeader: world.requestChange(.demote(leader.id), of: leader)
     }
@@ -112,7 +114,7 @@ final class MaintenanceChecker {
   }
 
   /// Disks still have latency spikes, and a voter sends nothing until its hard state is durable.
-  /// A slow log write excuses nothing, because heartbeats do not wait for it.
+  /// A slow log write does not count, because heartbeats do not wait for it.
   private func hasHardStateStalled(since start: Instant) -> Bool {
     (world.membership?.voters ?? []).contains { id in
       world.node(id).hardStateStallEnd.map { $0 >= start } ?? false
@@ -153,17 +155,21 @@ final class MaintenanceChecker {
       && world.leader?.process?.replica.state.core.votersInStep.contains(node.id) == false
   }
 
-  /// If small appends leave every possible successor behind, a stopping leader exits without a
-  /// transfer. Below level 5, a follower cannot then learn the outcome of a forwarded write
-  /// (decision 73). A voter that applies nothing is no excuse.
+  /// A stopping leader exits without a transfer if a disk stall outlasts each of its two attempts,
+  /// or if small appends leave every possible successor behind. Below level 5, a follower cannot
+  /// then learn the outcome of a forwarded write (decision 73). A voter that applies nothing is no
+  /// excuse.
   private func isFromStopWithoutSuccessor(
     _ error: ClientError, _ node: SimulatedNode, since start: Instant
   ) -> Bool {
     guard error.code == .connectionLost, error.outcome == .unknown,
-      world.parameters.appendBytes <= 100, let store = node.process?.replica.state.store,
+      let store = node.process?.replica.state.store,
       store.level < ForwardedWriteID.level, let voters = world.membership?.voters.map(world.node)
     else { return false }
-    return voters.contains { $0 !== node && $0.stoppedWithoutSuccessorAt ?? start > start }
+    let others = voters.filter { $0 !== node }
+    let haveStalled = others.contains { $0.stoppedAfterStalledTransfersAt ?? start > start }
+    let haveLagged = others.contains { $0.stoppedWithoutSuccessorAt ?? start > start }
+    return (haveStalled || (haveLagged && world.parameters.appendBytes <= 100))
       && voters.compactMap(\.process).allSatisfy { $0.view.applied > firstApplied }
   }
 

@@ -15,8 +15,12 @@ extension SimulatedCluster {
     }
     // No ordinary sync takes twice the mean.
     let threshold = max(parameters.syncMean * 2, settings.electionLeast / 2)
-    guard node.syncEnd > now + threshold, node.syncEnd != node.hardStateStallEnd,
-      process.storage.hasPendingHardState
+    guard node.syncEnd > now + threshold else { return }
+    if node.syncEnd != node.syncStallEnd {
+      node.syncStallEnd = node.syncEnd
+      note("\(node.id)", "sync stalls for \(node.syncEnd.since(now).milliseconds) ms")
+    }
+    guard node.syncEnd != node.hardStateStallEnd, process.storage.hasPendingHardState
     else { return }
     node.hardStateStallEnd = node.syncEnd
     if case .candidate = process.replica.state.core.role,
