@@ -155,7 +155,7 @@ final class MaintenanceChecker {
       && world.leader?.process?.replica.state.core.votersInStep.contains(node.id) == false
   }
 
-  /// A stopping leader exits without a transfer if a disk stall outlasts each of its two attempts,
+  /// A stopping leader exits without a transfer if the disks of two different successors stall,
   /// or if small appends leave every possible successor behind. Below level 5, a follower cannot
   /// then learn the outcome of a forwarded write (decision 73). A voter that applies nothing is no
   /// excuse.
