@@ -11,6 +11,7 @@ import (
 	"go.etcd.io/etcd/clientv3"
 	"go.etcd.io/etcd/pkg/transport"
 	"go.uber.org/zap"
+	"google.golang.org/grpc"
 )
 
 const (
@@ -25,6 +26,7 @@ type cluster struct {
 	caFile               string
 	tls                  *tls.Config
 	userToken, rootToken string
+	logins               *loginMonitor
 }
 
 // secureCluster restarts the lab's nodes with TLS for clients, and enables authentication.
@@ -37,6 +39,7 @@ func secureCluster() *cluster {
 	c := &cluster{
 		vip:    net.JoinHostPort(address, "7379"),
 		caFile: *labDirectory + "/h1/data/tls/authority.pem",
+		logins: newLoginMonitor(),
 	}
 	var err error
 	c.tls, err = transport.TLSInfo{TrustedCAFile: c.caFile}.ClientConfig()
@@ -134,6 +137,7 @@ func (c *cluster) etcdClient(endpoint string) *clientv3.Client {
 		Username:    user,
 		Password:    password,
 		LogConfig:   &logging,
+		DialOptions: []grpc.DialOption{grpc.WithStatsHandler(c.logins)},
 	})
 	must(err, "connect to "+endpoint)
 	return client

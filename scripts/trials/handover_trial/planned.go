@@ -95,7 +95,7 @@ func (s *plannedScenario) repeat(name string, rounds uint, operation func(round 
 	var stuckPauses []time.Duration
 	for round := uint(1); round <= rounds; round++ {
 		results.beginStep("%s %d", name, round)
-		s.writers.limit.Store(&pauseLimit{allowedPause(round), s.disk})
+		s.writers.limit.Store(&pauseLimit{allowedPause(round), s.disk, s.logins})
 		operation(round)
 		s.writers.awaitProgress()
 		for _, poller := range s.pollers {
@@ -171,7 +171,8 @@ func (s *plannedScenario) preferFollower(round uint) {
 	if s.leader != h {
 		must(fmt.Errorf("node %d leads", s.leader.id), fmt.Sprint("prefer node ", h.id))
 	}
-	s.handOver(round, func() { h.restart() })
+	// etcd's clients are now logging in again, at a node that has yet to verify their password.
+	s.handOver(round, func() { s.logins.timeLateLogin(func() { h.restart() }) })
 }
 
 func (s *plannedScenario) removeLeader(round uint) {

@@ -63,7 +63,7 @@ type writerGroup struct {
 	pauses  pauseMeter
 	// Nil while pauses are only measured.
 	limit atomic.Pointer[pauseLimit]
-	// The pauses without the stalls of the disk, while there is a limit.
+	// The pauses without what the limit excludes, while there is a limit.
 	netPauses pauseMeter
 
 	writers    []*writer
@@ -100,10 +100,11 @@ func (g *writerGroup) add(name string, interval time.Duration, write writeFuncti
 	}()
 }
 
-// pauseLimit is the longest that a write may take, not counting the stalls of the disk.
+// pauseLimit is the longest that a write may take, not counting disk stalls or a late login.
 type pauseLimit struct {
 	longest time.Duration
 	disk    *diskMonitor
+	logins  *loginMonitor
 }
 
 func (g *writerGroup) checkPause(w *writer, began time.Time) {
@@ -111,14 +112,18 @@ func (g *writerGroup) checkPause(w *writer, began time.Time) {
 	if limit == nil {
 		return
 	}
-	stalled := limit.disk.stalledSince(began)
-	g.netPauses.record(began.Add(stalled))
+	// The two can overlap, so only the longer one is excluded.
+	excluded, cause := limit.disk.stalledSince(began), "disk stalls"
+	if login := limit.logins.lateLoginSince(began); login > excluded {
+		excluded, cause = login, "a late login"
+	}
+	g.netPauses.record(began.Add(excluded))
 	if pause <= limit.longest {
 		return
 	}
-	text := fmt.Sprintf("%s waited %d ms, of which the disk stalled for %d ms", w.key,
-		pause.Milliseconds(), stalled.Milliseconds())
-	if pause-stalled > limit.longest {
+	text := fmt.Sprintf("%s waited %d ms, of which %d ms for %s", w.key,
+		pause.Milliseconds(), excluded.Milliseconds(), cause)
+	if pause-excluded > limit.longest {
 		results.violation(longPause, 1, "%s", text)
 	} else {
 		printWithTime("%s", text)
