@@ -28,7 +28,8 @@ extension SimulatedCluster {
     let inherited = leader?.logEnd.index ?? .zero
     var (problem, attempts, progress) = ("", 0, CatchUpProgress())
     while attempts < Self.stabilityAttempts {
-      let (committed, backlog) = (oracle.lastCommitted, missingEntries(of: quorum))
+      let awaited = nodesAwaited(healthy: quorum)
+      let (committed, backlog) = (oracle.lastCommitted, missingEntries(of: awaited))
       guard let found = try observeStability(probe, quorum) else {
         statistics.degradedPeriods += 1
         return
@@ -36,10 +37,11 @@ extension SimulatedCluster {
       note("!!", found)
       problem = found
       // With the smallest append limit, a leader reads one entry at a time from its slow disk. The
-      // next commit may have to wait until a healthy node has caught up in this way, or has
+      // next commit may have to wait until a follower has caught up in this way, or has
       // received a snapshot in the smallest chunks.
       let isCatchingUp = progress.record(
-        hasMoreEntries: missingEntries(of: quorum) < backlog, snapshotBytes: snapshotBytes(quorum))
+        hasMoreEntries: missingEntries(of: awaited) < backlog,
+        snapshotBytes: snapshotBytes(awaited))
       // With that limit, clients can also outpace replication. The probe's writes are committed
       // only after the entries that were already waiting.
       let isWaitingLegitimately =
@@ -54,6 +56,19 @@ extension SimulatedCluster {
     throw SimulationViolation(
       "liveness: beside the degraded nodes \(degraded.map(\.id)), \(problem)"
         + nodes.map { "\n  " + describe($0) }.joined())
+  }
+
+  /// The nodes whose catch-up can delay a commit. Degraded followers count only if the leader
+  /// reaches a quorum with them and none without them.
+  private func nodesAwaited(healthy: [SimulatedNode]) -> [SimulatedNode] {
+    guard let leader, let membership = leader.process?.replica.state.core.membership else {
+      return healthy
+    }
+    let reached = nodes.filter { network.canConnect($0.nodeIndex, leader.nodeIndex) }
+    let degraded = reached.filter { node in node !== leader && !healthy.contains { $0 === node } }
+    let others = reached.filter { node in !degraded.contains { $0 === node } }
+    let needsDegraded = isQuorum(reached, of: membership) && !isQuorum(others, of: membership)
+    return needsDegraded ? healthy + degraded : healthy
   }
 
   private func missingEntries(of quorum: [SimulatedNode]) -> UInt64 {
