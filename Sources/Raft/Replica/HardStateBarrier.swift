@@ -15,7 +15,7 @@ struct HardStateBarrier: Sendable {
   }
 
   mutating func hold(_ envelopes: [Envelope]) {
-    for envelope in envelopes {
+    for envelope in envelopes where held.count < Limits.heldMessages {
       held.append(OutboundFrame(to: envelope.to, frame: .raft(envelope)))
     }
   }

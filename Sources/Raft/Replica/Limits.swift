@@ -85,6 +85,13 @@ package struct Limits: Hashable, Sendable {
   static let incomingEpochs = 8
   /// How long an alert about another recovery epoch stays active. Spans several monitoring scrapes.
   static let epochAlert = TimeSpan.seconds(60)
+  /// Followers that commit within this time are clearly faster than a stalled leader.
+  static let promptCommit = TimeSpan.seconds(1)
+  /// How long a stopping node waits for the others to commit without it. At two seconds per sync,
+  /// a follower needs eight to finish a sync, save a term and store an entry.
+  static let succession = TimeSpan.seconds(10)
+  /// The messages that may wait for a hard state write. Raft repeats those that are dropped.
+  static let heldMessages = 1024
   /// The maximum timeout that a call may specify.
   package var timeoutMilliseconds: UInt32 = 120_000
 

@@ -225,6 +225,7 @@ package struct Replica: Sendable {
       let report = ownReport.encoded(for: request.bytes)
       state.send(.statusReply(PeerRPCMessage(id: request.id, bytes: report)), to: peer)
     case .statusReply(let reply):
+      shutdown.receiveStatus(reply.bytes, from: peer, &state)
       let requestID = requests.requestID(ofRemote: reply.id)
       if statuses.receive(reply.bytes, from: peer, for: requestID, &state) {
         respondWithStatus(requestID)
@@ -383,6 +384,10 @@ package struct Replica: Sendable {
     if let index = rare.compactThrough { state.effects.storage.append(.compact(index)) }
     if rare.stateWanted { snapshots.proposeMark(&state) }
     if rare.snapshotWanted { snapshots.captureNow(&state) }
+    if let failed = rare.resignedForDiskOf {
+      let reason = "nothing commits, because the disk of node \(failed.number) stores nothing"
+      state.effects.events.append(.transfersLeadership(reason: reason))
+    }
     if let outcome = rare.transfer { requests.transferEnded(outcome, &state) }
     if let index = rare.divergence { state.effects.error = .diverged(at: index) }
     if let rollback = rare.oldCopy { state.effects.error = .diskRolledBack(rollback) }
@@ -451,7 +456,7 @@ package struct Replica: Sendable {
       watches.endUnservableWatches(&state)
     }
     fitness.setDrained(services.isDrained)
-    let isHealthy = fitness.isFit(at: state.now, diskIsFull: state.diskIsFull)
+    let isHealthy = fitness.isFit(at: state.now, diskIsFull: state.diskIsFull) && !state.diskIsHung
     let isFit = isHealthy && !services.isDrained && !state.settings.isWitness
     state.core.isFit = isFit && !state.isLeaving
     guard state.core.isLeader, !handover.isActive, state.now >= fitness.backoffUntil else { return }
@@ -484,12 +489,15 @@ package struct Replica: Sendable {
 
   /// Whether a new leader could commit entries. False if this node's disk is stalled or full and
   /// the followers have not been committing without it. A transfer would then stop reads too,
-  /// because a new leader serves none until its first entry commits.
+  /// because a new leader serves none until its first entry commits. Followers that are about as
+  /// slow as this node take over only once its disk is hung, or leadership would keep moving.
   private var canSuccessorCommit: Bool {
     let (log, commit) = (state.core.log, state.core.commit)
     guard log.durable < log.last.index else { return true }
     if state.diskIsFull { return commit == log.last.index }
-    return !fitness.isStalled(at: state.now) || commit > log.durable
+    guard fitness.isStalled(at: state.now) else { return true }
+    return commit > log.durable
+      && (state.diskIsHung || state.core.commitLatency < Limits.promptCommit)
   }
 
   private mutating func report() {

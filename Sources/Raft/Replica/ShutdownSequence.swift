@@ -1,3 +1,4 @@
+internal import BinaryCodec
 internal import ClientProtocol
 internal import Determinism
 internal import KeyValueStore
@@ -12,6 +13,8 @@ struct ShutdownSequence: Sendable {
     case movingServices
     case movingLeadership(attempts: Int)
     case drainingClients
+    /// No transfer has succeeded. The leader has answered its clients, and has stepped down.
+    case resigned
     case stopped
   }
 
@@ -19,33 +22,49 @@ struct ShutdownSequence: Sendable {
   private static let transferAttempts = 2
 
   private var stage = Stage.running
-  private var leadershipDeadline = Instant.distantFuture
+  private var stageDeadline = Instant.distantFuture
+  /// No transfer begins after this time.
+  private var transferDeadline = Instant.distantFuture
+  private var succession: SuccessionMonitor?
+  private var hasResigned = false
   private var lastLed: Instant?
-  private(set) var nextDeadline = Instant.distantFuture
+
+  /// Bounds the transfers and the wait for a successor together.
+  private var leadershipDeadline: Instant { transferDeadline + Limits.succession }
+
+  var nextDeadline: Instant { min(stageDeadline, succession?.nextDeadline ?? .distantFuture) }
 
   var acceptsClients: Bool {
     switch stage {
     case .running, .movingServices, .movingLeadership: true
-    case .drainingClients, .stopped: false
+    case .drainingClients, .resigned, .stopped: false
     }
   }
 
   mutating func begin(_ services: ServiceAddressController, _ node: inout ReplicaState) {
     guard case .running = stage else { return }
     node.isLeaving = true
-    (stage, nextDeadline) = (.movingServices, node.now + services.handoverTimeout(node))
+    enter(.movingServices, until: node.now + services.handoverTimeout(node))
   }
 
   mutating func recordLeadership(at now: Instant) { lastLed = now }
+
+  mutating func receiveStatus(_ bytes: Bytes, from peer: NodeID, _ node: inout ReplicaState) {
+    // A report that cannot be decoded counts as silence, which has a deadline.
+    guard succession != nil, let report = try? NodeStatusReport(decoding: bytes),
+      report.status.id == peer
+    else { return }
+    succession?.receive(report, &node)
+  }
 
   mutating func clientsDrained(_ node: inout ReplicaState) {
     guard case .drainingClients = stage else { return }
     // Writes that followers forwarded before the election may still be in transit. Without a
     // `ForwardedWriteID`, only this node's response tells a follower that it may resend them.
     if let lastLed, !node.core.isLeader, node.store.level < ForwardedWriteID.level {
-      nextDeadline = min(nextDeadline, lastLed + node.settings.consensus.electionMost)
+      stageDeadline = min(stageDeadline, lastLed + node.settings.consensus.electionMost)
     } else {
-      nextDeadline = node.now
+      stageDeadline = node.now
     }
   }
 
@@ -53,41 +72,57 @@ struct ShutdownSequence: Sendable {
     _ services: ServiceAddressController, _ handover: inout LeaderHandover,
     _ node: inout ReplicaState
   ) {
-    if case .movingServices = stage, node.now >= nextDeadline || services.hasHandedOver(node) {
-      leadershipDeadline = node.now + node.settings.stopTimeout * UInt64(Self.transferAttempts)
-      (stage, nextDeadline) = (.movingLeadership(attempts: 0), leadershipDeadline)
+    if case .movingServices = stage, node.now >= stageDeadline || services.hasHandedOver(node) {
+      transferDeadline = node.now + node.settings.stopTimeout * UInt64(Self.transferAttempts)
+      enter(.movingLeadership(attempts: 0), until: transferDeadline)
     }
     if case .movingLeadership(let attempts) = stage, moveLeadership(attempts, &handover, &node) {
       node.effects.drainsClients = true
-      (stage, nextDeadline) = (.drainingClients, node.now + node.settings.drainTimeout)
+      enter(.drainingClients, until: node.now + node.settings.drainTimeout)
     }
-    if case .drainingClients = stage, node.now >= nextDeadline {
-      (stage, nextDeadline, node.isStopping) = (.stopped, .distantFuture, true)
+    if case .resigned = stage, node.core.isLeader || hasAwaitedSuccessor(&node) {
+      enter(.drainingClients, until: node.now + node.settings.consensus.electionMost)
+      clientsDrained(&node)
+    }
+    guard case .drainingClients = stage, node.now >= stageDeadline else { return }
+    if node.core.successor != nil, !hasResigned, node.now < leadershipDeadline {
+      (hasResigned, node.core.isResigning) = (true, true)
+      node.queue.inputs.append(.timePassed)
+      enter(.resigned, until: leadershipDeadline)
+      succession = SuccessionMonitor(&node)
+    } else {
+      enter(.stopped, until: .distantFuture)
+      node.isStopping = true
     }
   }
 
-  /// Returns whether the stage is over. A node stays until the new leader has committed an entry,
-  /// because the election may need its vote.
+  private mutating func enter(_ next: Stage, until deadline: Instant) {
+    (stage, stageDeadline, succession) = (next, deadline, nil)
+  }
+
+  /// Returns whether the stage is over.
   private mutating func moveLeadership(
     _ attempts: Int, _ handover: inout LeaderHandover, _ node: inout ReplicaState
   ) -> Bool {
-    if node.core.isLeader { nextDeadline = leadershipDeadline }
-    guard node.now < nextDeadline else { return true }
-    guard node.core.isLeader else {
-      // Without a quorum, no leader will appear.
-      nextDeadline = min(nextDeadline, node.now + node.settings.consensus.electionMost)
-      return attempts == 0 || (node.core.leader != nil && node.hasAppliedInTerm)
-    }
+    stageDeadline = leadershipDeadline
+    guard node.core.isLeader else { return attempts == 0 || hasAwaitedSuccessor(&node) }
     if handover.isActive {
-      stage = .movingLeadership(attempts: max(1, attempts))
-      return false
+      enter(.movingLeadership(attempts: max(1, attempts)), until: leadershipDeadline)
+      return node.now >= leadershipDeadline
     }
+    guard node.now < transferDeadline else { return true }
     guard attempts < Self.transferAttempts, node.core.successor != nil else {
+      enter(stage, until: transferDeadline)
       // A leader that was just elected has yet to hear from its followers.
       return node.isEstablishedLeader
     }
     handover.begin(to: nil, &node)
-    stage = .movingLeadership(attempts: attempts + 1)
+    enter(.movingLeadership(attempts: attempts + 1), until: leadershipDeadline)
     return false
+  }
+
+  private mutating func hasAwaitedSuccessor(_ node: inout ReplicaState) -> Bool {
+    if succession == nil { succession = SuccessionMonitor(&node) }
+    return node.now >= leadershipDeadline || succession?.reconcile(&node) == true
   }
 }

@@ -79,6 +79,7 @@ package struct WALTaskExecutor<Files: FileSystem> {
 
   private mutating func execute(_ tasks: [WALTask]) throws(LogError) {
     waiting = []
+    var isHardStateSaved = false
     for task in tasks {
       switch task {
       case .job(.log(let write)):
@@ -86,7 +87,9 @@ package struct WALTaskExecutor<Files: FileSystem> {
         let isDone = waiting.isEmpty ? try append(write) : false
         if !isDone { waiting.append(task) }
       case .job(.hardState(let hardState)):
-        try log.saveBallot(hardState)
+        // A hard state takes two syncs and supersedes earlier ones, so only the last is written.
+        if !isHardStateSaved { try log.saveBallot(Self.lastHardState(in: tasks) ?? hardState) }
+        isHardStateSaved = true
         responses.append(.hardStateSaved(hardState))
       case .job(.compact(let index)): try log.compact(through: index)
       case .job(.restore(let entries)): try restore(entries)
@@ -100,6 +103,11 @@ package struct WALTaskExecutor<Files: FileSystem> {
       case .freeSpace: log.makeRoom()
       }
     }
+  }
+
+  private static func lastHardState(in tasks: [WALTask]) -> HardState? {
+    for case .job(.hardState(let hardState)) in tasks.reversed() { return hardState }
+    return nil
   }
 
   /// - Returns: False if the disk is full, in which case the log is unchanged.

@@ -40,11 +40,13 @@ extension RaftTestCluster {
   }
 
   private mutating func store(_ effects: Effects, of id: NodeID) throws {
-    guard let runID = servers[id]?.runID else { return }
+    guard let runID = servers[id]?.runID, let syncDelay = servers[id]?.disk.syncDelay else {
+      return
+    }
     if let hardState = effects.ballot {
       servers[id]?.disk.submit(hardState)
       servers[id]?.issued = hardState
-      schedule(.hardStateDone(id, runID: runID), after: diskDelay)
+      schedule(.hardStateDone(id, runID: runID), after: diskDelay + syncDelay * 2)
     }
     for write in effects.logWrites {
       guard let server = servers[id], write.sequence == server.lastSequence + 1 else {
@@ -53,7 +55,7 @@ extension RaftTestCluster {
       }
       servers[id]?.lastSequence = write.sequence
       servers[id]?.disk.submit(.write(write))
-      schedule(.logDone(id, runID: runID), after: diskDelay)
+      schedule(.logDone(id, runID: runID), after: diskDelay + syncDelay)
     }
     if !effects.restored.isEmpty { servers[id]?.disk.restore(effects.restored) }
     if let index = effects.compactThrough {
@@ -85,7 +87,13 @@ extension RaftTestCluster {
   mutating func transmit(_ envelope: Envelope) throws {
     guard let server = servers[envelope.from] else { return }
     let hardState = server.disk.hardState
-    guard envelope.term <= hardState.term else {
+    let promisesNothing =
+      switch envelope.message {
+      case .heartbeatReply(let reply): reply.round > 0
+      case .readIndexRequest: true
+      default: false
+      }
+    guard envelope.term <= hardState.term || promisesNothing else {
       throw TestViolation(
         "\(envelope.from) speaks in \(envelope.term), its disk knows \(hardState.term)")
     }

@@ -18,6 +18,8 @@ struct TestDisk {
   private(set) var hardStates: [HardState] = []
   /// While true, no write completes.
   var hangs = false
+  /// Added to each sync. A hard state takes two.
+  var syncDelay = TimeSpan.zero
   /// The snapshot cannot be read, and nothing before the base can be replayed.
   var lostState = false
 

@@ -1,4 +1,5 @@
 import BinaryCodec
+import Determinism
 import KeyValueStore
 import RaftCore
 import RaftTypes
@@ -8,6 +9,9 @@ import Replica
 struct FakeStorage {
   /// While true, no job completes.
   var isStalled = false
+  /// How long a sync takes. A batch needs one for its log writes, and two for its hard state.
+  var syncTime = TimeSpan.zero
+  private var batch: (count: Int, end: Instant)?
   private(set) var waiting: [StorageJob] = []
   private(set) var hardState = HardState.blank
   private(set) var base = LogPosition.origin
@@ -23,10 +27,13 @@ struct FakeStorage {
   mutating func submit(_ jobs: [StorageJob]) { waiting += jobs }
 
   /// Runs the queued jobs and returns their completions.
-  mutating func runPendingJobs() -> [ReplicaInput] {
-    guard !isStalled else { return [] }
-    let jobs = waiting
-    waiting = []
+  mutating func runPendingJobs(at now: Instant = .distantFuture) -> [ReplicaInput] {
+    guard !isStalled, !waiting.isEmpty else { return [] }
+    let (count, end) = batch ?? (waiting.count, syncTime == .zero ? now : now + batchTime)
+    batch = now < end ? (count, end) : nil
+    guard now >= end else { return [] }
+    let jobs = Array(waiting.prefix(count))
+    waiting.removeFirst(count)
     return jobs.compactMap { job in
       switch job {
       case .hardState(let saved):
@@ -40,8 +47,14 @@ struct FakeStorage {
     }
   }
 
+  private var batchTime: TimeSpan {
+    let hasLog = waiting.contains { if case .log = $0 { true } else { false } }
+    let hasHardState = waiting.contains { if case .hardState = $0 { true } else { false } }
+    return syncTime * ((hasLog ? 1 : 0) + (hasHardState ? 2 : 0))
+  }
+
   /// Simulates a power failure, which discards the queued jobs.
-  mutating func crash() { waiting = [] }
+  mutating func crash() { (waiting, batch) = ([], nil) }
 
   private mutating func perform(_ change: LogWrite.Change) {
     switch change {

@@ -173,7 +173,8 @@ struct ReplicaTestCluster {
         stepOnce(Int(outbound.to.number), [.frame(outbound.frame, from: from)])
       }
       for number in 1...3 {
-        let responses = self[number].isUp ? self[number].storage.runPendingJobs() : []
+        let now = now
+        let responses = self[number].isUp ? self[number].storage.runPendingJobs(at: now) : []
         let written = holdsSnapshots ? [] : writeSnapshots(number)
         guard !responses.isEmpty || !written.isEmpty else { continue }
         isQuiet = false

@@ -70,6 +70,10 @@ struct StateTransitionCache {
     switch action {
     case .deliver(let number), .deliverCopy(let number):
       return try node.step(.received(messages[number]))
+    // A candidate has no timer while it saves its vote.
+    case .expire where node.core.nextDeadline == .distantFuture,
+      .expireVotePromise where node.core.nextDeadline == .distantFuture:
+      return ModelNode.StepOutput()
     case .expire:
       node.setClock(node.core.nextDeadline)
       return try node.step(.timePassed)

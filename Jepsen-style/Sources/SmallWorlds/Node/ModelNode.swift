@@ -156,6 +156,8 @@ struct ModelNode: Hashable, Sendable {
   /// Checks that an outgoing message is backed by durable state.
   private mutating func checkDurable(for envelope: Envelope) throws(ModelCheckViolation) {
     guard injectedBug == nil else { return }
+    // The acknowledgement of a heartbeat promises nothing about the disk.
+    if case .heartbeatReply(let reply) = envelope.message, reply.round > 0 { return }
     guard envelope.term <= disk.hardState.term else {
       throw ModelCheckViolation(
         "\(id) speaks in \(envelope.term), its disk knows \(disk.hardState)")

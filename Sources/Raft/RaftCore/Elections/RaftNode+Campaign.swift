@@ -3,11 +3,16 @@ internal import RaftTypes
 
 // Leader election (§5.2). A node collects pre-votes first, so that a partitioned node does not
 // force the others into a higher term (§9.6).
+//
+// An election takes as long as its syncs, which can be many election timeouts (decision 80). So a
+// node that is saving its hard state neither requests nor grants pre-votes, and an election that
+// has timed out stays open until a pre-vote replaces it.
 extension RaftNode {
   /// Requests pre-votes to check whether an election could be won.
   mutating func startPreVote() {
     rejectForwardedReads()
-    guard mayCampaign, !hasVotePromise else {
+    if case .candidate(let election) = role { timedOutElection = election }
+    guard mayCampaign, !hasVotePromise, !isSavingHardState, now >= resignedUntil else {
       role = .follower(Follower(leader: nil, deadline: nextElectionDeadline()))
       return
     }
@@ -29,15 +34,17 @@ extension RaftNode {
     tally(campaign)
   }
 
-  /// Starts an election in the next term. The node's own vote counts once it is durable.
+  /// Starts an election in the next term. The requests leave, the node's own vote counts and the
+  /// timer starts once that vote is durable.
   mutating func campaign(isTransfer: Bool) {
     if isLeader { stepDown() }
     rejectForwardedReads()
     let isEarly = isEarlyElection
     setHardState(term.next, vote: id)
+    timedOutElection = nil
     let campaign = Campaign(
       candidacy: term, isTransfer: isTransfer, isEarly: isEarly, lastLeaderContact: leaderContact,
-      deadline: isEarly || isStarting ? shortElectionDeadline() : nextElectionDeadline())
+      deadline: .distantFuture)
     role = .candidate(campaign)
     requestVotes(campaign) { .voteRequest($0) }
   }
@@ -52,6 +59,7 @@ extension RaftNode {
   }
 
   mutating func countVote(_ reply: VoteReply, from voter: NodeID) {
+    if reply.granted, reply.candidacy == term { resumeTimedOutElection() }
     guard case .candidate(var campaign) = role, reply.candidacy == campaign.candidacy else {
       return
     }
@@ -65,13 +73,32 @@ extension RaftNode {
     tally(campaign)
   }
 
+  private mutating func resumeTimedOutElection() {
+    guard case .preCandidate = role, mayCampaign, var election = timedOutElection.take() else {
+      return
+    }
+    election.deadline = nextElectionDeadline()
+    role = .candidate(election)
+  }
+
   mutating func hardStateBecameDurable(_ durable: HardState) {
     guard durable == ballot else { return }
     durableHardState = durable
-    guard case .candidate(var campaign) = role, durable.vote == id else { return }
-    campaign.votes[id] = true
-    role = .candidate(campaign)
-    tally(campaign)
+    guard let vote = durable.vote else { return }
+    if case .candidate(var campaign) = role, vote == id {
+      campaign.votes[id] = true
+      campaign.deadline = retryDeadline()
+      role = .candidate(campaign)
+      tally(campaign)
+    } else if leader == nil, role.follower != nil {
+      // The vote leaves only now, and its candidate needs time to announce a win.
+      let deadline = nextElectionDeadline()
+      role.follower?.deadline = deadline
+    }
+  }
+
+  private mutating func retryDeadline() -> Instant {
+    isEarlyElection || isStarting ? shortElectionDeadline() : nextElectionDeadline()
   }
 
   private mutating func requestVotes(_ campaign: Campaign, _ message: (VoteRequest) -> Message) {
@@ -91,9 +118,7 @@ extension RaftNode {
     case (.won, .candidate(let winner)): becomeLeader(lastLeaderContact: winner.lastLeaderContact)
     case (.lost, .preCandidate) where isEarlyElection || isStarting: break  // retried soon
     case (.lost, .preCandidate), (.lost, .candidate):
-      let deadline =
-        isEarlyElection || isStarting ? shortElectionDeadline() : nextElectionDeadline()
-      role = .follower(Follower(leader: nil, deadline: deadline))
+      role = .follower(Follower(leader: nil, deadline: retryDeadline()))
     }
   }
 }

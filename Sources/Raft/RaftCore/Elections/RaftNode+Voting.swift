@@ -23,6 +23,8 @@ extension RaftNode {
   }
 
   mutating func handlePreVote(_ request: VoteRequest, from candidate: NodeID) {
+    // The reply would leave together with a vote, and start an election that deposes the winner.
+    guard !isSavingHardState else { return }
     let granted =
       mayVote && now >= earliestVoteTime && !hasActiveLeader && !hasVotePromise
       && request.candidacy > term

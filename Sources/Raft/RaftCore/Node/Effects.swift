@@ -209,7 +209,7 @@ extension Effects {
   /// Effects that `RaftNode.step` rarely produces. `Effects` documents the processing order.
   public struct RareEffects: Hashable, Sendable {
     /// Messages to send only once the latest hard state is durable: votes, and all messages of a
-    /// term that is not yet on disk.
+    /// term that is not yet on disk, except heartbeat replies and read index requests.
     public var afterBallot: [Envelope] = []
 
     /// Replace the state machine by this received snapshot before applying `committed`.
@@ -245,6 +245,8 @@ extension Effects {
     /// unable to commit such an entry without that follower.
     public var snapshotWanted = false
     public var transfer: LeaderTransferOutcome?
+    /// Set if the leader has resigned because this node's disk kept it from committing.
+    package var resignedForDiskOf: NodeID?
     /// The log index at which the voters' state hashes differ and no quorum agrees. The correct
     /// state is unknown, so the cluster must stop.
     public var divergence: LogIndex?

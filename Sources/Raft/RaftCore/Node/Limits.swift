@@ -1,3 +1,5 @@
+internal import Determinism
+
 /// Resource limits of the Raft core.
 public struct Limits: Hashable, Sendable {
   /// Maximum entry bytes in one `Append`. Sending 1 MiB takes 8 ms at 1 Gbit/s, less than the
@@ -46,6 +48,16 @@ public struct Limits: Hashable, Sendable {
   /// this many entries from memory. The freeing and the eviction take about 100 µs each. Even on an
   /// idle node, heartbeats cause enough calls to free 20,000 entries per second.
   static let freedEachStep = 1024
+
+  /// The longest sync that leadership transfers allow for. Writes pause during a transfer, so its
+  /// deadlines must stay bounded.
+  static let slowestSync = TimeSpan.seconds(2)
+  /// How long a leader may commit nothing before it looks for a failed disk. An entry can wait for
+  /// two of the slowest syncs: the one in progress, and its own.
+  static let commitStall = TimeSpan.seconds(5)
+  /// How long a leader that has resigned leaves elections to the others. They need four of the
+  /// slowest syncs.
+  static let resignation = TimeSpan.seconds(10)
 
   public init() {}
 }

@@ -55,6 +55,7 @@ extension RaftNode {
     role.leadership?.checkedAt = now
     updateLagThreshold()
     if now >= contact + settings.electionMost { becomeFollower(nil, in: term) }
+    checkCommitProgress()
   }
 
   /// Clears the known leader after a timeout on a node that cannot campaign, such as a learner.

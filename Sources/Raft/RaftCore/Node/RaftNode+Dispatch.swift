@@ -130,6 +130,8 @@ extension RaftNode {
     if case .leader = role { stepDown() }
     rejectForwardedReads()
     if newTerm > term { setHardState(newTerm, vote: nil) }
+    timedOutElection = nil
+    if leader != nil { resignedUntil = now }
     role = .follower(Follower(leader: leader, deadline: nextElectionDeadline()))
   }
 }

@@ -42,6 +42,12 @@ public struct RaftNode: Hashable, Sendable {
   var leaderContact: Instant
   /// The end of the startup period, during which pre-votes are retried quickly (`isStarting`).
   let startingUntil: Instant
+  /// This term's election, if it has timed out. A vote that a slow disk delayed can still win it,
+  /// until this node enters another term or follows a leader.
+  var timedOutElection: Campaign?
+  /// A leader that has resigned starts no election before this time, unless it follows another
+  /// leader first.
+  var resignedUntil = Instant(nanoseconds: 0)
   var now: Instant
   var random: SeededRandom
   var effects = Effects()
@@ -93,6 +99,8 @@ public struct RaftNode: Hashable, Sendable {
   /// While set, this node neither leads, campaigns nor follows, and ignores all messages, so it
   /// looks partitioned to its peers. Takes effect at the next call to `step`.
   package var isSuspended = false
+  /// Makes a leader `resign` at the next call to `step`.
+  package var isResigning = false
   /// The record that releases the virtual IP, to be committed before a leadership transfer. Opaque
   /// to Raft. Nil if there is nothing to release.
   public var farewell: Bytes?
@@ -151,6 +159,7 @@ public struct RaftNode: Hashable, Sendable {
     precondition(now >= self.now, "RaftNode: time fell from \(self.now) to \(now)")
     self.now = now
     if isSuspended, leader != nil || role.follower == nil { becomeFollower(nil, in: term) }
+    if isResigning { resign() }
     for input in inputs { process(input) }
     finishStep()
     var done = Effects()
@@ -262,6 +271,17 @@ extension RaftNode {
       effects.afterBallot.append(envelope)
     }
   }
+
+  /// Queues a message for the current leader that promises nothing about this node's disk. It does
+  /// not wait for the hard state, so a slow sync costs the leader neither its quorum nor its lease.
+  ///
+  /// A crash may make this node forget the term. That is safe, because the majority that elected
+  /// the leader has stored the term, and rejects every earlier leader.
+  mutating func sendWithoutSync(_ message: Message, toLeader leader: NodeID) {
+    effects.messages.append(Envelope(from: id, to: leader, term: term, message: message))
+  }
+
+  var isSavingHardState: Bool { durableHardState != ballot }
 
   /// Updates the term and vote, which must be durable before any dependent message is sent (§5.2).
   mutating func setHardState(_ term: Term, vote: NodeID?) {

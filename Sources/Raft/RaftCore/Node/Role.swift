@@ -51,7 +51,7 @@ public struct Campaign: Hashable, Sendable {
   var lastLeaderContact: Instant
   /// The votes received so far. The node's own vote counts once it is durable.
   var votes: SortedMap<NodeID, Bool> = SortedMap()
-  /// When the campaign times out and is retried.
+  /// When the campaign times out and is retried. Never, while the node's own vote is being saved.
   var deadline: Instant
 
   init(
@@ -104,6 +104,7 @@ public struct LeaderState: Hashable, Sendable {
   var agreed: StateChecksum?
   var checksumConflict: StateChecksumConflict?
   var lagThreshold: LagThreshold
+  var commitTiming: CommitTiming
   /// Entry bytes appended but not committed.
   var uncommittedBytes = 0
   /// When this node became leader. The first quorum check measures from this time.
@@ -122,6 +123,7 @@ public struct LeaderState: Hashable, Sendable {
     checkedAt = now
     rounds = HeartbeatRounds(at: now)
     lagThreshold = LagThreshold(termStart: termStart, at: now)
+    commitTiming = CommitTiming(at: now)
     reads = ReadQueue()
     transfer = .none
   }

@@ -20,7 +20,7 @@ extension RaftNode {
       let query = nextReadIndexID
       nextReadIndexID += 1
       role.follower?.forwardedReads[query] = ForwardedReads(requestIDs: requestIDs, since: now)
-      send(.readIndexRequest(ReadIndexRequest(ticket: query)), to: leader)
+      sendWithoutSync(.readIndexRequest(ReadIndexRequest(ticket: query)), toLeader: leader)
     case .preCandidate, .candidate:
       for requestID in requestIDs { reject(.local(requestID), .notLeader) }
     }
@@ -95,7 +95,7 @@ extension RaftNode {
     let reply = HeartbeatReply(
       round: heartbeat.round, mark: checksums.last, applied: applied, needsState: !stateIsSound,
       isFit: isFit, loyalty: makeVotePromise())
-    send(.heartbeatReply(reply), to: leader)
+    sendWithoutSync(.heartbeatReply(reply), toLeader: leader)
   }
 
   mutating func handle(_ reply: HeartbeatReply, from peer: NodeID) {

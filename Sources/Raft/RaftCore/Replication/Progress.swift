@@ -67,6 +67,8 @@ public struct Progress: Hashable, Sendable {
   /// The highest index that the follower acknowledged in this term. Unlike `match`, it never
   /// decreases.
   private(set) var acknowledged: LogIndex
+  /// When the follower last stored more entries or more of a snapshot, or nil if not in this term.
+  var storedAt: Instant?
   public internal(set) var flow: ReplicationMode
   /// Evicted entries read back from disk for this follower.
   var readCache = LogReadCache.none
@@ -99,9 +101,15 @@ public struct Progress: Hashable, Sendable {
     mark = nil
   }
 
+  /// Whether the follower can advance only once the leader has read from its own disk.
+  var needsLeadersDisk: Bool {
+    if case .asked = readCache { true } else if case .snapshotting = flow { true } else { false }
+  }
+
   /// Records that the follower has durably stored all entries up to `index`.
   mutating func handleAccepted(_ index: LogIndex, at now: Instant) {
     let grew = index > match
+    if grew { storedAt = now }
     isUnconfirmed = false
     acknowledged = max(acknowledged, index)
     if case .probing = flow { match = index } else { match = max(match, index) }

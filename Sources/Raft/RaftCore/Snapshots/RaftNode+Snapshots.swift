@@ -88,6 +88,7 @@ extension RaftNode {
     transfer.received = reply.received
     if isNew {
       transfer.askedAt = now
+      role.leadership?.progress.update(peer) { [now] in $0.storedAt = now }
       sendNextWindow(peer, transfer)
     } else {
       role.leadership?.progress.update(peer) { $0.flow = .snapshotting(transfer) }

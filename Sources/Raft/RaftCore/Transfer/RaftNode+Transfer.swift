@@ -1,4 +1,4 @@
-internal import Determinism
+package import Determinism
 package import RaftTypes
 
 // Leadership transfer (§3.10).
@@ -16,9 +16,16 @@ extension RaftNode {
       effects.transfer = .abandoned
       return
     }
-    role.leadership?.transfer = .catchingUp(
-      to: target, deadline: now + settings.electionLeast, parked: [])
+    let deadline = now + catchUpTimeout
+    role.leadership?.transfer = .catchingUp(to: target, deadline: deadline, parked: [])
   }
+
+  /// How long a successor may take to store what this leader has.
+  package var catchUpTimeout: TimeSpan { settings.electionLeast + syncAllowance }
+
+  /// Each stage of a transfer waits for up to two syncs of the successor. The leader allows it the
+  /// time that a quorum needs, so a transfer fails only if the successor is slower than the rest.
+  private var syncAllowance: TimeSpan { min(commitLatency, Limits.slowestSync) * 2 }
 
   /// Whether this leader may start a new term by transferring leadership to itself: it has
   /// committed an entry in its term, and no transfer is in progress.
@@ -80,8 +87,8 @@ extension RaftNode {
       leaseFrom = nil
       guard let farewell else { return handOver(to: target, parked) }
       self.farewell = nil
-      role.leadership?.transfer = .releasingAddress(
-        to: target, deadline: now + settings.electionLeast, parked: parked)
+      let deadline = now + catchUpTimeout
+      role.leadership?.transfer = .releasingAddress(to: target, deadline: deadline, parked: parked)
       appendAsLeader([Proposal(ticket: 0, payload: .address(farewell))], logTime, announce: false)
     case .releasingAddress(let target, _, let parked):
       guard leadership.progress[target]?.match == log.last.index, commit == log.last.index
@@ -91,8 +98,8 @@ extension RaftNode {
   }
 
   private mutating func handOver(to target: NodeID, _ parked: [Proposal]) {
-    role.leadership?.transfer = .handedOver(
-      to: target, deadline: now + settings.electionMost, parked: parked)
+    let deadline = now + settings.electionMost + syncAllowance
+    role.leadership?.transfer = .handedOver(to: target, deadline: deadline, parked: parked)
     send(.timeoutNow(TimeoutNow(lastLog: log.last)), to: target)
   }
 

@@ -28,7 +28,7 @@ struct LeaderHandover: Sendable {
     guard !isActive else { return }
     (self.target, term) = (target, node.core.term)
     phase = .requested
-    nextDeadline = node.now + node.settings.consensus.electionLeast
+    nextDeadline = node.now + node.core.catchUpTimeout
   }
 
   mutating func drained(at now: Instant) {
