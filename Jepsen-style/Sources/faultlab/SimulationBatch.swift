@@ -107,6 +107,8 @@ final class SimulationBatch: Sendable {
         \(total.promisesTried) times as many failed as a status had allowed; \
         \(total.degradedPeriods) runs served beside degraded nodes; \
         \(total.raised) clusters were raised to a newer level
+        \(total.hungLeaders) leaders with a hung disk were replaced; \
+        \(total.slowFailovers) failovers on slow disks
         \(total.leasesEnded) leases ended, \(total.locks) locks granted; \(total.revisionsWatched) \
         revisions told to watches, which went on at another node \(total.watchesResumed) times
         \(total.staleReads) stale reads after a start, \(total.staleReadsWithoutLeader) of them \

@@ -54,6 +54,7 @@ struct CoordinationTests {
     }
     #expect(statistics.movesInterrupted > 0)
     #expect(statistics.plannedHandovers > 0)
+    #expect(statistics.hungLeaders > 0 && statistics.slowFailovers > 0)
     #expect(statistics.writesWithoutResponse > 0 && statistics.writesResent > 0)
     #expect(statistics.barriers > 0)
     #expect(

@@ -12,9 +12,6 @@ final class MaintenanceChecker {
   private enum Work: CaseIterable { case move, restartLeader, restartFollower, demoteLeader }
 
   private unowned let world: SimulatedCluster
-  private let firstTerm: Term
-  private let firstApplied: LogIndex
-  private let began: Instant
   private var isSending = true
   private var pending = 0
   private var failure: String?
@@ -27,9 +24,7 @@ final class MaintenanceChecker {
       }
       guard hasEnded else { throw SimulationViolation("maintenance: a stuck drain never ends") }
     }
-    (self.world, firstTerm) = (world, world.leader?.process?.view.term ?? .zero)
-    firstApplied = world.leader?.process?.view.applied ?? .zero
-    began = world.now
+    self.world = world
   }
 
   /// - Precondition: all faults are healed, and all nodes have converged.
@@ -45,9 +40,7 @@ final class MaintenanceChecker {
     try world.run(until: world.now + world.clientDelay() * 4)
     switch work {
     case .move: _ = world.sendOperatorRequest(follower, .transferLeadership(to: nil))
-    case .restartLeader:
-      leader.process?.shutdownTransfers = ShutdownTransfers()
-      world.enqueue(.stop, to: leader)
+    case .restartLeader: world.enqueue(.stop, to: leader)
     case .restartFollower: world.enqueue(.stop, to: follower)
     case .demoteLeader: world.requestChange(.demote(leader.id), of: leader)
     }
@@ -91,20 +84,13 @@ final class MaintenanceChecker {
     let task: SimulatedClient.OperationKind =
       isRead ? .read(key: 0) : .write(key: 0, value: world.newValue())
     pending += 1
-    let (start, applied) = (world.now, node.process?.replica.state.store.appliedIndex)
-    let term = node.process?.view.term ?? .zero
-    let answered = listener.track { [self, unowned node] in
-      if hasHardStateStalled(since: start), hasQuorumStalled { return }
-      if hasLostContestedTerm(node, term) { return }
-      fail("a request at \(address) is reset")
-    }
+    let applied = node.process?.replica.state.store.appliedIndex
+    let answered = listener.track { [self] in fail("a request at \(address) is reset") }
     context.submit(task.request(nil, timeToLive: .zero, .linearizable)) { [self] reply in
       context.end()
       answered()
       pending -= 1
       if case .failed(let error) = reply.body,
-        !(hasHardStateStalled(since: start) && isFromFailedElection(error)),
-        isRead || !isFromStopWithoutSuccessor(error, node, since: start),
         !isRead || !isFromLaggingNode(error, node, appliedAtStart: applied)
       {
         return fail("a request at \(address) fails: \(error)")
@@ -113,64 +99,16 @@ final class MaintenanceChecker {
     }
   }
 
-  /// Disks still have latency spikes, and a voter sends nothing until its hard state is durable.
-  /// A slow log write does not count, because heartbeats do not wait for it.
-  private func hasHardStateStalled(since start: Instant) -> Bool {
-    (world.membership?.voters ?? []).contains { id in
-      world.node(id).hardStateStallEnd.map { $0 >= start } ?? false
-    }
-  }
-
-  /// If such a stall silences the quorum for a whole lease, the fence must close.
-  private var hasQuorumStalled: Bool {
-    guard let leader = world.leader, let renewed = leader.process?.replica.state.core.leaseFrom
-    else { return false }
-    return leader.clock.local(world.now) >= renewed + world.settings.electionLeast * 9 / 10
-  }
-
-  /// Such a stall can also make the successor's election time out, so that no node leads.
-  private func isFromFailedElection(_ error: ClientError) -> Bool {
-    error.code == .noQuorum && error.outcome == .notApplied
-      && world.nodes.contains { $0.process?.view.term ?? .zero > firstTerm.next }
-  }
-
-  /// A candidate whose campaign for `term` stalled campaigns again. That can depose the winner,
-  /// which must release the VIP without a drain. The term in which the work began is never excused.
-  private func hasLostContestedTerm(_ node: SimulatedNode, _ term: Term) -> Bool {
-    term > firstTerm && node.process?.view.term ?? .zero > term
-      && world.nodes.contains { $0 !== node && $0.stalledCampaignTerm == term }
-  }
-
-  /// With small append limits, a follower may never make up for such a stall, and with one entry
-  /// per append, not for any latency spike. If it is stopping, it then cannot apply enough entries
-  /// for a read before its drain times out. Small appends excuse no node that applies nothing.
+  /// With one entry per append, a follower may never make up for a latency spike. If it is
+  /// stopping, it then cannot apply enough entries for a read before its drain times out. Small
+  /// appends excuse no node that applies nothing.
   private func isFromLaggingNode(
     _ error: ClientError, _ node: SimulatedNode, appliedAtStart: LogIndex?
   ) -> Bool {
-    let hasStalled = node.hardStateStallEnd ?? began > began
     let hasAdvanced =
       node.process?.replica.state.store.appliedIndex ?? .zero > appliedAtStart ?? .zero
-    let advancesSlowly = world.parameters.appendBytes <= 100 && hasAdvanced
-    return error.code == .stopping && (hasStalled || advancesSlowly)
+    return error.code == .stopping && world.parameters.appendBytes <= 100 && hasAdvanced
       && world.leader?.process?.replica.state.core.votersInStep.contains(node.id) == false
-  }
-
-  /// A stopping leader exits without a transfer if the disks of two different successors stall,
-  /// or if small appends leave every possible successor behind. Below level 5, a follower cannot
-  /// then learn the outcome of a forwarded write (decision 73). A voter that applies nothing is no
-  /// excuse.
-  private func isFromStopWithoutSuccessor(
-    _ error: ClientError, _ node: SimulatedNode, since start: Instant
-  ) -> Bool {
-    guard error.code == .connectionLost, error.outcome == .unknown,
-      let store = node.process?.replica.state.store,
-      store.level < ForwardedWriteID.level, let voters = world.membership?.voters.map(world.node)
-    else { return false }
-    let others = voters.filter { $0 !== node }
-    let haveStalled = others.contains { $0.stoppedAfterStalledTransfersAt ?? start > start }
-    let haveLagged = others.contains { $0.stoppedWithoutSuccessorAt ?? start > start }
-    return (haveStalled || (haveLagged && world.parameters.appendBytes <= 100))
-      && voters.compactMap(\.process).allSatisfy { $0.view.applied > firstApplied }
   }
 
   private func fail(_ description: String) { failure = failure ?? description }

@@ -44,6 +44,8 @@ final class SimulatedDisk: FileSystem {
   /// Like `ignoresSyncs`, but the simulator is not told that syncs were ignored. Used to test that
   /// the simulator's checks detect the resulting data loss.
   var ignoresSyncsUntracked = false
+  /// The number of file syncs so far.
+  var syncs = 0
   /// Makes the next sync fail once.
   var failsNextSync = false
   var failsNextWrite = false

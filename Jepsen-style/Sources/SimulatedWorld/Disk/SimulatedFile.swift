@@ -60,6 +60,7 @@ final class SimulatedFile: StoredFile {
 
   func sync() throws(FileSystemError) {
     try disk.finish(try disk.step())
+    disk.syncs += 1
     if disk.failsNextSync {
       disk.failsNextSync = false
       disk.counts.add(.syncError)

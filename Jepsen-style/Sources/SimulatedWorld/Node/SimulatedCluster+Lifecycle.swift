@@ -200,11 +200,6 @@ extension SimulatedCluster {
   func handleCleanStop(_ node: SimulatedNode) {
     note("\(node.id)", "has stopped")
     if let process = node.process {
-      let upToDate = process.replica.state.core.votersInStep.filter { !isWitness(self.node($0)) }
-      if upToDate == [node.id] { node.stoppedWithoutSuccessorAt = now }
-      if process.view.isLeader, process.shutdownTransfers?.stalledTargets.count == 2 {
-        node.stoppedAfterStalledTransfersAt = now
-      }
       finishStorage(node, process)
       // Ignore write errors: without the clean-shutdown record, the next start simply recovers as
       // after a crash.

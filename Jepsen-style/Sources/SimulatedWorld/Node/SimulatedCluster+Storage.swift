@@ -8,27 +8,44 @@ internal import WriteAheadLog
 // Storage and snapshot jobs start when their worker is idle and finish after a random delay.
 extension SimulatedCluster {
   func beginStorage(_ node: SimulatedNode) {
-    guard let process = node.process else { return }
-    if process.storage.begin() {
-      node.syncEnd = diskTime(node)
-      eventQueue.add(.storageDone(node.nodeIndex, runID: node.runID), at: node.syncEnd)
+    if node.process?.storage.begin() == true { finishSync(of: node, at: diskTime(node)) }
+  }
+
+  private func finishSync(of node: SimulatedNode, at end: Instant) {
+    node.syncEnd = end
+    eventQueue.add(.storageDone(node.nodeIndex, runID: node.runID), at: end)
+    if end > now + settings.electionLeast / 2 {
+      note("\(node.id)", "sync stalls for \(end.since(now).milliseconds) ms")
     }
-    // No ordinary sync takes twice the mean.
-    let threshold = max(parameters.syncMean * 2, settings.electionLeast / 2)
-    guard node.syncEnd > now + threshold else { return }
-    if node.syncEnd != node.syncStallEnd {
-      node.syncStallEnd = node.syncEnd
-      note("\(node.id)", "sync stalls for \(node.syncEnd.since(now).milliseconds) ms")
-    }
-    guard node.syncEnd != node.hardStateStallEnd, process.storage.hasPendingHardState
-    else { return }
-    node.hardStateStallEnd = node.syncEnd
-    if case .candidate = process.replica.state.core.role,
-      node.syncEnd >= now + settings.electionLeast
-    {
-      node.stalledCampaignTerm = process.replica.state.core.term
-    }
-    note("\(node.id)", "hard state stalls for \(node.syncEnd.since(now).milliseconds) ms")
+  }
+
+  /// Ends a lasting fault of the node's disk.
+  func repairDisk(of node: SimulatedNode) {
+    node.syncDelay = .zero
+    degradedSyncEnd = max(degradedSyncEnd, node.syncEnd)
+    for event in node.hungDiskEvents.take() ?? [] { eventQueue.add(event, at: now) }
+  }
+
+  /// Performs the node's batch, and returns its results unless they must wait. A batch with a hard
+  /// state takes a disk operation's time for each sync that the log really makes.
+  private func performBatch(_ node: SimulatedNode, _ storage: SimulatedStorageWorker)
+    -> [ReplicaInput]?
+  {
+    if let results = storage.delayedResults.take() { return results }
+    let (wasFull, hasHardState, syncs) = (
+      storage.isFull, storage.isSavingHardState, node.disk.syncs
+    )
+    let results = storage.complete()
+    node.synced = storage.synced
+    node.hardState = storage.hardState ?? node.hardState
+    if storage.isFull, !wasFull { statistics.faults.add(.fullDisk) }
+    guard hasHardState, storage.error == nil, node.disk.syncs > syncs + 1 else { return results }
+    let start = max(now, node.stalledUntil)
+    var end = start
+    for _ in syncs + 1..<node.disk.syncs { end = end + diskTime(node).since(start) }
+    storage.delayedResults = results
+    finishSync(of: node, at: end)
+    return nil
   }
 
   private func diskTime(_ node: SimulatedNode) -> Instant {
@@ -48,11 +65,10 @@ extension SimulatedCluster {
 
   func storageDone(_ node: SimulatedNode) throws(SimulationViolation) {
     if crashIfPending(node) { return }
-    guard let process = node.process else { return }
-    let wasFull = process.storage.isFull
-    for response in process.storage.complete() { enqueue(response, to: node) }
-    node.synced = process.storage.synced
-    node.hardState = process.storage.hardState ?? node.hardState
+    guard let process = node.process, let results = performBatch(node, process.storage) else {
+      return
+    }
+    for result in results { enqueue(result, to: node) }
     if let error = process.storage.error {
       // As in production, a fatal log error ends the process once the event loop has handled the
       // earlier inputs.
@@ -69,7 +85,6 @@ extension SimulatedCluster {
       eventQueue.add(.spareSegmentDone(node.nodeIndex, runID: node.runID, job), at: diskTime(node))
     }
     if process.storage.isFull {
-      if !wasFull { statistics.faults.add(.fullDisk) }
       _ = process.storage.begin()
       schedule(.storageDone(node.nodeIndex, runID: node.runID), in: .milliseconds(50))
     } else {

@@ -25,16 +25,8 @@ final class SimulatedNode {
   /// Added to every disk operation of a degraded node.
   var syncDelay = TimeSpan.zero
   var syncEnd = Instant(nanoseconds: 0)
-  /// The end of the latest slow sync.
-  var syncStallEnd: Instant?
-  /// The end of the latest slow sync that delayed the hard state, and so every Raft message.
-  var hardStateStallEnd: Instant?
-  /// The latest term in which such a sync delayed the node's vote requests by an election timeout.
-  var stalledCampaignTerm: Term?
-  /// When the node last stopped cleanly as leader, with no other up-to-date voter but a witness.
-  var stoppedWithoutSuccessorAt: Instant?
-  /// When the node last stopped cleanly as leader, after the disks of two successors had stalled.
-  var stoppedAfterStalledTransfersAt: Instant?
+  /// The completions that a hung disk withholds. Nil unless the disk hangs.
+  var hungDiskEvents: [SimulationEvent]?
   /// The last synced log position, which must survive restarts.
   var synced = LogPosition.origin
   /// The first index that was being overwritten when the process crashed. Recovery may find either
@@ -83,6 +75,8 @@ final class SimulatedNode {
   }
 
   var isUp: Bool { process != nil }
+
+  var isDiskDegraded: Bool { syncDelay > .zero || hungDiskEvents != nil }
 
   /// Whether restoring a backup has removed entries that were once synced, while the disk still has
   /// the same ID (incarnation).
@@ -156,7 +150,6 @@ final class NodeProcess {
   var releaseQueue = VIPReleaseQueue()
   /// Whether the replica has stopped, and the process only waits for the release of the VIP.
   var hasStopped = false
-  var shutdownTransfers: ShutdownTransfers?
   var timerAt = Instant.distantFuture
   /// When the timer last fired. To detect busy loops, `wakeupCount` counts how often it has fired
   /// at that same instant.

@@ -10,6 +10,8 @@ final class SimulatedStorageWorker {
   private var queued: [WALTask] = []
   private var inProgress: [WALTask] = []
   private(set) var isBusy = false
+  /// The results of a batch whose further syncs are still taking their time.
+  var delayedResults: [ReplicaInput]?
   /// Log writes that were submitted but are not yet durable.
   private var writes: [LogWrite] = []
   /// The sequence number of the last write recorded in `durable`.
@@ -42,8 +44,8 @@ final class SimulatedStorageWorker {
     return writes.prefix(startedCount).map(\.change.first).min()
   }
 
-  var hasPendingHardState: Bool {
-    (inProgress + queued).contains { if case .job(.hardState) = $0 { true } else { false } }
+  var isSavingHardState: Bool {
+    inProgress.contains { if case .job(.hardState) = $0 { true } else { false } }
   }
 
   func submit(_ task: WALTask) { queued.append(task) }
@@ -51,7 +53,7 @@ final class SimulatedStorageWorker {
   /// Starts a batch of all queued tasks. Returns false if there is no work or a batch is in
   /// progress.
   func begin() -> Bool {
-    guard !isBusy, !queued.isEmpty || isFull else { return false }
+    guard !isBusy, delayedResults == nil, !queued.isEmpty || isFull else { return false }
     inProgress = queued
     queued = []
     isBusy = true

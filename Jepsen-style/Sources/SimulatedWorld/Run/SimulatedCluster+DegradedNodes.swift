@@ -5,7 +5,7 @@ internal import RaftTypes
 internal import Replica
 
 // Checks that a healthy quorum works while the other nodes keep running with one-way links and slow
-// disks. Unlike a stopped node, such a node can campaign, lead, and be waited for.
+// or hung disks. Unlike a stopped node, such a node can campaign, lead, and be waited for.
 extension SimulatedCluster {
   /// The number of observation periods within which one must be stable.
   private static var stabilityAttempts: Int { 8 }
@@ -18,13 +18,9 @@ extension SimulatedCluster {
     // A connection needs both directions to open, and then survives the loss of one.
     try run(until: now + diskRandom.span(from: .zero, to: network.maxRedialDelay * 2))
     for node in degraded { degrade(node) }
-    defer {
-      for node in degraded {
-        node.syncDelay = .zero
-        degradedSyncEnd = max(degradedSyncEnd, node.syncEnd)
-      }
-    }
+    defer { for node in degraded { repairDisk(of: node) } }
     let probe = makeProbe()
+    let hungLeader = leader.flatMap { $0.hungDiskEvents == nil ? nil : $0 }
     let inherited = leader?.logEnd.index ?? .zero
     var (problem, attempts, progress) = ("", 0, CatchUpProgress())
     while attempts < Self.stabilityAttempts {
@@ -32,6 +28,7 @@ extension SimulatedCluster {
       let (committed, backlog) = (oracle.lastCommitted, missingEntries(of: awaited))
       guard let found = try observeStability(probe, quorum) else {
         statistics.degradedPeriods += 1
+        if let hungLeader, hungLeader !== leader { statistics.hungLeaders += 1 }
         return
       }
       note("!!", found)
@@ -94,9 +91,11 @@ extension SimulatedCluster {
   }
 
   /// Cuts all links in one direction or random ones, and may slow the disk: to around an election
-  /// timeout, or beyond the time at which a leader gives up on it.
+  /// timeout, beyond the time at which a leader gives up on it, or to a standstill.
   private func degrade(_ node: SimulatedNode) {
-    let pattern = diskRandom.below(4)
+    // A hung leader blocks the others only while it still reaches a quorum.
+    let isHungLeader = node === leader && diskRandom.chance(1, in: 3)
+    let pattern = isHungLeader ? 2 : diskRandom.below(4)
     var cuts: [String] = []
     for peer in nodes where peer !== node {
       for (from, to) in [(peer, node), (node, peer)] {
@@ -112,6 +111,10 @@ extension SimulatedCluster {
         cuts.append("\(from.id)>\(to.id)")
       }
     }
+    if isHungLeader || diskRandom.chance(1, in: 5) {
+      node.hungDiskEvents = []
+      return note("\(node.id)", "degraded: disk hangs, cut \(cuts)")
+    }
     if cuts.isEmpty || diskRandom.chance(1, in: 2) {
       let slowest = diskRandom.chance(1, in: 3) ? TimeSpan.seconds(4) : settings.electionMost * 2
       node.syncDelay = diskRandom.span(from: settings.heartbeat, to: slowest)
@@ -124,7 +127,8 @@ extension SimulatedCluster {
   private func observeStability(_ probe: Int, _ quorum: [SimulatedNode])
     throws(SimulationViolation) -> String?
   {
-    let slowest = nodes.map(\.syncDelay).max() ?? .zero
+    // A leader waits five seconds for a hung disk, which spans two periods.
+    let slowest = nodes.map { $0.hungDiskEvents == nil ? $0.syncDelay : .seconds(1) }.max() ?? .zero
     let (first, term, committed) = (leader, leader?.process?.view.term, oracle.lastCommitted)
     let end = now + timeout + slowest * 3
     var acknowledged = 0
@@ -138,9 +142,9 @@ extension SimulatedCluster {
     // Raft keeps a leader that any majority follows. That majority may need a slow disk, and may
     // leave out healthy nodes. A follower that lags is served from the leader's disk.
     let followers = nodes.filter {
-      network.canConnect($0.nodeIndex, leader.nodeIndex) && $0.syncDelay == .zero
+      network.canConnect($0.nodeIndex, leader.nodeIndex) && !$0.isDiskDegraded
         && membership.members[$0.id] != nil && isIntact($0)
-        && (leader.syncDelay == .zero || $0.logEnd.index >= oracle.lastCommitted)
+        && (!leader.isDiskDegraded || $0.logEnd.index >= oracle.lastCommitted)
     }
     guard isQuorum(followers, of: membership) else {
       return oracle.lastCommitted > committed ? nil : "nothing is committed"

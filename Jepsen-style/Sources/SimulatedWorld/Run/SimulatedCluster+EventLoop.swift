@@ -43,7 +43,6 @@ extension SimulatedCluster {
     try checkLeases(node, old, process.view)
     process.memoryChecker.record(inputs)
     try checkMemory(node, effects.storage)
-    recordShutdownTransfers(node, process)
     if transcript.isTracing { traceIteration(node, old, process.view) }
     try applyEffects(effects, node, process)
     armTimer(node)

@@ -78,7 +78,7 @@ extension SimulatedCluster {
     try checkLeasesExpire()
     try readAllKeys(probe, quorum)
     try checkHistories()
-    guard parameters.examinesHosts else { return try checkMaintenance() }
+    guard parameters.examinesHosts else { return try checkHealedCluster() }
     for node in nodes { node.host?.programs.isHookBroken = false }
     quorum = try restartRemainingNodes()
     try heal(quorum)
@@ -94,13 +94,16 @@ extension SimulatedCluster {
     if let span = fleet?.nemesis.injectLastingFaults() { try run(until: now + span) }
   }
 
-  private func checkMaintenance() throws(SimulationViolation) {
-    guard !fencesStayOpen, clientRandom.chance(1, in: 3) else { return }
+  /// Ends a third of the runs with planned work, and a sixth with a failover on slow disks.
+  private func checkHealedCluster() throws(SimulationViolation) {
+    guard !fencesStayOpen, clientRandom.chance(1, in: 2) else { return }
     try heal(restartRemainingNodes())
     guard try waitForConvergence() else { return }
     // A node that has just started does not vote yet.
     try run(until: max(now + settings.electionMost * 2, network.lastArrival ?? now))
-    if !isChangingMembers { try MaintenanceChecker(self).run() }
+    guard !isChangingMembers else { return }
+    if clientRandom.chance(1, in: 3) { return try requireFailoverOnSlowDisks() }
+    try MaintenanceChecker(self).run()
   }
 
   private func requireServiceAddressesSettled(of quorum: inout [SimulatedNode])

@@ -206,6 +206,7 @@ final class SimulatedCluster {
       nodes[nodeIndex].backlog.append(event)
       return
     }
+    if let nodeIndex = event.disk, nodes[nodeIndex].hungDiskEvents?.append(event) != nil { return }
     transcript.event(now, event.code, event.process ?? 0xff)
     switch event {
     case .arrival(let packet): deliver(packet)

@@ -105,6 +105,14 @@ enum SimulationEvent {
     }
   }
 
+  /// The index of the node whose disk has finished an operation.
+  var disk: Int? {
+    if case .storageDone(let nodeIndex, _) = self { return nodeIndex }
+    if case .spareSegmentDone(let nodeIndex, _, _) = self { return nodeIndex }
+    if case .snapshotDone(let nodeIndex, _, _) = self { return nodeIndex }
+    return nil
+  }
+
   /// The index of the node whose process handles the event. The event is deferred while that
   /// process is suspended.
   var process: Int? {

@@ -66,6 +66,10 @@ public struct SimulationStatistics: Hashable, Sendable, Codable {
   public var promisesTried = 0
   /// Runs in which one leader served beside nodes with one-way links or slow disks.
   package var degradedPeriods = 0
+  /// Runs in which a leader with a hung disk was replaced.
+  package var hungLeaders = 0
+  /// Runs in which a quorum with slow disks replaced its leader.
+  package var slowFailovers = 0
   /// The number of simulations that completed a rolling upgrade by raising the cluster's feature
   /// level under load.
   public var raised = 0
@@ -137,6 +141,8 @@ public struct SimulationStatistics: Hashable, Sendable, Codable {
     a.offices += b.offices
     a.promisesTried += b.promisesTried
     a.degradedPeriods += b.degradedPeriods
+    a.hungLeaders += b.hungLeaders
+    a.slowFailovers += b.slowFailovers
     a.raised += b.raised
     a.leasesEnded += b.leasesEnded
     a.locks += b.locks
