@@ -12,7 +12,7 @@ public struct FeatureLevel: Comparable, Hashable, Sendable, CustomStringConverti
   /// The initial feature level, which applies until a `Payload.level` log entry raises it.
   public static let first = FeatureLevel(1)
   /// The highest level that this build supports.
-  public static let newest = FeatureLevel(5)
+  public static let newest = FeatureLevel(6)
   /// The first level with unknown health, start grace times and recorded downtime for addresses.
   package static let addressConditions = FeatureLevel(5)
 

@@ -81,8 +81,8 @@ class UpgradeDrill:
         self._roll_back(n1)
         self._upgrade(n1)
         with self._step("Raise the feature level", n1):
-            self._cluster.wait_for("kvctl status", "all nodes support feature level 5")
-            expect(n1.must("kvctl cluster upgrade"), "level 5")
+            self._cluster.wait_for("kvctl status", "all nodes support feature level 6")
+            expect(n1.must("kvctl cluster upgrade"), "level 6")
         with self._step("A power cut at the new level", n2):
             n2.cut_power()
             self._wait_for_service()
