@@ -114,7 +114,7 @@ struct RangeDeletionTests {
     var store = filled(400)
     let weakRecords = store.contents.live.all.map { WeakRecord(record: $0) }
     _ = delete(&store, "a/")
-    // Advance the revision, because deletions at the compacted revision itself are retained.
+    // Advance the revision, because the keys deleted at the compacted revision itself are retained.
     store.put("b", "")
     store.apply(.compact(store.revision))
     store.idle(1000)

@@ -58,7 +58,7 @@ struct TransactionTests {
     #expect(previous == keys.map { $0 == "z" ? nil : $0 })
     #expect(result.revision == Revision(3))
     var dropped: [String] = []
-    while let item = store.garbage.pop(compacted: 3, keepsBoundaryDeletes: false) {
+    while let item = store.garbage.pop(compacted: 3, at: .first) {
       dropped.append(String(decoding: item.record.key, as: UTF8.self))
     }
     #expect(dropped == keys.sorted())

@@ -12,9 +12,13 @@ public struct StoreView: Sendable {
   /// Keys removed by range deletions, which have no tombstones.
   var deletions = RangeDeletionTable()
   var index = RevisionIndex()
-  /// The key version that compaction dropped most recently, or nil if none was dropped since the
-  /// store was created or restored.
-  var lastDropped: ObsoleteVersionQueue.ObsoleteVersion?
+  /// The item of each kind that compaction dropped most recently, or nil if none was dropped since
+  /// the store was created or restored.
+  var lastDropped:
+    (
+      superseded: ObsoleteVersionQueue.ObsoleteVersion?,
+      tombstone: ObsoleteVersionQueue.ObsoleteVersion?
+    ) = (nil, nil)
   /// Holding this reference stops `VersionReclaimer` from freeing versions that this view can read.
   var epoch = ReclamationEpoch()
   var sessions = SessionTable()

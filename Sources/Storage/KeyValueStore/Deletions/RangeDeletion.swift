@@ -19,6 +19,27 @@ struct RangeDeletion: Sendable {
   /// The deleted keys. The tree is never empty, because compaction removes the whole
   /// `RangeDeletion` when it frees the last key.
   var keys = KeyValueBTree()
+  /// Compaction has dropped the values of the keys before this one; nil if of all keys.
+  private(set) var firstWithValue: Bytes? = []
+
+  /// Replaces the first record that still has its value by a copy without it, and returns both.
+  mutating func dropValue() -> (old: VersionRecord, new: VersionRecord)? {
+    var old: VersionRecord?
+    firstWithValue = firstWithValue?.withUnsafeBytes { key -> Bytes? in
+      var cursor = TreeCursor(keys, from: KeyPosition(key))
+      old = cursor.record
+      guard old != nil else { return nil }
+      cursor.advance()
+      return cursor.record.map { Array($0.key)[...] }
+    }
+    guard let old else { return nil }
+    let new = VersionRecord.make(
+      key: old.key, value: UnsafeRawBufferPointer(start: nil, count: 0),
+      createRevision: old.createRevision, modRevision: old.info.modRevision, version: old.version,
+      lease: old.lease, order: old.info.order, isImported: old.info.versionEncoding == .imported)
+    keys.insert(new)
+    return (old, new)
+  }
 
   func overlaps(_ bounds: KeyBounds) -> Bool {
     range.withBounds { own in
@@ -27,8 +48,7 @@ struct RangeDeletion: Sendable {
     }
   }
 
-  /// A hash of the deletion's revision, range and position in its transaction. The deleted keys are
-  /// omitted because `StoreView.recordHash` already covers them.
+  /// A hash of everything but the deleted keys, which `StoreView.recordHash` already covers.
   var stateHash: UInt64 { StateHash.of(seed: 6, write) }
 
   private enum RangeEndTag {
@@ -36,17 +56,23 @@ struct RangeDeletion: Sendable {
     static let before: UInt8 = 1
     static let unbounded: UInt8 = 2
     static let hasOrder: UInt8 = 16
+    static let lacksValues: UInt8 = 32
   }
 
   /// Encodes the deletion:
   ///
   ///     revision u64 | start | end u8 (0 single key, 1 exclusive bound, 2 unbounded) |
-  ///     [bound] | [order u16, if flag 16 is set in end]
+  ///     [bound] | [order u16, if flag 16 is set in end] |
+  ///     [the first key with a value, or an empty key for none, if flag 32 is set in end]
   func write(to writer: inout ByteWriter) {
     writer.write(revision)
     writer.write(sized: range.start)
-    let flag = order == 0 ? 0 : RangeEndTag.hasOrder
-    defer { if order != 0 { writer.write(order) } }
+    let lacksValues = firstWithValue != []
+    let flag = (order == 0 ? 0 : RangeEndTag.hasOrder) | (lacksValues ? RangeEndTag.lacksValues : 0)
+    defer {
+      if order != 0 { writer.write(order) }
+      if lacksValues { writer.write(sized: firstWithValue ?? []) }
+    }
     switch range.end {
     case .single: writer.write(RangeEndTag.single | flag)
     case .unbounded: writer.write(RangeEndTag.unbounded | flag)
@@ -67,7 +93,7 @@ struct RangeDeletion: Sendable {
     revision = try reader.readUInt64()
     let start = try reader.readSized(limit: Limits.fieldBytes)
     let end = try reader.readUInt8()
-    switch end & ~RangeEndTag.hasOrder {
+    switch end & ~(RangeEndTag.hasOrder | RangeEndTag.lacksValues) {
     case RangeEndTag.single: range = .key(start)
     case RangeEndTag.unbounded: range = KeyRange(start: start, end: .unbounded)
     case RangeEndTag.before:
@@ -75,8 +101,13 @@ struct RangeDeletion: Sendable {
       range = KeyRange(start: start, end: .before(bound))
     default: throw .unknown("end of a range", value: UInt64(end))
     }
-    guard end & RangeEndTag.hasOrder != 0 else { return }
-    order = try reader.readUInt16()
-    guard order > 0 else { throw .inconsistent("a range deletion's order") }
+    if end & RangeEndTag.hasOrder != 0 {
+      order = try reader.readUInt16()
+      guard order > 0 else { throw .inconsistent("a range deletion's order") }
+    }
+    if end & RangeEndTag.lacksValues != 0 {
+      let key = try reader.readSized(limit: Limits.fieldBytes)
+      firstWithValue = key.isEmpty ? nil : Array(key)[...]
+    }
   }
 }

@@ -51,6 +51,16 @@ struct RangeDeletionTable: ReplicatedMetadataTable, RandomAccessCollection {
     return record
   }
 
+  /// Drops the next value of the deletion at `index`, and returns the record before and after.
+  mutating func dropValue(at index: Int) -> (old: VersionRecord, new: VersionRecord)? {
+    hashSum &-= self[index].stateHash
+    defer { hashSum &+= self[index].stateHash }
+    guard let (old, new) = deletions[index]?.dropValue() else { return nil }
+    stats = stats - old.stats
+    stats += new.stats
+    return (old, new)
+  }
+
   /// The deletions after `revision`.
   func since(_ revision: UInt64) -> Slice<RangeDeletionTable> {
     self[prefixCount { $0.revision <= revision }..<endIndex]

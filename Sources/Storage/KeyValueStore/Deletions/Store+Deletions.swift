@@ -84,7 +84,7 @@ extension Store {
   }
 
   /// Whether compaction allows a range deletion at `revision` to be dropped. Mirrors
-  /// `ObsoleteVersionQueue.isDue`.
+  /// `ObsoleteVersionQueue.next`.
   func mayDropDeletion(of revision: UInt64) -> Bool {
     let compacted = contents.compacted.number
     return contents.keepsBoundaryDeletes ? revision < compacted : revision <= compacted
@@ -99,6 +99,27 @@ extension Store {
     contents.recordHash &-= record.stateHash
     if record.info.hasLease, contents.live.find(KeyPosition(record.key))?.lease != record.lease {
       contents.leases.detach(record.key, from: record.lease)
+    }
+    return true
+  }
+
+  /// The index of the first compacted range deletion that still has values to drop.
+  var deletionWithCompactedValues: Int? {
+    guard let due = contents.deletions.nextDue, contents.hidesPreviousValues(at: due) else {
+      return nil
+    }
+    let sameRevision = contents.deletions.prefixCount { $0.revision == due }
+    let index = contents.deletions[0..<sameRevision].prefixCount { $0.firstWithValue == nil }
+    return index < sameRevision ? index : nil
+  }
+
+  /// Frees one value of a range deletion at the compacted revision. The key stays, for a watch that
+  /// starts there. Returns false if no value is left.
+  /// - Precondition: nothing else can be dropped, so the deleted keys have no older versions.
+  mutating func dropDeletedValue() -> Bool {
+    guard let index = deletionWithCompactedValues else { return false }
+    if let (old, new) = contents.deletions.dropValue(at: index) {
+      contents.recordHash &+= new.stateHash &- old.stateHash
     }
     return true
   }

@@ -68,9 +68,10 @@ extension StoreView {
   }
 
   // Whether the old key version `item` still existed when this view was created. Compaction drops
-  // versions in `ObsoleteVersionQueue` order, so a version still existed exactly if it sorts after
-  // `lastDropped`.
+  // each kind in `ObsoleteVersionQueue` order, so a version still existed exactly if it sorts after
+  // the last dropped one of its kind.
   private func keeps(_ item: ObsoleteVersionQueue.ObsoleteVersion) -> Bool {
-    lastDropped.map { $0.precedes(item) } ?? true
+    let last = item.target == .superseded ? lastDropped.superseded : lastDropped.tombstone
+    return last.map { $0.precedes(item) } ?? true
   }
 }

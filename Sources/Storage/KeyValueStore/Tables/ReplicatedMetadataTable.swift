@@ -40,6 +40,9 @@ extension FeatureLevel {
   /// The first level at which a transaction's limit counts versions, and at which the hashes of
   /// the auth, address and range deletion tables are sums that a change updates incrementally.
   static let boundedWork = FeatureLevel(5)
+  /// The first level at which compaction frees all values that the compacted revision itself
+  /// deleted or replaced.
+  static let completeCompaction = FeatureLevel(6)
 }
 
 extension StoreView {
@@ -78,6 +81,9 @@ extension StoreView {
       let deletion = try RangeDeletion(from: &reader)
       guard deletion.revision <= revision.number else {
         throw .inconsistent("a deletion's revision is out of range")
+      }
+      guard deletion.firstWithValue == [] || hidesPreviousValues(at: deletion.revision) else {
+        throw .inconsistent("a deletion lacks values, but is not compacted")
       }
       try deletions.restore(deletion)
     case .leases:

@@ -39,6 +39,12 @@ extension StoreView {
   /// Whether deletions at exactly the compacted revision are kept. Feature level 1 drops them.
   var keepsBoundaryDeletes: Bool { level > .first }
 
+  /// Whether the values that `revision` deleted or replaced are compacted, freed or not. As in
+  /// etcd, events then have no previous value.
+  func hidesPreviousValues(at revision: UInt64) -> Bool {
+    level >= .completeCompaction && revision <= compacted.number
+  }
+
   /// Returns one page of the changes in the query's key range after `start`, ordered by revision
   /// and then, by default, by key.
   ///
@@ -85,7 +91,8 @@ extension StoreView {
           return ChangePage(revisions: revisions, end: end, isCut: true)
         }
       }
-      let event = change.event(in: self, withPrevious: query.wantsPrevious)
+      let withPrevious = query.wantsPrevious && !hidesPreviousValues(at: change.revision)
+      let event = change.event(in: self, withPrevious: withPrevious)
       bytes += change.record.byteCount + (event.previous?.value.count ?? 0)
       events.append(event)
     }

@@ -1,4 +1,5 @@
 internal import Determinism
+internal import RaftTypes
 
 /// Superseded versions and tombstones, in the order in which compaction drops them.
 ///
@@ -29,26 +30,41 @@ struct ObsoleteVersionQueue: Sendable {
     }
   }
 
-  // The queued versions. The queue frees memory only in whole chunks, so a removed element is set
-  // to nil to release its record immediately.
-  private var items = ChunkedQueue<ObsoleteVersion?>()
+  // One queue for each kind, so that the tombstones at the compacted revision, which are kept, need
+  // not hold up the superseded versions after them. A queue frees memory only in whole chunks, so a
+  // removed element is set to nil to release its record immediately.
+  private var superseded = ChunkedQueue<ObsoleteVersion?>()
+  private var tombstones = ChunkedQueue<ObsoleteVersion?>()
 
-  var count: Int { items.count }
+  var count: Int { superseded.count + tombstones.count }
 
   /// The compacted revision at which the next item can be dropped, or nil if the queue is empty.
-  var nextDue: UInt64? { items.first.flatMap { $0?.dueAt } }
+  var nextDue: UInt64? { first?.dueAt }
+
+  private var first: ObsoleteVersion? {
+    guard let tombstone = tombstones.first ?? nil else { return superseded.first ?? nil }
+    guard let version = superseded.first ?? nil else { return tombstone }
+    return version.precedes(tombstone) ? version : tombstone
+  }
 
   /// Enqueues the version that `record` superseded.
   mutating func append(supersededBy record: VersionRecord) {
-    items.append(ObsoleteVersion(record: record, target: .superseded))
+    superseded.append(ObsoleteVersion(record: record, target: .superseded))
   }
 
   mutating func append(tombstone: VersionRecord) {
-    items.append(ObsoleteVersion(record: tombstone, target: .tombstone))
+    tombstones.append(ObsoleteVersion(record: tombstone, target: .tombstone))
   }
 
   /// Sorts the items appended at `revision` by key.
   mutating func sortTail(dueAt revision: UInt64) {
+    Self.sortTail(of: &superseded, dueAt: revision)
+    Self.sortTail(of: &tombstones, dueAt: revision)
+  }
+
+  private static func sortTail(
+    of items: inout ChunkedQueue<ObsoleteVersion?>, dueAt revision: UInt64
+  ) {
     var start = items.count
     while start > 0, items[start - 1]?.dueAt == revision { start -= 1 }
     guard items.count - start > 1 else { return }
@@ -58,27 +74,34 @@ struct ObsoleteVersionQueue: Sendable {
 
   /// Sorts the whole queue after a snapshot restore.
   mutating func sort() {
-    items = ChunkedQueue(items.compactMap(\.self).sorted { $0.precedes($1) })
+    superseded = ChunkedQueue(superseded.compactMap(\.self).sorted { $0.precedes($1) })
+    tombstones = ChunkedQueue(tombstones.compactMap(\.self).sorted { $0.precedes($1) })
   }
 
-  /// Whether the next item can be dropped when history is compacted up to the revision `compacted`.
+  /// The next item that can be dropped when history is compacted up to the revision `compacted`.
   ///
-  /// - Parameter keepsBoundaryDeletes: whether to keep tombstones written at exactly that revision.
-  ///   A watch that starts at that revision still needs them.
-  func isDue(compacted: UInt64, keepsBoundaryDeletes: Bool) -> Bool {
-    guard let item = items.first ?? nil else { return false }
-    return item.dueAt < compacted
-      || item.dueAt == compacted && !(keepsBoundaryDeletes && item.target == .tombstone)
+  /// Above feature level 1, tombstones at exactly that revision are kept, because a watch that
+  /// starts there needs them. Below level 6, so is everything that follows the first of them.
+  func next(compacted: UInt64, at level: FeatureLevel) -> ObsoleteVersion? {
+    guard let item = first, item.dueAt <= compacted else { return nil }
+    guard item.dueAt == compacted, item.target == .tombstone, level > .first else { return item }
+    guard level >= .completeCompaction, let version = superseded.first ?? nil else { return nil }
+    return version.dueAt == compacted ? version : nil
   }
 
-  /// Removes and returns the next item if it can be dropped at this compacted revision.
-  mutating func pop(compacted: UInt64, keepsBoundaryDeletes: Bool) -> ObsoleteVersion? {
-    guard isDue(compacted: compacted, keepsBoundaryDeletes: keepsBoundaryDeletes),
-      let item = items.first ?? nil
-    else { return nil }
+  /// Removes and returns the item that `next` returns.
+  mutating func pop(compacted: UInt64, at level: FeatureLevel) -> ObsoleteVersion? {
+    guard let item = next(compacted: compacted, at: level) else { return nil }
+    switch item.target {
+    case .superseded: Self.removeFirst(of: &superseded)
+    case .tombstone: Self.removeFirst(of: &tombstones)
+    }
+    return item
+  }
+
+  private static func removeFirst(of items: inout ChunkedQueue<ObsoleteVersion?>) {
     items[0] = nil
     items.removeFirst()
     items.letGo(1)
-    return item
   }
 }

@@ -8,9 +8,9 @@ extension Store {
   /// cluster needs these extra entries.
   public var nextDue: LogTime? {
     let isDue =
-      garbage.isDue(
-        compacted: contents.compacted.number, keepsBoundaryDeletes: contents.keepsBoundaryDeletes)
+      garbage.next(compacted: contents.compacted.number, at: level) != nil
       || contents.deletions.nextDue.map { mayDropDeletion(of: $0) } ?? false
+      || deletionWithCompactedValues != nil
     let pause = Limits.collectionBatch / Limits.collectedPerMillisecond
     return isDue ? LogTime(milliseconds: contents.appliedTime.milliseconds + pause) : nil
   }
@@ -54,17 +54,15 @@ extension Store {
     contents.index.trim(before: contents.compacted.number, limit: 4 * batchSize)
     for _ in 0..<batchSize {
       if dropDeletedKey() { continue }
-      guard let item = nextGarbage() else { break }
-      drop(item)
+      if let item = garbage.pop(compacted: contents.compacted.number, at: level) {
+        drop(item)
+      } else if !dropDeletedValue() {
+        break
+      }
     }
     // Dropping a version only hides it; `reclaim` frees its memory. Allow twice the batch size
     // here, to clear any backlog that built up while a reader held an old view.
     reclaimer.reclaim(&contents.epoch, limit: 2 * batchSize)
-  }
-
-  private mutating func nextGarbage() -> ObsoleteVersionQueue.ObsoleteVersion? {
-    garbage.pop(
-      compacted: contents.compacted.number, keepsBoundaryDeletes: contents.keepsBoundaryDeletes)
   }
 
   private mutating func drop(_ item: ObsoleteVersionQueue.ObsoleteVersion) {
@@ -76,8 +74,10 @@ extension Store {
       }
       dropped = superseded
       reclaimer.append(item.record)
+      contents.lastDropped.superseded = item
     case .tombstone:
       dropped = item.record
+      contents.lastDropped.tombstone = item
       // Remove the tombstone from the tombstone tree if it is still there. If the key was
       // recreated, the tombstone is referenced by the key's first new version instead, and is freed
       // together with that version.
@@ -87,6 +87,5 @@ extension Store {
     contents.recordHash &-= dropped.stateHash
     contents.historyBytes -= dropped.byteCount
     contents.historyCount -= 1
-    contents.lastDropped = item
   }
 }
