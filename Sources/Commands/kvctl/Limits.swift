@@ -12,4 +12,7 @@ enum Limits {
   static let drainWait = Duration.seconds(300)
   /// How often `balancer rm` starts again after a concurrent change to the address.
   static let removalAttempts = 10
+  /// How long `compact --keep 1` waits for the leader to get below its memory limit. That is enough
+  /// to free some 400,000 values.
+  static let memoryReleaseWait = Duration.seconds(5)
 }

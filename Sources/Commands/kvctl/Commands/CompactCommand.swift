@@ -3,6 +3,7 @@ internal import BinaryCodec
 internal import ClientProtocol
 internal import ClusterAdmin
 internal import KeyValueClient
+internal import RaftTypes
 
 struct CompactCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
@@ -10,7 +11,8 @@ struct CompactCommand: AsyncParsableCommand {
     discussion: """
       Reads at older revisions then fail. Current values are not affected. By default, the latest \
       1000 revisions are kept, so that an accidental delete can still be undone (kvctl revert). \
-      --keep 1 keeps only the current revision.
+      --keep 1 keeps only the current revision. If the leader then stays at its memory.limit, it \
+      also starts a new revision, which frees the keys that the last one deleted.
 
       Examples:
         kvctl compact
@@ -39,11 +41,33 @@ struct CompactCommand: AsyncParsableCommand {
       oldest = Revision(revision)
       try await client.compact(before: oldest)
     } else {
-      oldest = try await Self.compact(client, keeping: keep ?? 1000)
+      let compacted = try await Self.compact(client, keeping: keep ?? 1000)
+      if keep == 1, try await Self.staysAtMemoryLimit(client) {
+        // A deletion is kept while its revision is the oldest, and puts cannot start another one.
+        try await client.raiseRevision(to: compacted.next)
+        oldest = try await Self.compact(client, keeping: 1)
+      } else {
+        oldest = compacted
+      }
     }
     try Printer.print(
       output.format == .json
         ? #"{"oldest":\#(oldest.number)}"# : "history begins at revision \(oldest.number)")
+  }
+
+  /// Whether the leader is still at its memory limit after it had time to free the history. False
+  /// below feature level 3, which cannot raise the revision.
+  private static func staysAtMemoryLimit(_ client: KeyValueClient) async throws -> Bool {
+    let deadline = ContinuousClock.now + Limits.memoryReleaseWait
+    while true {
+      let status = try await client.status()
+      let isFull = status.nodes.contains {
+        $0.role == .leader && $0.remarks.contains(NodeStatus.memoryFullWarning)
+      }
+      guard isFull, status.level >= FeatureLevel(3) else { return false }
+      guard ContinuousClock.now < deadline else { return true }
+      try await Task.sleep(for: .milliseconds(250))
+    }
   }
 
   /// Compacts the history to the last `count` revisions and returns the oldest revision that

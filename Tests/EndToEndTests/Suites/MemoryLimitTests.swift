@@ -1,0 +1,24 @@
+import ClientProtocol
+import KeyValueClient
+import RaftTypes
+import Testing
+
+extension EndToEnd {
+  @Suite("The memory limit")
+  struct MemoryLimitTests {
+    @Test("compact --keep 1 frees the last deletion's keys only if the leader stays at its limit")
+    func staysFull() async throws {
+      try await Cluster.use(nodes: 1) { cluster in
+        for key in ["a", "b"] { try await cluster.client.put(key, "1") }
+        try await cluster.client.delete("a")
+        #expect(try await cluster.ctl("compact", "--keep", "1").output.hasSuffix("revision 4\n"))
+        try cluster.start(1, ["--memory-limit", "1MiB"])
+        _ = try await eventually("the leader is at its limit") {
+          (try? await cluster.client.status())?.nodes.first { $0.isOutOfSpace }
+        }
+        #expect(try await cluster.ctl("compact", "--keep", "1").output.hasSuffix("revision 5\n"))
+        #expect(try await cluster.readAll("b") == ["b": "1"])
+      }
+    }
+  }
+}
