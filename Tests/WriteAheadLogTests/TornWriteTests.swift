@@ -33,10 +33,10 @@ struct TornWriteTests {
     try log.sync()
     disk.flip("wal/1.log", bit: (offsets(disk)[1] + 64 + 40) * 8)
     let (reopened, recovery) = try LogFixtures.open(disk)
-    #expect(recovery.lastBatchStart == LogIndex(4))
+    #expect(recovery.possiblyTornFrom == LogIndex(4))
     try reopened.fill(LogFixtures.entries(1, 2...3))
     try reopened.sync()
-    #expect(try LogFixtures.open(disk).recovery.lastBatchStart == LogIndex(4))
+    #expect(try LogFixtures.open(disk).recovery.possiblyTornFrom == LogIndex(4))
   }
 
   @Test("pitfall 67: the last record's slots survive the loss of its whole sector")

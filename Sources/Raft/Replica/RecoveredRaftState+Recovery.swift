@@ -31,7 +31,7 @@ extension RecoveredRaftState {
     self.init(
       ballot: recovery.ballot, incarnation: recovery.identity.incarnation, snapshot: snapshot,
       base: base, slots: slots, stateIsSound: isStateValid)
-    possiblyTornFrom = recovery.lastBatchStart
+    (possiblyTornFrom, lostEnd) = (recovery.possiblyTornFrom, recovery.lostEnd)
     if let shutdown { adopt(shutdown) }
   }
 
@@ -40,6 +40,6 @@ extension RecoveredRaftState {
   package mutating func adopt(_ shutdown: CleanShutdownRecord) {
     guard shutdown.incarnation == incarnation, shutdown.logEnd == slots.last?.position ?? base
     else { return }
-    (commit, possiblyTornFrom) = (shutdown.commit, nil)
+    commit = shutdown.commit
   }
 }

@@ -41,6 +41,8 @@ package struct Replica: Sendable {
   package private(set) var leaseReads: UInt64 = 0
   /// The number of entries read back from the log files since the process started.
   package private(set) var entriesReadBack: UInt64 = 0
+  /// How often this replica has discarded corrupt entries.
+  package private(set) var discards: UInt64 = 0
 
   /// - Parameters:
   ///   - store: The state loaded from the recovered snapshot, or an empty store.
@@ -378,9 +380,8 @@ package struct Replica: Sendable {
     for send in rare.snapshotSends { snapshots.sender.request(send, &state) }
     for request in rare.recalls { state.effects.snapshots.append(.readLog(request)) }
     if !rare.restored.isEmpty { state.rewrite(rare.restored) }
-    if let first = rare.discardedTornWrite {
-      state.effects.events.append(.discardedTornWrite(first))
-    }
+    state.effects.events += rare.discarded.map { .discarded($0) }
+    discards += UInt64(rare.discarded.count)
     if let index = rare.compactThrough { state.effects.storage.append(.compact(index)) }
     if rare.stateWanted { snapshots.proposeMark(&state) }
     if rare.snapshotWanted { snapshots.captureNow(&state) }
@@ -391,6 +392,7 @@ package struct Replica: Sendable {
     if let outcome = rare.transfer { requests.transferEnded(outcome, &state) }
     if let index = rare.divergence { state.effects.error = .diverged(at: index) }
     if let rollback = rare.oldCopy { state.effects.error = .diskRolledBack(rollback) }
+    if let index = rare.fork { state.effects.error = .forked(at: index) }
   }
 
   // MARK: Applying

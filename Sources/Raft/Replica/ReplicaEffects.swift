@@ -79,8 +79,7 @@ package enum ReplicaEvent: Hashable, Sendable {
   case changedLevel(FeatureLevel)
   /// This node's state differs from the quorum's, so it waits for a snapshot.
   case quarantined(StateHashMismatch)
-  /// The entries from this one on were discarded, because no voter has them intact.
-  case discardedTornWrite(LogPosition)
+  case discarded(DiscardedEntries)
   /// This leader cannot acquire the virtual IP. Repeated while the problem lasts.
   case lacksAddress(reason: String)
   /// This node is transferring leadership, because it is unfit to lead and a follower can take
@@ -98,6 +97,9 @@ package enum ReplicaError: Error, Hashable, Sendable {
   /// with the same data directory, but must first give the directory a new identity (disk
   /// incarnation).
   case diskRolledBack(RolledBackDisk)
+  /// The leader's log differs from this node's committed entries at or before this index. The node
+  /// may restart without the snapshots from there on, and without a record of a clean stop.
+  case forked(at: LogIndex)
 }
 
 /// The members to stay connected to, including those whose removal is not yet committed.

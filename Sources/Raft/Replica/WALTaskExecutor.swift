@@ -68,6 +68,9 @@ package struct WALTaskExecutor<Files: FileSystem> {
     return responses
   }
 
+  /// Records the end of the log at a clean stop, after the last call to `perform`.
+  package func recordSyncedEnd() throws(LogError) { try log.recordSyncedEnd() }
+
   /// Returns a job to create or remove a spare segment in the background. A failed job is retried
   /// after the next write, not immediately.
   package mutating func nextSpareJob() -> SpareSegmentJob? {

@@ -228,12 +228,7 @@ where Files: Sendable {
       }
       wasMember = isMember
     case .transfersLeadership(let reason): log.warning("transferring leadership: \(reason)")
-    case .discardedTornWrite(let first):
-      log.warning(
-        """
-        discarded the log from \(first) on: no voter has that entry intact, and it was this node's \
-        last write before a crash. Unless the disks are faulty, it was never acknowledged
-        """)
+    case .discarded(let entries): log.warning("\(entries.message)")
     case .lacksAddress(let reason):
       log.error(
         """

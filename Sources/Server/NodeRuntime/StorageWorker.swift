@@ -4,6 +4,7 @@ package import WriteAheadLog
 /// The storage thread, which has exclusive access to the log and the hard state.
 package final class StorageWorker<Files: FileSystem & Sendable>: Sendable {
   private let worker: WorkerThread<WALTask>
+  private let runner: WALTaskRunner<Files>
   private let spares: WALSegmentPreallocator<Files>
   let growth = LogGrowthCounter()
   let times = LogWriteLatencies()
@@ -16,6 +17,7 @@ package final class StorageWorker<Files: FileSystem & Sendable>: Sendable {
     self.spares = spares
     let runner = WALTaskRunner(
       log, spares: spares, mailbox: mailbox, growth: growth, times: times)
+    self.runner = runner
     worker = WorkerThread("log") { tasks, worker in runner.perform(tasks, worker) }
   }
 
@@ -36,6 +38,9 @@ package final class StorageWorker<Files: FileSystem & Sendable>: Sendable {
     spares.stop()
     worker.stop(done)
   }
+
+  /// Records the end of the log. Call this only from the `done` closure of `stop`.
+  package func recordSyncedEnd() throws(LogError) { try runner.recordSyncedEnd() }
 }
 
 /// Performs slow segment-file operations off the storage thread: zero-filling 64 MiB spare

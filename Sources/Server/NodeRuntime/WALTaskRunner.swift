@@ -48,4 +48,6 @@ final class WALTaskRunner<Files: FileSystem & Sendable>: @unchecked Sendable {
       tasks = worker.takePending()
     }
   }
+
+  func recordSyncedEnd() throws(LogError) { try executor.recordSyncedEnd() }
 }

@@ -1,18 +1,18 @@
 internal import BinaryCodec
 
-/// A small file in the root of a data directory: a checksum, then opaque bytes.
+/// A small file in a data directory: a checksum, then opaque bytes.
 struct ChecksummedFile {
   let name: String
   /// The maximum file size in bytes. A longer file is only partly read, so it fails its checksum.
   let maxFileSize: Int
 
   /// Returns the payload, or nil if the file is missing or corrupt.
-  func read(_ files: some FileSystem) throws(LogError) -> Bytes? {
+  /// - Parameter syncing: whether to sync the root directory before trusting the file. The process
+  ///   that renamed it into place may have died before the rename was durable.
+  func read(_ files: some FileSystem, syncing: Bool = true) throws(LogError) -> Bytes? {
     do throws(FileSystemError) {
       let file = try files.open(name)
-      // Sync the directory before trusting the file: the process that renamed it into place may
-      // have died before the rename was durable.
-      try files.syncDirectory("")
+      if syncing { try files.syncDirectory("") }
       let bytes = try file.read(min(try file.size(), maxFileSize), at: 0)
       return bytes.count >= 4 && bytes == framed(bytes.dropFirst(4)) ? bytes.dropFirst(4) : nil
     } catch {
@@ -26,7 +26,7 @@ struct ChecksummedFile {
     try files.replace(name, with: framed(bytes))
   }
 
-  /// Removes the file, if it exists, and syncs the directory.
+  /// Removes the file, if it exists, and syncs the root directory.
   func remove(from files: some FileSystem) throws(LogError) {
     do throws(FileSystemError) {
       guard try files.exists(name) else { return }

@@ -36,9 +36,13 @@ package struct CleanShutdownRecord: Hashable, Sendable {
   /// - Returns: nil if the record is missing or unreadable. That is always safe: the node then
   ///   waits for a leader, as after a crash.
   package static func take(from files: some FileSystem) throws(LogError) -> CleanShutdownRecord? {
-    let bytes = try? file.read(files)
+    let record = read(from: files)
     try file.remove(from: files)
-    return bytes.flatMap { try? decode($0) }
+    return record
+  }
+
+  static func read(from files: some FileSystem) -> CleanShutdownRecord? {
+    (try? file.read(files)).flatMap { try? decode($0) }
   }
 
   private static func decode(_ bytes: Bytes) throws(BinaryDecodingError) -> CleanShutdownRecord {

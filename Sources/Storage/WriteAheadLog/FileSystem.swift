@@ -115,7 +115,7 @@ extension FileSystem {
 }
 
 extension FileSystem {
-  /// Replaces a small file in the root directory, atomically and durably.
+  /// Replaces a small file, atomically and durably.
   func replace(_ name: String, with bytes: [UInt8]) throws(LogError) {
     let partial = name + ".partial"
     do throws(FileSystemError) {
@@ -124,7 +124,7 @@ extension FileSystem {
       try file.write(bytes[...], at: 0)
       try file.sync()
       try rename(partial, to: name)
-      try syncDirectory("")
+      try syncDirectory(name.split(separator: "/").dropLast().joined(separator: "/"))
     } catch {
       throw LogError(error)
     }

@@ -17,6 +17,8 @@ public struct LogContents: Equatable, Sendable {
   public private(set) var damages: [CorruptionReport] = []
   /// Whether reading stopped at unreadable data, so that `slots` may be only a prefix of the log.
   public private(set) var isLogCut = false
+  /// Where the log ended at the last clean stop. No entry up to there is a torn write.
+  package private(set) var syncedEnd = LogPosition.origin
   /// Whether at least one segment header was read.
   private var hasLog = false
   private var replay = LogReplay(base: .origin)
@@ -29,6 +31,7 @@ public struct LogContents: Equatable, Sendable {
       preconditionFailure("LogContents: an inspection begins with the identity")
     }
     self.init(identity, findings.dropFirst())
+    syncedEnd = SyncedEndFile.read(files) ?? .origin
   }
 
   /// Reads only the directory's identity. Throws like `LogInspection.run`.

@@ -23,12 +23,27 @@ public struct LogInspection<Files: FileSystem> {
       let (hardState, lost) = try HardStateFile.inspect(files, identity)
       visit(.ballot(hardState, lostCopies: lost))
     }
-    for position in try names(OnDiskFormat.snapshotDirectory)
-      .compactMap(SnapshotFormat.position).sorted(by: { $0.index < $1.index })
-    {
+    let syncedEnd = SyncedEndFile.read(files)
+    let snapshots = try names(OnDiskFormat.snapshotDirectory).compactMap(SnapshotFormat.position)
+    for position in snapshots.sorted(by: { $0.index < $1.index }) {
       reportingErrors(visit) { () throws(LogError) in try inspectSnapshot(position, visit) }
     }
-    try inspectSegments(identity, visit)
+    var end = LogPosition.origin
+    try inspectSegments(identity) { result in
+      switch result {
+      case .segment(let segment): end = segment.base
+      case .record(let record, _), .faulty(let record): if !record.isFill { end = record.last }
+      case .identity, .ballot, .snapshot, .tornTail, .damage: break
+      }
+      visit(result)
+    }
+    guard let syncedEnd, (snapshots + [end]).allSatisfy({ $0 < syncedEnd }) else { return }
+    visit(
+      .damage(
+        CorruptionReport(
+          path: OnDiskFormat.syncedEndFile, offset: 0,
+          finding: "the log ends at \(end), but it ended at \(syncedEnd) at a clean stop",
+          remedy: "a leader resends the entries; if none is elected, see kvctl recover plan")))
   }
 
   private func names(_ directory: String) throws(LogError) -> [String] {

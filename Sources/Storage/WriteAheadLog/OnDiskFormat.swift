@@ -67,6 +67,7 @@ enum OnDiskFormat {
   static let epochFile = "epochs"
   static let foundingFile = "founding"
   static let shutdownFile = "shutdown"
+  static let syncedEndFile = "wal/synced"
   static let lockFile = "lock"
   /// mkfs creates this directory on ext2, ext3 and ext4. It is ignored when checking that a data
   /// directory is empty.

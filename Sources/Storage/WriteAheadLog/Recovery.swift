@@ -15,9 +15,12 @@ public struct Recovery: Equatable, Sendable {
   public let slots: [LogSlot]
   /// Repairs and warnings from recovery, in order, to be shown to the operator.
   public let notes: [LogRecoveryDiagnostic]
-  /// The first index of the last batch of appends. Nothing on the disk proves that this batch was
-  /// synced, so its faulty slots may be a torn write rather than corruption.
-  package var lastBatchStart: LogIndex?
+  /// Nothing on the disk proves that the entries from this index on were synced, so their faulty
+  /// slots may be a torn write rather than corruption. They are the last batch of appends, unless a
+  /// clean stop followed it.
+  package var possiblyTornFrom: LogIndex?
+  /// Where the log ended at a clean stop, if the disk has since lost entries up to there.
+  package var lostEnd: LogPosition?
 
   /// The snapshot to restore the state machine from. Nil if the log is replayed from entry 1, or if
   /// the required snapshot is corrupt.
@@ -60,7 +63,8 @@ public struct UnrestorableSnapshot: Hashable, Sendable {
 
 /// A repair made or a problem detected while opening the log.
 public enum LogRecoveryDiagnostic: Hashable, Sendable {
-  /// A torn write at the end of the log was truncated. Its entries were never acknowledged.
+  /// An incomplete write at the end of the log was truncated. Unless the disk is faulty, its
+  /// entries were never acknowledged.
   case tornTailCut(path: String, offset: Int)
   /// A record's body is corrupt. Its entries are marked faulty until the leader resends them.
   case faultyRecord(path: String, offset: Int, first: LogPosition, last: LogPosition)

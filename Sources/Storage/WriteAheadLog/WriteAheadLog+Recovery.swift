@@ -49,6 +49,7 @@ extension WriteAheadLog {
     let log = WriteAheadLog(
       files: files, options: options, identity: identity, opened: opened, spares: spares,
       hardStateFile: hardStateFile, snapshots: snapshotDirectory.usable)
+    log.recoverSyncedEnd(opened.replay)
     log.segments = opened.obsoleteSegments + log.segments
     while log.segments.count > opened.segments.count { log.dropOldest() }
     if case .replaced(let position) = continuity {
@@ -62,7 +63,8 @@ extension WriteAheadLog {
         identity: identity, ballot: hardStateFile.hardState, state: state,
         damaged: snapshotDirectory.damaged.filter(\.isRepairable).map(\.position),
         slots: continuity == .contiguous ? opened.replay.slots : [], notes: notes,
-        lastBatchStart: opened.lastBatchStart))
+        possiblyTornFrom: log.possiblyTornFrom,
+        lostEnd: log.last < log.syncedEnd ? log.syncedEnd : nil))
   }
 
   /// Durably deletes the hard state but keeps the log. The next `open` then gives the disk a new
@@ -72,6 +74,23 @@ extension WriteAheadLog {
     do {
       try files.removeIfExists(OnDiskFormat.hardStateFile)
       try files.syncDirectory("")
+    } catch {
+      throw LogError(error)
+    }
+  }
+
+  /// Renames the snapshots at or after `index` to `forked-<index>-<term>`, because they contain
+  /// entries that the cluster has discarded. The next `open` starts from an earlier state, or fails
+  /// if the log no longer reaches back to one. The log must not be open.
+  package static func setAsideSnapshots(_ files: Files, from index: LogIndex) throws(LogError) {
+    let directory = OnDiskFormat.snapshotDirectory
+    do {
+      for name in try files.list(directory).compactMap(SnapshotFormat.FileName.init)
+      where name.position.index >= index {
+        let (number, term) = (name.position.index.number, name.position.term.number)
+        try files.rename(name.path, to: "\(directory)/forked-\(number)-\(term)")
+      }
+      try files.syncDirectory(directory)
     } catch {
       throw LogError(error)
     }

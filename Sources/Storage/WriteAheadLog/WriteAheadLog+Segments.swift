@@ -97,6 +97,7 @@ extension WriteAheadLog {
   /// Durably discards the log and starts an empty one after `position`. A snapshot on disk, even a
   /// corrupt one, must cover `position`.
   func restart(after position: LogPosition) throws(LogError) {
+    if position < syncedEnd { try forgetSyncedEnd(overwritingFrom: syncedEnd.index) }
     try startSegment(stored: 0, base: position, previous: 0, isReset: true)
     last = position
     durable = last

@@ -27,6 +27,10 @@ public final class WriteAheadLog<Files: FileSystem> {
   /// The indexes and terms of corrupt entries that have not been repaired yet.
   var faulty: SortedMap<LogIndex, Term>
   var poison: FileSystemError?
+  /// The position in `SyncedEndFile`, or the origin if there is none.
+  var syncedEnd = LogPosition.origin
+  /// Faulty slots from this index on may be a write that a crash before this start interrupted.
+  var possiblyTornFrom: LogIndex
 
   /// The position of the last entry, durable or not.
   public internal(set) var last: LogPosition
@@ -48,6 +52,7 @@ public final class WriteAheadLog<Files: FileSystem> {
     self.spares = spares
     self.hardStateFile = hardStateFile
     faulty = opened.faulty
+    possiblyTornFrom = opened.lastBatchStart ?? opened.last.index.next
     last = opened.last
     durable = opened.last
     self.snapshots = snapshots
@@ -80,6 +85,7 @@ public final class WriteAheadLog<Files: FileSystem> {
     // reserve, full disks would block reads as well as writes.
     let isElection = last.term < hardStateFile.hardState.term
     try spares.reserve(requiredSegmentSizes(for: chunks, keepingElectionReserve: !isElection))
+    try forgetSyncedEnd(overwritingFrom: head.index)
     for chunk in chunks {
       try enqueue(chunk)
       last = LogPosition(term: chunk.term, index: chunk.next.previous)

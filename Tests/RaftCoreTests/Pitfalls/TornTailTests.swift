@@ -26,7 +26,10 @@ struct TornTailTests {
     #expect(harness.node.log.last == at(1, 3))
     try harness.advanceToDeadline()
     #expect(harness.node.log.last == at(1, 2))
-    #expect(harness.effects.discardedTornWrite == at(1, 3))
+    #expect(
+      harness.effects.discarded == [
+        DiscardedEntries(first: at(1, 3), last: at(1, 3), reason: .torn)
+      ])
   }
 
   @Test("it is kept while one voter is silent, because that voter may have it intact")

@@ -57,7 +57,11 @@ struct LogTruncationChecker {
       "\(id) gives its log up from \(first) on, denied by \(others)")
     guard old.hasCorruptEntries, first > old.commit, let voterSets = membership(first)?.voterSets
     else { throw violation }
-    if let torn = effects.discardedTornWrite {
+    guard let discarded = effects.discarded else {
+      throw SimulationViolation("\(id) gives its log up from \(first) on, and does not report it")
+    }
+    if discarded.reason == .torn {
+      let torn = discarded.first
       let lacking = [id] + others + (corruptOnPeers[torn] ?? [])
       guard torn.index == first, !isCommitted(torn), voterSets.joined().allSatisfy(lacking.contains)
       else {
@@ -72,8 +76,8 @@ struct LogTruncationChecker {
 }
 
 extension ReplicaEffects {
-  fileprivate var discardedTornWrite: LogPosition? {
-    for case .discardedTornWrite(let position) in events { return position }
+  fileprivate var discarded: DiscardedEntries? {
+    for case .discarded(let entries) in events { return entries }
     return nil
   }
 }

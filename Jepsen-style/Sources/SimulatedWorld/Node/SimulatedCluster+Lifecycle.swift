@@ -203,6 +203,7 @@ extension SimulatedCluster {
       finishStorage(node, process)
       // Ignore write errors: without the clean-shutdown record, the next start simply recovers as
       // after a crash.
+      process.storage.recordSyncedEnd()
       try? process.replica.cleanShutdown?.write(to: node.disk)
       if let (snapshot, view) = process.replica.shutdownSnapshot {
         writeFinalSnapshot(snapshot, view, on: node)

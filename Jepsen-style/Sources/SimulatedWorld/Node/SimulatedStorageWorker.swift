@@ -80,6 +80,9 @@ final class SimulatedStorageWorker {
     return responses
   }
 
+  /// Records the end of the log at a clean stop. A failure only costs the record.
+  func recordSyncedEnd() { try? writer.recordSyncedEnd() }
+
   /// Returns a background job that prepares a log segment file for future use, or nil if none is
   /// needed.
   func nextSpareSegmentJob() -> SpareSegmentJob? { writer.nextSpareJob() }

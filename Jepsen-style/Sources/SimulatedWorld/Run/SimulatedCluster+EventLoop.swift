@@ -125,6 +125,9 @@ extension SimulatedCluster {
     if case .diverged(let index)? = effects.error {
       throw SimulationViolation("no quorum shares a state at \(index)")
     }
+    if case .forked(let index)? = effects.error {
+      throw SimulationViolation("the leader contradicts what \(node.id) has committed at \(index)")
+    }
     if case .diskRolledBack(let copy)? = effects.error {
       return try resetRolledBackDisk(node, copy)
     }

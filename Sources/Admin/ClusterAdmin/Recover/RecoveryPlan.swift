@@ -61,7 +61,11 @@ package struct RecoveryPlan: Equatable {
 
   /// Whether the surviving disks can elect a leader, so that the nodes only need to be started.
   package var hasQuorum: Bool {
-    Self.voterSets(of: membership).allSatisfy { voterSet in
+    // The nodes wait forever for an entry that was synced, and that none of them has intact.
+    if let firstLost, copies.contains(where: { $0.contents.syncedEnd >= firstLost }) {
+      return false
+    }
+    return Self.voterSets(of: membership).allSatisfy { voterSet in
       let voting = voterSet.filter { id in
         copies.contains { copy in membership.members[id].map(copy.canVote) ?? false }
       }

@@ -55,7 +55,7 @@ extension RaftNode {
   /// Whether a log ending at `last` is at least as up to date as this node's and covers every entry
   /// known to be committed (§5.4.1).
   private func isUpToDate(_ last: LogPosition) -> Bool {
-    last >= log.last && last.index >= chosen
+    last >= log.last && last.index >= chosen && last >= lostEnd
   }
 
   func reply(to request: VoteRequest, granted: Bool) -> VoteReply {

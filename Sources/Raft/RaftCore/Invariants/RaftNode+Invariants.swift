@@ -19,6 +19,7 @@ extension RaftNode {
     try require(
       log.base.index <= (snapshot?.position.index ?? .zero) || !stateIsSound,
       "a snapshot covers what is compacted")
+    try require(!isForked, "no leader contradicts a committed entry")
     try require(log.last.term <= term, "no entry of a later term")
     try require(log.faulty.allSatisfy { $0 > log.durable }, "a faulty slot is not durable")
     try require(

@@ -232,8 +232,7 @@ extension Effects {
     /// Intact copies, received from peers, of entries that are corrupt on the local disk. The
     /// caller must rewrite those records.
     public var restored: [Entry] = []
-    /// The first entry of a torn write that was discarded because no voter has it intact.
-    package var discardedTornWrite: LogPosition?
+    package var discarded: [DiscardedEntries] = []
     /// The log may be compacted through this index. A delay only costs disk space.
     public var compactThrough: LogIndex?
 
@@ -254,6 +253,10 @@ extension Effects {
     /// with a new disk ID (incarnation), as it does after losing its hard state. It grants no votes
     /// in the meantime.
     public var oldCopy: RolledBackDisk?
+    /// Set if the leader's log differs from this node's committed entries at or before this index,
+    /// because the voters lost them. The node must stop serving, and may restart only from a state
+    /// before the index.
+    public var fork: LogIndex?
 
     init() {}
   }

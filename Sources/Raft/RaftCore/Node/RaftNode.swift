@@ -79,6 +79,11 @@ public struct RaftNode: Hashable, Sendable {
   /// repair requests. Nil before the first round.
   var corruptPeers: SortedMap<LogIndex, [NodeID]>?
   let possiblyTornFrom: LogIndex?
+  /// The end of the log before the disk lost its last entries, or the origin. The node may have
+  /// acknowledged them, so no shorter log gets its vote, its own included.
+  let lostEnd: LogPosition
+  /// Whether a leader has contradicted an entry that this node knows as committed.
+  var isForked = false
 
   /// The start of the leader lease: the send time of the latest heartbeat that a quorum
   /// acknowledged (§6.4.1, pitfall 19). Nil unless this node is the leader, has committed an entry
@@ -121,6 +126,7 @@ public struct RaftNode: Hashable, Sendable {
     durableHardState = recovered.ballot
     stateIsSound = recovered.stateIsSound
     possiblyTornFrom = recovered.possiblyTornFrom
+    lostEnd = recovered.lostEnd ?? .origin
     log = RaftLog(base: recovered.base, slots: recovered.slots)
     snapshot = recovered.stateIsSound ? recovered.snapshot : nil
     configurations = MembershipHistory(recovered)
@@ -245,7 +251,7 @@ extension RaftNode {
   /// intact and contains every entry known to be committed.
   var mayCampaign: Bool {
     mayVote && isEligibleVoter && log.faulty.isEmpty && stateIsSound && log.last.index >= chosen
-      && !isSuspended
+      && !isSuspended && log.last >= lostEnd
   }
 
   /// Whether this node is a voter, or was removed by a configuration that may be uncommitted. In

@@ -16,6 +16,8 @@ public struct RecoveredRaftState: Hashable, Sendable {
   public var commit: LogIndex?
   /// Corrupt slots from this index on may come from a write that a crash interrupted.
   package var possiblyTornFrom: LogIndex?
+  /// Where the log is known to have ended, if the disk has since lost entries up to there.
+  package var lostEnd: LogPosition?
 
   public init(
     ballot: HardState, incarnation: DiskIncarnation, snapshot: SnapshotDescriptor?,

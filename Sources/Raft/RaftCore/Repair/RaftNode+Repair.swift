@@ -29,8 +29,7 @@ extension RaftNode {
     rejectForwardedReads()
     role = .follower(Follower(leader: nil, deadline: nextElectionDeadline()))
     if let position = unrecoverableTornEntry {
-      effects.discardedTornWrite = position
-      return discard(from: position.index)
+      return discard(from: position.index, .torn)
     }
     (denials, corruptPeers) = (SortedMap(), SortedMap())
     for peer in repairMembers where peer != id { requestRepair(from: peer) }
@@ -84,6 +83,8 @@ extension RaftNode {
       case nil: if position.index > log.last.index { absent.append(position) }
       }
     }
+    // This node may have stored, and acknowledged, what its disk has lost.
+    if log.last < lostEnd { absent.removeAll { $0.index <= lostEnd.index } }
     if !prepareDenial(of: absent, in: requesterTerm) { absent = [] }
     // Read from disk only if no requested entry is in memory. Otherwise reply now with the entries
     // found; the peer requests the rest again.
@@ -145,10 +146,20 @@ extension RaftNode {
     // This node once stored the entry, so exclude it from the majority that never stored it.
     let tally = Quorum.tally(in: membership) { $0 != id && deniers.contains($0) ? true : nil }
     guard tally == .won else { return }
-    discard(from: position.index)
+    discard(from: position.index, .denied)
   }
 
-  private mutating func discard(from index: LogIndex) {
+  /// Reports that the log is about to be truncated at `index`, if that drops a corrupt entry.
+  mutating func reportDiscard(from index: LogIndex, _ reason: DiscardedEntries.Reason) {
+    guard let corrupt = log.faulty.last, corrupt >= index, let first = log.slot(at: index) else {
+      return
+    }
+    effects.discarded.append(
+      DiscardedEntries(first: first.position, last: log.last, reason: reason))
+  }
+
+  private mutating func discard(from index: LogIndex, _ reason: DiscardedEntries.Reason) {
+    reportDiscard(from: index, reason)
     log.abandon(from: index)
     configurations.truncate(from: index)
     (denials, corruptPeers) = (SortedMap(), nil)

@@ -4,6 +4,7 @@ internal import RaftTypes
 // The follower's side of log replication (§5.3).
 extension RaftNode {
   mutating func accept(_ append: Append, from leader: NodeID) {
+    guard !detectFork(append) else { return }
     noteCommitted(append.commit)
     guard let (previous, entries) = beyondBase(append) else {
       // The whole append lies in the compacted, committed prefix, so there is nothing to compare or
@@ -79,6 +80,7 @@ extension RaftNode {
       precondition(
         first.index > commit,
         "RaftNode \(id): leader of \(term) contradicts committed \(first.index) (commit \(commit))")
+      reportDiscard(from: first.index, .replaced)
       configurations.truncate(from: first.index)
       effects.logWrites.append(log.replace(with: Array(fresh)))
     } else {

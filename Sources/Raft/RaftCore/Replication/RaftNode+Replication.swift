@@ -22,7 +22,9 @@ extension RaftNode {
     switch reply {
     case .accepted(let durable):
       // Check the term as well as the index: the entry must be in this leader's log (pitfall 13).
-      guard durable.index < log.base.index || log.holds(durable) else { return }
+      guard durable.index < log.base.index || log.holds(durable) else {
+        return probeFork(of: peer, at: durable)
+      }
       let now = now
       role.leadership?.progress.update(peer) { $0.handleAccepted(durable.index, at: now) }
       advanceCommitByCounting()

@@ -104,6 +104,7 @@ extension RaftNode {
   // MARK: The follower's side
 
   mutating func accept(_ chunk: SnapshotChunk, from leader: NodeID) {
+    guard !detectFork(at: chunk.snapshot.position) else { return }
     noteCommitted(chunk.snapshot.position.index)
     if needs(chunk.snapshot) {
       effects.chunks.append(chunk)

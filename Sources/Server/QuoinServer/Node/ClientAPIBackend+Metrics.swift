@@ -85,6 +85,9 @@ extension ClientAPIBackend {
     page.counter(
       "quoin_recalled_entries_total", "Log entries read back from disk.",
       replica.entriesReadBack)
+    page.counter(
+      "quoin_log_discards_total", "Times that torn, corrupt, lost or forked entries were dropped.",
+      startupDiscards + replica.discards)
     page.gauge("quoin_store_revision", "Current revision.", Double(status.revision.number))
     page.gauge("quoin_store_keys", "Live keys.", Double(status.keys))
     page.gauge(

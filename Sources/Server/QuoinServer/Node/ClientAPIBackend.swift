@@ -25,6 +25,8 @@ final class ClientAPIBackend: NodeStateSource {
   var directory: String?
   /// The Unix time of the last complete snapshot download.
   var backupTime: time_t = 0
+  /// How often the process dropped log entries before the replica was created.
+  var startupDiscards: UInt64 = 0
   /// Nil if backups are not configured.
   var backups: NodeBackupScheduler?
   var security: NodeTLSManager?

@@ -6,10 +6,11 @@ extension LogRecoveryDiagnostic {
   var message: String {
     switch self {
     case .tornTailCut(let path, let offset):
-      "\(path): truncated a torn write at byte \(offset); it was never acknowledged"
+      "\(path): truncated a torn write at byte \(offset); unless the disk is faulty, it was never "
+        + "acknowledged"
     case .faultyRecord(let path, let offset, let first, let last):
       "\(path): the record at byte \(offset) is corrupt; entries \(first) to \(last) will be "
-        + "repaired from the leader"
+        + "repaired from another node; if no leader is elected, see kvctl recover plan"
     case .identityRestored(let path, let offset):
       "\(path): one of the two headers of the record at byte \(offset) was corrupt; the "
         + "other was used"

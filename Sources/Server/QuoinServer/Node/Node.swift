@@ -109,6 +109,7 @@ final class Node: RunningNode {
 
   private func connectComponents(_ disk: RecoveredNodeStorage) {
     gateway.replica = replica
+    gateway.startupDiscards = disk.discards
     replica.services = services
     // The replica's first step can deliver the address table, and may come before `listen` ends.
     services?.releaseLeftovers()
@@ -226,7 +227,10 @@ final class Node: RunningNode {
       self.gateway.port.abandonAll()
       self.scans.stop()
       self.audit?.stop()
-      self.storage.stop {
+      self.storage.stop { [storage = self.storage] in
+        do { try storage.recordSyncedEnd() } catch {
+          log.warning("could not record the log's end, so damage to it may go unnoticed: \(error)")
+        }
         do { try shutdown?.write(to: files) } catch {
           log.warning("could not record the clean stop, so the next start needs a leader: \(error)")
         }
@@ -257,6 +261,9 @@ extension Node: ReplicaLoopDelegate {
     case .diskRolledBack:
       log.error("\(error.message)")
       ended.succeed(.staleDisk)
+    case .forked(let index):
+      log.error("\(error.message)")
+      ended.succeed(.forked(at: index))
     }
   }
 }
@@ -332,6 +339,12 @@ extension ReplicaError {
       this data directory has lost acknowledged entries: its log ends at index \
       \(copy.end.number), but it acknowledged index \(copy.acknowledged.number). Either an old \
       copy was restored or the disk ignores fsync. The node does not vote until it has caught up
+      """
+    case .forked(let index):
+      """
+      this node's log has forked: the leader contradicts its committed entries at or before index \
+      \(index.number), so the voters have lost acknowledged writes; check their disks. The node \
+      discards those entries, renames any snapshot that has them to snapshots/forked-*, and restarts
       """
     }
   }

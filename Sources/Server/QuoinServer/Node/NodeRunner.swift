@@ -18,7 +18,7 @@ import WriteAheadLog
 /// releases its resources after shutdown.
 ///
 /// The node is rebuilt when it joins a cluster with an empty disk, or when its data directory turns
-/// out to be an outdated copy.
+/// out to be an outdated copy or to have forked.
 final class NodeRunner: Sendable {
   private struct State {
     var lock: DirectoryLock?
@@ -26,6 +26,8 @@ final class NodeRunner: Sendable {
     var current: (node: NIOLoopBound<any RunningNode>, ending: EventLoopFuture<NodeExitReason>)?
     var isStopRequested = false
     var identity: (disk: DiskIncarnation, cluster: ClusterID?)?
+    /// How often the process has dropped log entries between two runs of the node.
+    var discards: UInt64 = 0
   }
 
   let loops: NodeEventLoops
@@ -193,6 +195,9 @@ final class NodeRunner: Sendable {
           files, DiskIdentity(cluster: cluster, node: configuration.id, incarnation: disk),
           genesis: nil)
       case .staleDisk: try WriteAheadLog.forgetPromises(files)
+      case .forked(let index):
+        state.withLockedValue { $0.discards += 1 }
+        try WriteAheadLog.setAsideSnapshots(files, from: index)
       case .commit(var founder, let proposal): try founder.commit(to: proposal, on: files)
       case .found(let founder, let proposal):
         log.notice("all initial members have committed to cluster \(proposal.cluster)")
@@ -262,7 +267,7 @@ final class NodeRunner: Sendable {
         throw StartError.otherNode(
           configuration.data, holds: recovery.identity.node, wanted: configuration.id)
       }
-      for note in recovery.notes { log.warning("recovery: \(note.message)") }
+      report(recovery)
       if !files.passesPageCache("lock") {
         log.warning(
           """
@@ -281,8 +286,22 @@ final class NodeRunner: Sendable {
       return RecoveredNodeStorage(
         files: files, log: wal, recovery: recovery, store: store ?? Store(), startTime: startTime,
         moved: try MemberAddressOverrides.read(files), shutdown: isCopy ? nil : shutdown,
-        epochs: try RecoveryEpochFile.read(files, of: recovery.identity.cluster))
+        epochs: try RecoveryEpochFile.read(files, of: recovery.identity.cluster),
+        discards: self.state.withLockedValue(\.discards))
     }
+  }
+
+  private func report(_ recovery: Recovery) {
+    for note in recovery.notes { log.warning("recovery: \(note.message)") }
+    if let end = recovery.lostEnd {
+      log.error(
+        """
+        recovery: the log has lost its last entries: it ended at \(end) at a clean stop. Check the \
+        disk. The node waits for a leader that has them; if none is elected, see kvctl recover plan
+        """)
+    }
+    let isCut = recovery.notes.contains { if case .tornTailCut = $0 { true } else { false } }
+    if isCut || recovery.lostEnd != nil { state.withLockedValue { $0.discards += 1 } }
   }
 }
 
@@ -295,6 +314,8 @@ enum NodeExitReason: Sendable {
   case admitted(ClusterID, DiskIncarnation)
   /// The disk lacks entries that the node had acknowledged.
   case staleDisk
+  /// The cluster has lost entries, at or before this index, that the node knows as committed.
+  case forked(at: LogIndex)
   /// During bootstrap, this initial member must record on disk that it accepts the proposal for the
   /// new cluster.
   case commit(ClusterBootstrapper, BootstrapProposal)
@@ -331,4 +352,6 @@ struct RecoveredNodeStorage: @unchecked Sendable {
   /// The record written at the node's last shutdown, or nil if that shutdown was not clean.
   let shutdown: CleanShutdownRecord?
   let epochs: RecoveryEpochFile
+  /// How often the process has dropped log entries while recovering.
+  let discards: UInt64
 }

@@ -1,0 +1,107 @@
+import Determinism
+import RaftTypes
+import Testing
+
+@testable import WriteAheadLog
+
+@Suite("The end of the log at a clean stop")
+struct SyncedEndTests {
+  private let end = LogFixtures.position(2, 3)
+  private let disk: CrashableDisk
+  private let log: WriteAheadLog<CrashableDisk>
+  private let withoutLastWrite: [UInt8]
+
+  init() throws {
+    (disk, log) = try LogFixtures.log()
+    try log.append([LogFixtures.entry(1, 2)])
+    try log.sync()
+    withoutLastWrite = disk.bytes("wal/1.log")
+    try log.append([LogFixtures.entry(2, 3)])
+    try log.sync()
+  }
+
+  private func corrupt(_ index: UInt64) throws {
+    let body = try #require(try LogFixtures.bodyLocations(disk)[LogIndex(index)])
+    disk.flip(body.path, bit: body.offset * 8)
+  }
+
+  /// Starts, stops cleanly, starts again and loses power, and returns what each start finds.
+  private func restarts() throws -> [Recovery] {
+    let first = try LogFixtures.open(disk)
+    _ = try CleanShutdownRecord.take(from: disk)
+    try first.log.recordSyncedEnd()
+    let second = try LogFixtures.open(disk).recovery
+    return [first.recovery, second, try LogFixtures.recover(disk.afterCrash(.nothing))]
+  }
+
+  private func stop(asEarlierRelease: Bool) throws {
+    guard asEarlierRelease else { return try log.recordSyncedEnd() }
+    try CleanShutdownRecord(
+      incarnation: LogFixtures.identity.incarnation, logEnd: end, commit: end.index
+    ).write(to: disk)
+  }
+
+  @Test("a corrupt last write is not torn, at any later start", arguments: [false, true])
+  func corruptEnd(asEarlierRelease: Bool) throws {
+    try stop(asEarlierRelease: asEarlierRelease)
+    try corrupt(3)
+    for recovery in try restarts() {
+      #expect(recovery.faulty == [end] && recovery.possiblyTornFrom == LogIndex(4))
+    }
+  }
+
+  @Test("a lost last write is reported until the log has caught up", arguments: [false, true])
+  func lostEnd(asEarlierRelease: Bool) throws {
+    try stop(asEarlierRelease: asEarlierRelease)
+    disk.setBytes("wal/1.log", withoutLastWrite)
+    for recovery in try restarts() { #expect(recovery.lostEnd == end) }
+    #expect(try LogContents(disk).isLogCut)
+    let log = try LogFixtures.open(disk).log
+    try log.append([LogFixtures.entry(1, 2)])
+    try log.sync()
+    #expect(try LogFixtures.recover(disk).lostEnd == end)
+    try log.append([LogFixtures.entry(2, 3)])
+    try log.sync()
+    #expect(try LogFixtures.recover(disk).lostEnd == nil && !LogContents(disk).isLogCut)
+  }
+
+  @Test("a stop does not vouch for a write that an earlier crash tore")
+  func tornBefore() throws {
+    try corrupt(3)
+    for recovery in try restarts() { #expect(recovery.possiblyTornFrom == LogIndex(3)) }
+  }
+
+  @Test("a write after the stop can be torn", arguments: [3, 4] as [UInt64])
+  func laterWrite(index: UInt64) throws {
+    try log.recordSyncedEnd()
+    let log = try LogFixtures.open(disk).log
+    try log.append([LogFixtures.entry(3, index)])
+    try log.sync()
+    try corrupt(index)
+    #expect(try LogFixtures.recover(disk).possiblyTornFrom == LogIndex(index))
+  }
+
+  @Test("a log that a leader has shortened has lost nothing", arguments: [false, true])
+  func overwritten(bySnapshot: Bool) throws {
+    try log.recordSyncedEnd()
+    if bySnapshot {
+      try log.adopt(try LogFixtures.write(disk, LogFixtures.snapshot(1, 5)))
+      #expect(try LogFixtures.recover(disk).lostEnd == nil)
+      try log.reset(to: LogFixtures.snapshot(1, 5))
+    } else {
+      try log.append([LogFixtures.entry(1, 3)])
+      try log.sync()
+    }
+    #expect(try LogFixtures.recover(disk.afterCrash(.nothing)).lostEnd == nil)
+  }
+
+  @Test("entries that were not synced at the stop are not recorded")
+  func unsynced() throws {
+    try log.append([LogFixtures.entry(2, 4)])
+    try log.recordSyncedEnd()
+    try CleanShutdownRecord(
+      incarnation: LogFixtures.identity.incarnation, logEnd: log.last, commit: end.index
+    ).write(to: disk)
+    #expect(try LogFixtures.recover(disk).lostEnd == nil)
+  }
+}
