@@ -21,6 +21,25 @@ struct LivenessTests {
     #expect(!result.isAbsent && result.description.contains("requires TLS"), "\(result)")
   }
 
+  @Test("a Quoin node is told from other programs")
+  func detection() async throws {
+    let node = ["X-Node: 1"]
+    let tls = #"{"error":{"code":"bad_request","message":"this port speaks TLS"}}"#
+    let cases: [(ScriptedServer.Action, KeyValueClient.DetectedNode?)] = [
+      (.reply(400, tls, headers: node), .tlsRequired),
+      (.error(404, "not_found", outcome: "not_applied", headers: node), .plaintext),
+      (.error(404, "not_found", outcome: "not_applied"), nil),
+      (.reply(200, "{}", headers: node), nil), (.reply(404, "no such page", headers: node), nil),
+      (.raw("SSH-2.0-OpenSSH\r\n"), nil), (.rawThenReset(""), nil),
+    ]
+    for (action, expected) in cases {
+      let server = try await ScriptedServer.start { _, _ in action }
+      let client = KeyValueClient(ClientConfiguration(endpoints: [server.endpoint]))
+      #expect(await client.detectNode(at: server.endpoint) == expected, "\(action)")
+      try await server.stop()
+    }
+  }
+
   private func kind(_ liveness: LivenessProbeResult) -> String {
     switch liveness {
     case .node: "node"

@@ -4,6 +4,14 @@ enum Limits {
   static let firstCheckWait = Duration.seconds(6)
   /// How long `setup` waits for a host in the same subnet to claim the new VIP.
   static let conflictProbe = Duration.milliseconds(200)
+  /// How long `setup` looks for a Quoin node at a new cluster's VIP. This outlasts a failover, in
+  /// which nobody holds the VIP: the longest election timeout, of the `wan` profile, is 4 s.
+  static let vipOccupancyWindow = Duration.seconds(6)
+  /// The pause between those probes, and the timeout of each, which suffices for a busy node.
+  static let vipOccupancyInterval = Duration.milliseconds(200)
+  static let vipOccupancyTimeout = Duration.seconds(1)
+  /// The ports of a node that was set up without `--client-port` and `--peer-port`.
+  static let standardPorts: (client: UInt16, peer: UInt16) = (7379, 7380)
 
   /// The maximum number of snapshot bytes copied to an output stream per write.
   static let copiedBytes = 1 << 20

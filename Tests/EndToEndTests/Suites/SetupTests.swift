@@ -109,6 +109,57 @@ extension EndToEnd {
       }
     }
 
+    /// Writes a node.yaml with the cluster's VIP, since `--vip` accepts no loopback address.
+    private func configureVIP(of cluster: Cluster, in root: String) throws {
+      for path in [root, root + "/etc"] { mkdir(path, 0o700) }
+      let vip = "vip:\n  mode: interface\n  address: \(cluster.vip.host)/32\n  interface: lo\n"
+      try TestDirectory.write(Array(vip.utf8), to: root + "/etc/node.yaml")
+    }
+
+    @Test("no cluster is created where another one has the VIP", arguments: [false, true])
+    func occupiedVIP(isSecure: Bool) async throws {
+      try await Cluster.use(nodes: 1, starting: false) { cluster in
+        _ = try await cluster.kvctl(
+          ["cluster", "init"] + (isSecure ? ["--secure"] : []) + cluster.layout)
+        try cluster.start(1)
+        _ = try await eventually("the VIP is served") {
+          try await cluster.kvctl(["put", "a", "1", "--endpoints", "\(cluster.vip)"]).code == 0
+            ? true : nil
+        }
+        let root = cluster.scratch.path + "/machine"
+        try configureVIP(of: cluster, in: root)
+        let before = contents(of: root)
+        let join =
+          "kvctl setup --join \(isSecure ? "TOKEN" : "\(cluster.vip)") --host \(cluster.host) "
+          + "--client-port 7401 --peer-port 7411"
+        for flags in [[], ["--plain"]] {
+          let run = try await cluster.kvctl(setup(in: root, beside: cluster) + flags)
+          #expect(run.code == 1 && run.errors.contains(join), "\(run)")
+          let isUnchanged = contents(of: root) == before
+          #expect(isUnchanged)
+        }
+      }
+    }
+
+    @Test("a restore needs --ignore-running at an occupied VIP, and a repeated setup does not")
+    func restoreAtOccupiedVIP() async throws {
+      try await Cluster.use(nodes: 1) { cluster in
+        let (root, file) = (cluster.scratch.path + "/machine", cluster.scratch.path + "/backup")
+        // The backup's member is gone, as when the cluster has moved to other machines since.
+        try await Cluster.use(nodes: 1) { earlier in
+          try #require(try await earlier.ctl("snapshot", "save", file).code == 0)
+        }
+        try configureVIP(of: cluster, in: root)
+        let arguments = setup(in: root, beside: cluster)
+        let rejected = try await cluster.kvctl(arguments + ["--restore", file])
+        #expect(rejected.code == 1 && rejected.errors.contains("at the VIP"), "\(rejected)")
+        let drill = try await cluster.kvctl(arguments + ["--restore", file, "--ignore-running"])
+        #expect(drill.code == 0 && drill.errors.contains("at the VIP"), "\(drill)")
+        let repeated = try await cluster.kvctl(arguments)
+        #expect(repeated.code == 0 && !repeated.errors.contains("at the VIP"), "\(repeated)")
+      }
+    }
+
     @Test("a failed join with --reset puts the old data back")
     func reset() async throws {
       try await Cluster.use(nodes: 1) { cluster in

@@ -16,6 +16,29 @@ extension KeyValueClient {
     return second.isAbsent ? result : second
   }
 
+  /// How a Quoin node has responded to a plaintext request.
+  package enum DetectedNode: Sendable { case plaintext, tlsRequired }
+
+  /// Tells a Quoin node of any release from other programs, without a CA or credentials: even a
+  /// node that requires TLS rejects a plaintext request in the API's format.
+  /// - Returns: nil if no such node responds at `endpoint` within the configured deadline.
+  package func detectNode(at endpoint: Endpoint) async -> DetectedNode? {
+    let timeout = TimeAmount(configuration.deadline)
+    guard let connection = try? await Connection.open(endpoint, on: group, timeout: timeout).get()
+    else { return nil }
+    defer { connection.close() }
+    let reply = try? await connection.exchange(
+      HTTPRequest(.get, "/v1/cluster/id"), timeout: timeout)
+    guard let reply, reply.node != nil else { return nil }
+    guard reply.status == 200 else {
+      return ErrorReplyParser.read(reply.body).map {
+        $0.cause == .tlsRequired ? .tlsRequired : .plaintext
+      }
+    }
+    let cluster = try? JSONReplyParser.document(reply.body, JSONReplyParser.cluster)
+    return cluster == nil ? nil : .plaintext
+  }
+
   private func withConnection(
     to endpoint: Endpoint, _ body: (Connection) async -> LivenessProbeResult
   ) async -> LivenessProbeResult {

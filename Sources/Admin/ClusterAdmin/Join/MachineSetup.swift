@@ -161,6 +161,26 @@ package struct MachineSetup {
     BasicNodeConfiguration(id: id, data: "\(directory)/n\(id)", client: client, peer: peer)
   }
 
+  /// Throws if a Quoin node responds at the VIP that a new cluster on this machine would have.
+  /// - Parameters:
+  ///   - isRestore: whether the new cluster is restored from a backup.
+  ///   - onlyWarns: whether the operator has chosen to restore beside running nodes.
+  package func requireVIPHasNoCluster(isRestore: Bool, onlyWarns: Bool) async throws(CommandFailure)
+  {
+    let vips = try configuration.revised(with: file(1).values + chosen).vipEndpoints
+    guard !vips.isEmpty else { return }
+    monitor.update(share: nil, "checking that no other cluster has the VIP")
+    let found = await VIPOccupant.find(
+      at: VIPOccupant.candidates(at: vips, clientPort: client.port))
+    monitor.clear()
+    guard let found else { return }
+    guard !onlyWarns else { return monitor.warn(found.problem) }
+    throw CommandFailure(
+      "\(found.problem). To join that cluster, \(found.joinAdvice(client: client, peer: peer)). "
+        + "To \(isRestore ? "restore" : "create") a separate one, choose another VIP, or stop "
+        + "that cluster first; nothing was changed")
+  }
+
   /// Creates a cluster with this machine as node 1, and starts it.
   /// - Parameters:
   ///   - ca: nil for a cluster without TLS and authentication.
@@ -188,8 +208,8 @@ package struct MachineSetup {
     try await start(1, isNewCluster: true)
   }
 
-  /// A conflict is no error, because the cluster may be about to replace that host. The check is
-  /// brief, since vipguard probes again before it claims the address.
+  /// Another host at the VIP is no error, because the cluster may be about to replace it. The
+  /// check is brief, since vipguard probes again before it claims the address.
   private func warnOfVIPConflicts() async {
     let listed = chosen.first { $0.key == .vipAddress }?.value
     guard SystemdController.isPresent, let listed, listed != configuration.original?[.vipAddress]

@@ -21,7 +21,8 @@ struct SetupCommand: AsyncParsableCommand {
       Run this as root on each machine. It writes the configuration file and starts the service.
 
       On the first machine, it creates the cluster and prints a join command for each other \
-      machine. Machines that join inherit the VIP, history retention and backup settings.
+      machine. Machines that join inherit the VIP, history retention and backup settings. No \
+      cluster is created if a Quoin node already responds at the VIP.
 
       A new cluster has TLS and authentication enabled. If the setup fails or is interrupted, \
       its changes are undone, unless the cluster has already accepted this machine as a member. \
@@ -86,7 +87,7 @@ struct SetupCommand: AsyncParsableCommand {
   var at: PointInTime?
   @Option(help: BackupSelector.help, transform: BackupSelector.option)
   var cluster: BackupSelector?
-  @Flag(help: "With --restore: proceed even if something responds at an old member's address.")
+  @Flag(help: "With --restore: proceed even if an old member's address or the VIP responds.")
   var ignoreRunning = false
   @Option(
     help: ArgumentHelp("CA file from kvctl ca export. Default: create a CA.", valueName: "file"))
@@ -244,6 +245,7 @@ struct SetupCommand: AsyncParsableCommand {
     let client = Endpoint(host: host, port: clientPort)
     let clusterCA = try plain ? nil : ca.map(Self.loadCA) ?? .generate()
     let restorer = try await makeRestorer(on: host, dialer: dialer)
+    try await setup.requireVIPHasNoCluster(isRestore: restorer != nil, onlyWarns: ignoreRunning)
     InterruptSignal.watch(includingHangup: true)
     try await setup.createCluster(with: clusterCA, from: restorer)
     let directory = CertificateDirectory(in: "\(setup.directory)/n1")
