@@ -41,11 +41,11 @@ struct AddressPinTests {
   }
 
   /// - Returns: the error message, or "done".
-  private mutating func force(on node: Int, _ isPinned: Bool = true, as user: String? = nil)
-    -> String
-  {
+  private mutating func force(
+    on node: Int, _ isPinned: Bool = true, as user: String? = nil, name: String = "web"
+  ) -> String {
     let call = ClientCall(
-      .services(.forcePin("web", isPinned)), timeoutMilliseconds: 400,
+      .services(.forcePin(name, isPinned)), timeoutMilliseconds: 400,
       caller: user.map { .user($0, password: 0) })
     cluster.replicas.step(node, .call(call, tag: 999))
     cluster.advance(.milliseconds(500))
@@ -58,6 +58,12 @@ struct AddressPinTests {
     for node in 1...3 { cluster.powerOff(node) }
     cluster.start(others[0])
     return others[0]
+  }
+
+  @Test("a forced pin of an unknown name lists the addresses, since nothing else can")
+  mutating func unknownName() {
+    let node = restartAlone()
+    #expect(force(on: node, name: "wbe").hasSuffix("this node knows \(address) (web)"))
   }
 
   @Test("a pin outlives all nodes, and unpinning restores the lease without a gap")

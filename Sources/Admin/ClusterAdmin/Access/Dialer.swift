@@ -23,6 +23,8 @@ package final class Dialer: Sendable {
 
   package var isEncrypted: Bool { encryption.withLock { $0 != nil } }
 
+  package var hasClientCertificate: Bool { settings.certificate != nil }
+
   /// Enables TLS for all later connections.
   package func encrypt(_ certificates: ClientCertificates) {
     encryption.withLock { $0 = certificates }

@@ -1,8 +1,10 @@
 package import AdminSupport
 internal import Certificates
+package import ClientProtocol
 internal import Glibc
 package import KeyValueClient
 internal import PosixStorage
+internal import RaftTypes
 
 /// A named cluster saved by `kvctl login`: its endpoints and trusted CA.
 package struct SavedClusterContext: Sendable {
@@ -15,6 +17,15 @@ package struct SavedClusterContext: Sendable {
     /// PEM-encoded CA certificates from a user-specified file.
     case custom(String)
   }
+
+  /// The members' own client addresses as of the last login.
+  package struct Members: Equatable, Sendable {
+    /// The cluster's `fullName`, which includes its recovery epoch.
+    let cluster: String
+    let endpoints: [Endpoint]
+  }
+
+  private static let files = ["endpoints", "members", "cluster-ca.pem", "ca.pem"]
 
   package let name: String
   package let endpoints: [Endpoint]
@@ -76,7 +87,7 @@ package struct SavedClusterContext: Sendable {
   /// Saves the context and makes it the current one.
   package func save() throws(CommandFailure) {
     let directory = try UserConfigDirectory.make("contexts", name)
-    for file in ["endpoints", "cluster-ca.pem", "ca.pem"] { unlink("\(directory)/\(file)") }
+    for file in Self.files { unlink("\(directory)/\(file)") }
     switch trust {
     case .system: break
     case .cluster(let text): try UserConfigDirectory.write(text, to: directory + "/cluster-ca.pem")
@@ -86,12 +97,27 @@ package struct SavedClusterContext: Sendable {
     try Self.use(name)
   }
 
+  /// Nil if no login has saved them.
+  package var members: Members? {
+    let lines = UserConfigDirectory.read("\(Self.parent ?? "")/\(name)/members")?
+      .split(separator: "\n")
+    guard let lines, let cluster = lines.first else { return nil }
+    return Members(
+      cluster: String(cluster), endpoints: lines.dropFirst().compactMap { Endpoint($0) })
+  }
+
+  package func saveMembers(of status: ClusterStatus) throws(CommandFailure) {
+    let lines = [status.cluster.fullName] + status.nodes.map(\.clientAddress)
+    try UserConfigDirectory.write(
+      lines.map { $0 + "\n" }.joined(), to: UserConfigDirectory.make("contexts", name) + "/members")
+  }
+
   /// Deletes the context and its login token.
   package func remove() throws(CommandFailure) {
     try LoginTokenFile.save(nil, for: endpoints)
     if Self.current == name { try Self.use(nil) }
     let directory = (Self.parent ?? "") + "/" + name
-    for file in ["endpoints", "cluster-ca.pem", "ca.pem"] { unlink("\(directory)/\(file)") }
+    for file in Self.files { unlink("\(directory)/\(file)") }
     rmdir(directory)
   }
 

@@ -21,6 +21,11 @@ package enum InstalledNode {
     return (Endpoint(node.client), data)
   }
 
+  /// The endpoints at which the installed node serves clients while it holds the VIP.
+  static var vips: [Endpoint] {
+    ((try? ConfigurationFile(path: configuration))?.vipEndpoints ?? []).map { Endpoint($0) }
+  }
+
   /// Finds the node when it runs as a container replica. The configuration of such a node has no
   /// node ID and uses a wildcard listen address.
   static func findReplica() -> (data: String, client: HostPort)? {

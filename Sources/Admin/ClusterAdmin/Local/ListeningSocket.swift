@@ -17,6 +17,10 @@ package struct ListeningSocket: Equatable {
     }
   }
 
+  init(address: IPAddress, port: UInt16, inode: UInt64) {
+    (self.address, self.port, self.inode) = (address, port, inode)
+  }
+
   /// Parses a line of /proc/net/tcp. Returns nil unless the socket is listening.
   init?(line: Substring) {
     let fields = line.split(separator: " ")
@@ -25,9 +29,7 @@ package struct ListeningSocket: Equatable {
     guard sides.count == 2, let port = UInt16(sides[1], radix: 16),
       let address = Self.address(sides[0])
     else { return nil }
-    self.address = address
-    self.port = port
-    self.inode = inode
+    self.init(address: address, port: port, inode: inode)
   }
 
   /// Whether a connection to that address and port reaches this socket.

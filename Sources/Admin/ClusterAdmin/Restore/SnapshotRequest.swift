@@ -3,15 +3,15 @@ internal import ClientProtocol
 package import KeyValueClient
 package import RaftTypes
 
-/// Selects the snapshot to download. In every case, the snapshot contains all writes made before it
+/// Selects the snapshot to download. One that `prepare` selects contains all writes made before it
 /// was requested.
 package enum SnapshotRequest: Equatable {
   case exactly(LogPosition)
   /// The newest snapshot, which must cover at least log index `from`. Used when the snapshot's
   /// exact log position is unknown.
   case newest(from: LogIndex)
-  /// Used when the nodes fail to write a snapshot to disk. The snapshot is streamed from the memory
-  /// of a node that has applied the log up to the index `from`.
+  /// Used when the nodes cannot write a snapshot to disk, or have no leader. The snapshot is
+  /// streamed from the memory of a node that has applied the log up to the index `from`.
   case fromMemory(from: LogIndex, reason: String)
 
   /// Requests a snapshot from the leader and waits until it is on the leader's disk.
@@ -27,6 +27,9 @@ package enum SnapshotRequest: Equatable {
     let applied = before.nodes.map(\.appliedIndex).max() ?? .zero
     if let reason = diskProblem(in: before) {
       return (.fromMemory(from: applied, reason: reason), nil)
+    }
+    if before.leader == nil {
+      monitor.warn("waiting for a leader; kvctl snapshot save --stale FILE needs none")
     }
     do throws(ClientError) {
       let response = try await client.takeSnapshot(ifUnknown: .fail)

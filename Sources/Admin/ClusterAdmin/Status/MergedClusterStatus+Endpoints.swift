@@ -21,17 +21,20 @@ extension MergedClusterStatus {
     return queried.first { $0.node == id }?.endpoint
   }
 
-  /// Returns the nodes' reachable endpoints, leader first. Falls back to the endpoints that
-  /// responded earlier.
+  /// Returns the nodes' reachable endpoints: the leader's first or, without a leader, that of the
+  /// node that has applied the most. Falls back to the endpoints that responded earlier.
   package func endpoints(within timeout: Duration, dialer: Dialer) async -> [Endpoint] {
     let nodes = status.nodes.map(\.id)
-    let found = await withTaskGroup(of: (NodeID, Endpoint?).self) { group in
+    let found: [NodeID: Endpoint] = await withTaskGroup(of: (NodeID, Endpoint?).self) { group in
       for id in nodes {
         group.addTask { (id, await endpoint(of: id, within: timeout, dialer: dialer)) }
       }
       return await group.reduce(into: [:]) { found, next in found[next.0] = next.1 }
     }
-    let order = nodes.filter { $0 == status.leader } + nodes.filter { $0 != status.leader }
+    let first =
+      status.leader
+      ?? status.nodes.filter { found[$0.id] != nil }.max { $0.appliedIndex < $1.appliedIndex }?.id
+    let order = nodes.filter { $0 == first } + nodes.filter { $0 != first }
     let endpoints = order.compactMap { found[$0] }
     return endpoints.isEmpty ? queried.map(\.endpoint) : endpoints
   }

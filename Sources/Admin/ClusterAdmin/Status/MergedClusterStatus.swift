@@ -126,7 +126,8 @@ extension MergedClusterStatus {
         "start the cluster (kvctl cluster up)"
       }
     return CommandFailure(
-      "no node responds at \(queried): \(advice) or pass --endpoints", status: .unavailable)
+      "no node responds at \(queried): \(advice) or pass --endpoints with the nodes' own addresses",
+      status: .unavailable)
   }
 
   /// Throws if the endpoints belong to different clusters. Endpoints whose status request failed

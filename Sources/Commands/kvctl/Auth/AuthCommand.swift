@@ -62,7 +62,8 @@ struct AuthCommand: AsyncParsableCommand {
         configuration.credentials = .password(user: "root", password: password)
         let token = try await KeyValueClient(configuration).signIn(
           user: "root", password: password)
-        try LoginTokenFile.save(token, for: try connection.resolvedWithoutVIPCheck(dialer: dialer))
+        try LoginTokenFile.save(
+          token, for: try connection.access.resolveEndpoints(connection.endpoints, dialer: dialer))
       }
       Terminal.write("authentication is enabled: use kvctl login, or --user NAME\n", to: .error)
     }

@@ -1,4 +1,5 @@
 internal import ArgumentParser
+internal import ClientProtocol
 internal import ClusterAdmin
 internal import Glibc
 internal import JSONText
@@ -84,16 +85,23 @@ struct LoginCommand: AsyncParsableCommand {
       ?? connection.access.resolveEndpoints(connection.endpoints, dialer: dialer)
     let (name, password) = try CredentialResolver.nameAndPassword(
       connection.access.user ?? user ?? "root")
+    let (access, given) = (connection.access, connection.endpoints)
     let usable =
       try context == nil
-      ? connection.access.checkingVIP(endpoints, given: connection.endpoints, dialer: dialer)
-      : endpoints
+      ? access.checkingVIP(
+        access.fallingBack(from: endpoints, given: given, dialer: dialer), given: given,
+        dialer: dialer) : endpoints
     var configuration = ClientConfiguration(
       toward: usable, deadline: connection.timeout.duration, dialer: dialer)
     configuration.credentials = .password(user: name, password: password)
     let token = try await KeyValueClient(configuration).signIn(user: name, password: password)
     try LoginTokenFile.save(token, for: endpoints)
     try context?.save()
+    if let saved = try context ?? (given == nil ? access.savedContext(explicitEndpoints: nil) : nil)
+    {
+      configuration.credentials = .token(token)
+      try await saveMembers(of: KeyValueClient(configuration), in: saved)
+    }
     try output.print {
       $0.member("user", name)
       $0.member("endpoints", endpoints.map(\.description))
@@ -101,6 +109,16 @@ struct LoginCommand: AsyncParsableCommand {
     }
     guard let context else { return }
     Terminal.write("logged in as \(name); the current context is \(context.name)\n", to: .error)
+  }
+
+  /// Saves the members' addresses, at which later commands find the cluster if its VIP is down.
+  private func saveMembers(of cluster: KeyValueClient, in context: SavedClusterContext) async throws
+  {
+    do { try context.saveMembers(of: await cluster.status()) } catch let error as ClientError {
+      Terminal.printError(
+        "cannot list the members (\(error.message)); in an outage, pass their addresses with "
+          + "--context \(context.name) --endpoints")
+    }
   }
 
   private func newContext() async throws -> SavedClusterContext? {

@@ -35,9 +35,11 @@ struct RecoverDismissCommand: AsyncParsableCommand {
     let dismissal = RecoveryEpochDismissal(epoch: epoch, id: id)
     let outcome: RecoveryEpochDismissal.PerMemberOutcomes
     if data.isEmpty {
+      let endpoints = try connection.resolved(dialer: dialer)
+      let local = LocalNodeLocator().nodes(at: endpoints).first
       outcome = try await dismissal.run(
-        at: connection.resolved(dialer: dialer), timeout: connection.timeout.duration,
-        dialer: dialer)
+        at: endpoints, timeout: connection.timeout.duration,
+        dialer: local.flatMap(connection.access.rootDialer) ?? dialer)
     } else {
       outcome = try dismissal.run(in: data)
     }

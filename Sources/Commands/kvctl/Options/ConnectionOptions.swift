@@ -45,7 +45,7 @@ struct ConnectionOptions: ParsableArguments {
   {
     let sockets = ListeningSocket.all()
     let explicit = try parseEndpoints(endpoints ?? Environment.current["QUOIN_ENDPOINTS"])
-    let installed = explicit == nil ? InstalledNode.location : nil
+    let installed = InstalledNode.location
     let found = explicit ?? Self.defaultEndpoints(sockets, configured: installed?.endpoint)
     // Select certificates by the nodes' own addresses, because the VIP may be held by another
     // cluster with a different CA.

@@ -112,6 +112,48 @@ struct TLSAndAuthOptions: ParsableArguments {
   func resolveWithoutVIPCheck(_ endpoints: String?, dialer: Dialer) throws(CommandFailure)
     -> [Endpoint]
   {
+    try fallingBack(
+      from: resolveAsConfigured(endpoints, dialer: dialer), given: endpoints, dialer: dialer)
+  }
+
+  /// Caches the results of `fallingBack`, like `checked`.
+  private static let fallbacks = Mutex<[[Endpoint]: [Endpoint]]>([:])
+
+  /// Returns `found`, or other endpoints of the same cluster if none of them responds. The
+  /// endpoints of `--endpoints` are never replaced, so that they can be tested.
+  func fallingBack(from found: [Endpoint], given: String?, dialer: Dialer) throws(CommandFailure)
+    -> [Endpoint]
+  {
+    guard given == nil else { return found }
+    if let known = Self.fallbacks.withLock({ $0[found] }) { return known }
+    let others = try EndpointFallback(
+      found, local: LocalNodeLocator().nodes(at: found),
+      saved: savedContext(explicitEndpoints: nil)?.members
+    ).run(dialer: dialer)
+    if let others {
+      let lists = [found, others].map { $0.map(\.description).joined(separator: ", ") }
+      Terminal.printError("cannot reach the cluster at \(lists[0]); using \(lists[1])")
+    }
+    Self.fallbacks.withLock { $0[found] = others ?? found }
+    return others ?? found
+  }
+
+  /// Returns a dialer that authenticates as root with the CA of this machine's node at `node`. A
+  /// saved token would not do in an outage: it may have expired, or need a leader to be verified.
+  /// - Returns: nil if the operator has named an identity, or the CA's key is not readable.
+  func rootDialer(for node: Endpoint) throws(CommandFailure) -> Dialer? {
+    let environment = Environment.current
+    guard (user ?? certificateFile ?? environment["QUOIN_USER"] ?? environment["QUOIN_CERT"]) == nil
+    else { return nil }
+    let dialer = Dialer()
+    _ = try ConnectionOptions.resolveEndpoints("\(node)", dialer: dialer)
+    return dialer.hasClientCertificate ? dialer : nil
+  }
+
+  /// Like `resolve`, but does not contact the endpoints.
+  func resolveAsConfigured(_ endpoints: String?, dialer: Dialer) throws(CommandFailure)
+    -> [Endpoint]
+  {
     let resolved = try resolveEndpoints(endpoints, dialer: dialer)
     if dialer.credentials.current == nil {
       dialer.credentials.current = try CredentialResolver.credentials(user, resolved)

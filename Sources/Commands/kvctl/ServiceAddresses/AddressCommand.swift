@@ -41,8 +41,11 @@ struct AddressCommand: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
-      let (list, document) = try await connection.client(dialer: Dialer())
-        .serviceAddressesDocument()
+      let client = try connection.client(dialer: Dialer())
+      let (list, document): (ServiceAddressList, [UInt8])
+      do { (list, document) = try await client.serviceAddressesDocument() } catch {
+        throw error.withPinAdvice(command: "pin", isForced: false)
+      }
       var printer = Printer()
       switch output.format {
       case .json: try printer.line(document)

@@ -52,7 +52,7 @@ struct AddressPinCommand: AsyncParsableCommand {
   }
 
   private func runWithoutQuorum() async throws {
-    let (client, endpoint) = try connection.clientForForcedPin()
+    let (client, endpoint) = try await connection.clientForForcedPin()
     let promise =
       "all hosts except \(endpoint) must be off, and stay off until they can reach it; otherwise "
       + "two hosts may serve \(address) and run its unit"
@@ -69,18 +69,27 @@ struct AddressPinCommand: AsyncParsableCommand {
 
 extension ConnectionOptions {
   /// A client for exactly one node, because a retry on another could pin the address twice.
-  func clientForForcedPin() throws(CommandFailure) -> (KeyValueClient, Endpoint) {
+  /// A node on this machine is reached at its own address, since nobody holds the VIP.
+  func clientForForcedPin() async throws(CommandFailure) -> (KeyValueClient, Endpoint) {
     let dialer = Dialer()
-    let found = try resolvedWithoutVIPCheck(dialer: dialer)
-    // An installed node may listen on several of this machine's addresses.
-    let local = Self.defaultEndpoints(ListeningSocket.all())
-    let isInstalledNode = local != Endpoint.localCluster && found == dialer.secured(local)
-    guard let endpoint = found.first, found.count == 1 || isInstalledNode else {
-      throw CommandFailure(
-        "--force acts on one node: specify only its address with --endpoints", status: .usage)
+    let found = try access.resolveAsConfigured(endpoints, dialer: dialer)
+    let local = LocalNodeLocator().nodes(at: found)
+    let deadline = max(timeout.duration, Limits.forcedPinTimeout)
+    if let node = local.first, local.count == 1 {
+      return (try (access.rootDialer(for: node) ?? dialer).client(node, within: deadline), node)
     }
-    return (
-      dialer.client(endpoint, within: max(timeout.duration, Limits.forcedPinTimeout)), endpoint
-    )
+    let advice = "run it on that node's host, or specify only its own address with --endpoints"
+    guard let endpoint = found.first, found.count == 1 else {
+      throw CommandFailure("--force acts on one node: \(advice)", status: .usage)
+    }
+    // A saved endpoint is usually the VIP, for which the deadline would pass in vain.
+    if endpoints == nil {
+      let result = await dialer.client(endpoint, within: timeout.duration).probe(endpoint)
+      guard !result.isAbsent else {
+        throw CommandFailure(
+          "\(endpoint) \(result); --force acts on one node: \(advice)", status: .unavailable)
+      }
+    }
+    return (dialer.client(endpoint, within: deadline), endpoint)
   }
 }

@@ -6,7 +6,8 @@ extension ClientError {
     let advice: String
     if isForced {
       guard cause == .credentialsUnverified || code == .starting else { return self }
-      advice = "without a quorum, run this as root on that host, without --user"
+      advice =
+        "without a quorum, run this as root on that host, without QUOIN_USER and without --user"
     } else {
       let codes: [Code] = [.noQuorum, .notLeader, .timeout, .starting, .connectionLost]
       guard codes.contains(code), cause == nil || cause == .credentialsUnverified else {

@@ -2,6 +2,7 @@ internal import ArgumentParser
 internal import ClusterAdmin
 internal import JSONText
 internal import KeyValueClient
+internal import RaftTypes
 
 struct SnapshotSaveCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
@@ -10,6 +11,8 @@ struct SnapshotSaveCommand: AsyncParsableCommand {
       Every node takes the snapshot at the same log index, so the download continues from another \
       node if the leader fails. Without FILE, the snapshot is only kept in snapshots/ in each \
       node's data directory. If the nodes' disks are full, FILE is saved from a node's memory.
+
+      Without a leader, only --stale saves a snapshot. It may lack acknowledged writes.
 
       The download is named FILE.partial until it has been verified, as by kvctl snapshot verify. \
       Verification needs as much memory as a running node. Output to a pipe or device is first \
@@ -31,7 +34,12 @@ struct SnapshotSaveCommand: AsyncParsableCommand {
     help: ArgumentHelp(
       "Timeout for taking the snapshot, and for a stalled download.", valueName: "time"))
   var timeout = DurationArgument(.seconds(600))
+  @Flag(help: "Save a node's state as it is, which needs no leader.") var stale = false
   @OptionGroup var output: OutputOptions
+
+  func validate() throws {
+    if stale, file == nil { throw ValidationError("--stale needs a file.") }
+  }
 
   func run() async throws {
     let dialer = Dialer()
@@ -62,8 +70,11 @@ struct SnapshotSaveCommand: AsyncParsableCommand {
     let client = KeyValueClient(
       ClientConfiguration(
         toward: endpoints, deadline: replyTimeout, replyTimeout: replyTimeout, dialer: dialer))
-    let (request, bytes) = try await SnapshotRequest.prepare(
-      by: client, within: timeout.duration, monitor: TerminalProgressMonitor())
+    let (request, bytes): (SnapshotRequest, UInt64?) =
+      stale
+      ? (.fromMemory(from: .zero, reason: "--stale accepts a state that lacks recent writes"), nil)
+      : try await SnapshotRequest.prepare(
+        by: client, within: timeout.duration, monitor: TerminalProgressMonitor())
     guard let target else { return try printResult(request, bytes) }
     // Any reachable node can serve the download, because every node writes the same snapshot.
     let probeTimeout = min(timeout.duration, .milliseconds(1500))

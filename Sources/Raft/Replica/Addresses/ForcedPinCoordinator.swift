@@ -105,8 +105,7 @@ struct ForcedPinCoordinator: Sendable {
       throw .badRequest("the log of node \(id.number) is corrupt; see `kvctl recover`")
     }
     let all = preview.services.entries.values.filter { !isPinned || !$0.isLeaving }.map(\.service)
-    let service = all[
-      try AddressSelector.index(of: name, in: all.map { ServiceAddressDefinition($0) })]
+    let service = all[try Self.index(of: name, in: all.map { ServiceAddressDefinition($0) })]
     if isPinned {
       if let error = node.supersededError { throw error }
       guard !node.isRemoved else { throw .notMember }
@@ -123,6 +122,19 @@ struct ForcedPinCoordinator: Sendable {
       (definitions[service.address], definitionsIndex) = (service, preview.index)
     }
     return service.address
+  }
+
+  /// Names the addresses if there is no match, because `kvctl address ls` needs a leader.
+  private static func index(of name: String, in all: [ServiceAddressDefinition])
+    throws(ClientError) -> Int
+  {
+    do { return try AddressSelector.index(of: name, in: all) } catch {
+      guard error.code == .notFound else { throw error }
+      let known = all.map { "\($0.address) (\($0.name ?? "unnamed"))" }.joined(separator: ", ")
+      throw ClientError(
+        .notFound, "no such service address; this node knows \(all.isEmpty ? "none" : known)",
+        outcome: .notApplied, retryable: false)
+    }
   }
 
   /// - Returns: Whether the host has done what was requested.
