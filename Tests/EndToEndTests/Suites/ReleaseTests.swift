@@ -40,9 +40,9 @@ extension EndToEnd.ReleaseTests {
     func upgrade() async throws {
       try await Cluster.use(starting: false) { cluster in
         let upgrade = try await RollingUpgrade(cluster, from: release)
-        try upgrade.start()
+        try await upgrade.start()
         try await upgrade.upgradeAndRollBack(writer: cluster.client(at: cluster.vip))
-        try await upgrade.raiseLevel(from: .first)
+        try await upgrade.raiseLevel()
         let watch = try RawConnection(cluster.vip)
         try watch.send("GET /v1/watch?prefix=job HTTP/1.0\r\nHost: localhost\r\n\r\n")
         let lease = try RawConnection(cluster.vip)
@@ -124,7 +124,7 @@ extension EndToEnd.ReleaseTests {
     .enabled(if: ReleaseFixture.level3.isPresent, ReleaseFixture.level3.skipReason))
   struct Level3Tests {
     private let release = ReleaseFixture.level3
-    private let root = Cluster.Credentials(user: "root", password: "example")
+    private let root = ReleaseFixture.root
 
     @Test("its clients and scripts get compatible responses")
     func contract() async throws { try await release.checkContract(steps: 145) }
@@ -160,16 +160,9 @@ extension EndToEnd.ReleaseTests {
     @Test("its backup directory restores, to its end and to a point in time")
     func backups() async throws {
       try await Cluster.use(nodes: 1, starting: false) { cluster in
-        let directory = cluster.scratch.path
-        try await release.unpackData(into: directory + "/old")
-        let restore = ["restore", directory + "/old/backups"]
-        let then = try await cluster.kvctl(restore + ["--at", "2026-12-25 11:36:53Z"])
-        #expect(then.output.contains("as of 2026-12-25 11:36:53 UTC"), "\(then.errors)")
-        let newest = try await cluster.kvctl(restore + ["--file", directory + "/newest"])
-        #expect(newest.output.hasPrefix("2,785 keys at revision 3013,"), "\(newest.errors)")
-        cluster.logIn(root)
-        try await cluster.restore(directory + "/newest")
-        try await release.expectKeys(in: cluster)
+        try await release.restoreBackups(
+          in: cluster, newest: "2,785 keys at revision 3013,",
+          earlier: ("2026-12-25 11:36:53Z", "as of 2026-12-25 11:36:53 UTC"))
         try await expectObjects(["early", "late"], in: cluster)
       }
     }
@@ -178,7 +171,7 @@ extension EndToEnd.ReleaseTests {
     func upgrade() async throws {
       try await Cluster.use(starting: false) { cluster in
         let (upgrade, writer) = try await RollingUpgrade.secureRoundTrip(cluster, from: release)
-        try await upgrade.raiseLevel(from: FeatureLevel(3))
+        try await upgrade.raiseLevel()
         try await writer.put("u-after", "x")
         let denied = await #expect(throws: ClientError.self) { try await writer.put("other", "x") }
         #expect(denied?.code == .permissionDenied)

@@ -47,6 +47,23 @@ extension ReleaseFixture {
     try await expectKeys(in: cluster)
   }
 
+  /// Checks what `kvctl restore` reports of the release's backups, at their end and at an earlier
+  /// time. Then starts this build on the newest state, and compares all keys.
+  func restoreBackups(
+    in cluster: Cluster, newest: String, earlier: (time: String, summary: String)
+  ) async throws {
+    let directory = cluster.scratch.path
+    try await unpackData(into: directory + "/old")
+    let restore = ["restore", directory + "/old/backups"]
+    let then = try await cluster.kvctl(restore + ["--at", earlier.time])
+    #expect(then.output.contains(earlier.summary), "\(then)")
+    let last = try await cluster.kvctl(restore + ["--file", directory + "/newest"])
+    #expect(last.output.hasPrefix(newest), "\(last)")
+    cluster.logIn(Self.root)
+    try await cluster.restore(directory + "/newest")
+    try await expectKeys(in: cluster)
+  }
+
   /// Checks that the cluster has exactly the keys and values of the release's data.
   func expectKeys(in cluster: Cluster) async throws {
     let expected = try await unpack("expected-ls.txt", into: cluster.scratch.path)

@@ -1,14 +1,17 @@
 import Glibc
+import RaftTypes
 import Testing
 
 /// A release's binaries, the data that they wrote, and their recorded responses. These files are
 /// too large for the repository.
 struct ReleaseFixture: Sendable {
   let commit: String
+  let level: FeatureLevel
 
-  static let level1 = ReleaseFixture(commit: "67a7e5d")
-  static let level3 = ReleaseFixture(commit: "d29a9eb")
-  static let level4 = ReleaseFixture(commit: "1b4cc6d")
+  static let level1 = ReleaseFixture(commit: "67a7e5d", level: .first)
+  static let level3 = ReleaseFixture(commit: "d29a9eb", level: FeatureLevel(3))
+  static let level4 = ReleaseFixture(commit: "1b4cc6d", level: FeatureLevel(4))
+  static let level5 = ReleaseFixture(commit: "7fc41384", level: FeatureLevel(5))
 
   /// The fixture's directory: under QUOIN_RELEASED if set, otherwise under `shared/released` next
   /// to the repository.

@@ -8,12 +8,14 @@ extension RollingUpgrade {
   /// upgrades it under load. The feature level stays the release's.
   /// - Returns: the upgrade, and a client of a user who may use only the keys that begin with "u".
   static func secureRoundTrip(
-    _ cluster: Cluster, from release: ReleaseFixture
+    _ cluster: Cluster, from release: ReleaseFixture, on hosts: AddressHosts? = nil
   ) async throws -> (RollingUpgrade, KeyValueClient) {
     let (backups, saved) = (cluster.scratch.path + "/backups", cluster.scratch.path + "/saved")
     let upgrade = try await RollingUpgrade(
-      cluster, from: release, creating: ["--secure"], flags: [2: ["--backup-to", backups]])
+      cluster, from: release, creating: ["--secure"], flags: [2: ["--backup-to", backups]],
+      on: hosts)
     let writer = try await upgrade.startWithAuthentication()
+    try await hosts?.define(with: upgrade.kvctl)
     try await upgrade.upgradeAndRollBack(writer: writer)
 
     // Until the level is raised, the released kvctl reads what both versions have written.
@@ -35,7 +37,7 @@ extension RollingUpgrade {
     let root = Cluster.Credentials(
       user: "root", password: password.isEmpty ? "example" : String(password),
       caCertificate: caCertificate)
-    try start()
+    try await start()
     if password.isEmpty {
       try await cluster.encryptedClient().enableAuthentication(rootPassword: root.password)
     }

@@ -10,17 +10,24 @@ struct RollingUpgrade {
   /// The release's binaries.
   let kvctl: String
   let kvnode: String
+  private let vipguard: String?
+  private let level: FeatureLevel
   private let flags: [Int: [String]]
+  private let hosts: AddressHosts?
 
   /// - Parameters:
   ///   - options: Extra arguments for `cluster init`.
   ///   - flags: Extra kvnode flags, by node ID.
+  ///   - hosts: The nodes' hosts, whose vipguard changes its version together with kvnode.
   init(
     _ cluster: Cluster, from release: ReleaseFixture, creating options: [String] = [],
-    flags: [Int: [String]] = [:]
+    flags: [Int: [String]] = [:], on hosts: AddressHosts? = nil
   ) async throws {
     self.cluster = cluster
     self.flags = flags
+    self.hosts = hosts
+    level = release.level
+    vipguard = hosts == nil ? nil : try await release.unpack("vipguard", into: cluster.scratch.path)
     kvnode = try await release.unpack("kvnode", into: cluster.scratch.path)
     kvctl = try await release.unpack("kvctl", into: cluster.scratch.path)
     let created = try await cluster.run(kvctl, ["cluster", "init"] + options + cluster.layout)
@@ -28,16 +35,26 @@ struct RollingUpgrade {
   }
 
   /// Starts the release on all nodes.
-  func start() throws {
-    for id in cluster.ids { try cluster.start(id, flags[id] ?? [], program: kvnode) }
+  func start() async throws {
+    for id in cluster.ids { try await start(id, as: kvnode) }
+  }
+
+  private func start(_ id: Int, as program: String?) async throws {
+    if let hosts, let vipguard {
+      let current = try #require(BinaryPaths.current).vipguard
+      try await hosts.startGuard(id, program: program == nil ? current : vipguard)
+    }
+    try cluster.start(id, (flags[id] ?? []) + (hosts?.flags(id) ?? []), program: program)
   }
 
   /// Upgrades, rolls back and upgrades again while writing keys that begin with "u". No write may
   /// fail or be lost.
   func upgradeAndRollBack(writer: KeyValueClient) async throws {
     try await cluster.waitUntilServing()
-    let early = try await cluster.ctl("cluster", "upgrade")
-    #expect(early.code == 1 && early.errors.contains("remains at"), "\(early.errors)")
+    if level < .newest {
+      let early = try await cluster.ctl("cluster", "upgrade")
+      #expect(early.code == 1 && early.errors.contains("remains at"), "\(early.errors)")
+    }
     let results = try await WriteWorkload.run(
       [writer, writer, writer], prefix: "u", ifUnknown: .sendAgain
     ) { writers in
@@ -60,11 +77,12 @@ struct RollingUpgrade {
   ) async throws {
     #expect(try await cluster.stop(id) == .exit(0))
     try await whileDown()
-    try cluster.start(id, flags[id] ?? [], program: program)
+    try await start(id, as: program)
     _ = try await eventually("one more node may fail again") { () -> Bool? in
       let status = try? await cluster.client.status()
       return status?.canLose == 1 && status?.nodes.allSatisfy(\.reachable) == true ? true : nil
     }
+    try await hosts?.expectServing()
   }
 
   /// Checks that on a terminal, `cluster upgrade` warns of an unreachable member and prompts for
@@ -83,8 +101,10 @@ struct RollingUpgrade {
   }
 
   /// Raises the feature level, which is rejected while any node runs the release. Then checks that
-  /// the release can neither rejoin nor harm the cluster.
-  func raiseLevel(from level: FeatureLevel) async throws {
+  /// the release can neither rejoin nor harm the cluster. Does nothing if the release has the
+  /// newest level.
+  func raiseLevel() async throws {
+    guard level < .newest else { return }
     let follower = try await cluster.leader() % cluster.count + 1
     try await restart(follower, as: kvnode)
     let early = try await cluster.ctl("cluster", "upgrade")
