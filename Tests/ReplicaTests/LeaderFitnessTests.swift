@@ -57,6 +57,29 @@ struct LeaderFitnessTests {
     #expect(replicas.leader == followers[1])
   }
 
+  @Test("a leader with an invalid certificate stays until a follower has a valid one")
+  func invalidCertificate() throws {
+    var replicas = ReplicaTestCluster()
+    let all = [1, 2, 3]
+    for node in all { replicas.step(node, .certificateInvalid(true)) }
+    replicas.advance(.seconds(3))
+    let leader = try #require(replicas.leader)
+    let term = replicas[leader].replica.state.core.term
+    replicas.advance(.seconds(20))
+    #expect(replicas[leader].replica.state.core.term == term)
+    #expect(replicas[leader].replica.holdsAddress)
+    let renewed = try #require(all.last { $0 != leader })
+    replicas.step(renewed, .certificateInvalid(false))
+    replicas.advance(.seconds(1))
+    #expect(replicas.leader == renewed)
+    replicas.step(leader, .certificateInvalid(false))
+    replicas.advance(.seconds(3))
+    #expect(replicas.leader == renewed)
+    replicas.step(renewed, .certificateInvalid(true))
+    replicas.advance(.seconds(1))
+    #expect(replicas.leader == leader)
+  }
+
   @Test(
     "a leader with a stuck disk stays while the others cannot commit", arguments: [true, false])
   func noSuccessor(isFull: Bool) {

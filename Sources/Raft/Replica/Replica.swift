@@ -197,6 +197,7 @@ package struct Replica: Sendable {
     case .address(let event): address.handleHostEvent(event, &fitness, &state)
     case .addressUnverified(let reason): address.unverifiedReason = reason
     case .addressProblem(let addressProblem): fitness.setAddressProblem(addressProblem)
+    case .certificateInvalid(let isInvalid): fitness.isCertificateInvalid = isInvalid
     case .flows(let opened, let closed):
       address.flowsChanged(opened: opened, closed: closed, &state)
     case .addressLeasePolicy(let terms): address.leasePolicyChanged(terms, &state)

@@ -83,6 +83,8 @@ package enum ReplicaInput: Sendable {
   case addressProblem(String?)
   /// Why the host cannot tell whether clients reach the VIP. It affects status, not leadership.
   case addressUnverified(String?)
+  /// Whether the certificate that this node presents to clients is outside its validity period.
+  case certificateInvalid(Bool)
   /// Connections to the virtual IP that were opened or closed on this node.
   case flows(opened: [Flow], closed: [Flow])
   /// Reports the host's initial or changed lease policy for the virtual IP. The policy bounds how

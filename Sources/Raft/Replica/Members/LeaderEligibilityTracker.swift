@@ -2,8 +2,9 @@ internal import Determinism
 internal import RaftCore
 internal import RaftTypes
 
-/// Tracks whether a node is fit to lead: it can hold the virtual IP and its disk is responsive. An
-/// unfit leader transfers leadership to a fit node, if there is one (pitfall 45).
+/// Tracks whether a node is fit to lead: it can hold the virtual IP, its disk is responsive, and
+/// its certificate for clients is valid. An unfit leader transfers leadership to a fit node, if
+/// there is one (pitfall 45).
 struct LeaderEligibilityTracker: Sendable {
   /// When the current wait for a log sync began. Reset by every completed sync.
   private var syncPendingSince: Instant?
@@ -12,6 +13,7 @@ struct LeaderEligibilityTracker: Sendable {
   var hardStatePendingSince: Instant?
   /// The reason that this host cannot hold the virtual IP, if any.
   private(set) var addressProblem: String?
+  var isCertificateInvalid = false
   /// The node is unfit to lead until this time, because it failed to acquire the virtual IP for a
   /// possibly host-specific reason.
   private var unfitUntil = Instant(nanoseconds: 0)
@@ -106,6 +108,7 @@ struct LeaderEligibilityTracker: Sendable {
 
   func isFit(at now: Instant, diskIsFull: Bool) -> Bool {
     !diskIsFull && addressProblem == nil && now >= unfitUntil && !isStalled(at: now)
+      && !isCertificateInvalid
   }
 
   /// Describes why this node is unfit to lead, for the log message about the leadership transfer.
@@ -114,6 +117,7 @@ struct LeaderEligibilityTracker: Sendable {
     if isStalled(at: now) {
       return "a disk sync has been pending for \(stallTimeout.milliseconds) ms"
     }
+    if isCertificateInvalid { return "the certificate for clients has expired or is not yet valid" }
     return addressProblem ?? (now < unfitUntil ? "the virtual IP cannot be acquired" : nil)
   }
 

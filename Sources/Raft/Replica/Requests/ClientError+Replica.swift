@@ -170,7 +170,8 @@ extension ClientError {
     badRequest(
       (target.map { "node \($0.number)" } ?? "every reachable follower")
         + " would give up leadership at once: it is a witness, is drained, has a full or slow "
-        + "disk, or cannot hold the virtual IP; see `kvctl status` for a node that can lead")
+        + "disk or an invalid certificate, or cannot hold the virtual IP; see `kvctl status` for a "
+        + "node that can lead")
   }
 
   static func transferUnconfirmed(by target: NodeID) -> Self {
