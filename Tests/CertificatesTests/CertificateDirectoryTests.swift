@@ -103,6 +103,22 @@ struct CertificateDirectoryTests {
     }
   }
 
+  @Test("an expired certificate loads, and is reported once")
+  func expired() throws {
+    try TemporaryDirectory.use { data in
+      let directory = try makeDirectory(in: data)
+      try FileManager.default.removeItem(atPath: directory.path + "/authority.key")
+      let end = now + 180 * Self.day
+      let certificates = try NodeCertificates(options(data), at: end)
+      #expect(certificates.servingProblem(at: end - 1) == nil)
+      #expect(certificates.servingProblem(at: now - Self.day)?.contains("not valid before") == true)
+      let problem = try #require(certificates.servingProblem(at: end))
+      #expect(problem.contains("expired at 2027-07-14T08:00:00Z"))
+      #expect(certificates.refresh(since: nil, at: end) == [.notServing(problem)])
+      #expect(certificates.refresh(since: nil, at: end + 2).isEmpty)
+    }
+  }
+
   @Test("new files are reloaded without a restart; a partial update is ignored")
   func reloading() throws {
     try TemporaryDirectory.use { data in

@@ -1,13 +1,16 @@
 import BinaryCodec
+import Certificates
 import Determinism
+import Foundation
 import Glibc
 import NIOCore
 import PeerProtocol
-import PeerSockets
 import RaftTypes
 import Synchronization
 import TestTraits
 import Testing
+
+@testable import PeerSockets
 
 @Suite("Encrypted connections between members", .serialized, .realTime, .timeLimit(.minutes(1)))
 struct PeerTLSTests {
@@ -76,6 +79,53 @@ struct PeerTLSTests {
           hub.flush()
         }
         try await nodes[to].waitForEvents { $0.received.contains { $0.peer == sender } }
+      }
+    }
+  }
+
+  /// The steps of a rotation from the test CA to a new one.
+  private func rotation() throws -> [CARotationStep] {
+    let (old, new) = (try TestPeerTLS.ca.get(), try CertificateAuthority(at: Date()))
+    let both = [CACertificate(new), CACertificate(old)]
+    return [
+      try CARotationStep(trusting: both, by: old),
+      try CARotationStep(trusting: both, signingWith: new, by: old),
+      try CARotationStep(trusting: [both[0]], by: new),
+    ]
+  }
+
+  @Test("a CA rotation replaces the connections, and loses no frame")
+  func rotatedCA() async throws {
+    let tls = [try TestPeerTLS(1), try TestPeerTLS(2)]
+    let security: (UInt64) -> TestPeerTLS? = { tls[Int($0) - 1] }
+    try await withCluster(2, security: security) { nodes, _ in
+      for node in nodes { try await node.waitForHub { $0.guardedSockets.count == 1 } }
+      for step in try rotation().dropLast() { for node in tls { try node.apply(step) } }
+      try await nodes[1].withHub { hub, _ in hub.replaceOutdatedLinks() }
+      var (sent, isOutdated): (UInt64, Bool) = (0, true)
+      while isOutdated {
+        sent += 1
+        isOutdated = try await nodes[0].withHub { [sent] hub, _ in
+          hub.replaceOutdatedLinks()
+          #expect(hub.send(heartbeat(sent, from: NodeID(1), to: NodeID(2)), to: NodeID(2)))
+          hub.flush()
+          return hub.links.values.contains { $0.isOutdated }
+        }
+      }
+      #expect(sent > 1)
+      try await nodes[1].waitForEvents { [sent] in $0.received.count == Int(sent) }
+      for node in nodes { #expect(try await node.withHub { $1.failures.isEmpty }) }
+    }
+  }
+
+  @Test("a peer is disconnected once its CA is no longer trusted")
+  func removedCA() async throws {
+    let tls = [try TestPeerTLS(1), try TestPeerTLS(2)]
+    let security: (UInt64) -> TestPeerTLS? = { tls[Int($0) - 1] }
+    try await withCluster(2, security: security) { nodes, _ in
+      for step in try rotation() { try tls[0].apply(step) }
+      for (node, peer) in zip(nodes, [NodeID(2), NodeID(1)]) {
+        try await node.waitForHub { !$0.isConnected(to: peer) }
       }
     }
   }

@@ -10,7 +10,8 @@ import Testing
 /// Peer TLS with node certificates issued by a shared test CA.
 final class TestPeerTLS: PeerSecurity, Sendable {
   let allowsPlaintext: Bool
-  private let certificates: NodeCertificates
+  let certificates: NodeCertificates
+  private let data = NSTemporaryDirectory() + "quoin-peers-\(UUID().uuidString)"
   /// For each accepted TLS connection, whether it came from a member's host.
   let accepted = Mutex<[Bool]>([])
 
@@ -20,15 +21,21 @@ final class TestPeerTLS: PeerSecurity, Sendable {
   ///   - holder: The node ID in the certificate.
   ///   - since: The membership index at the time of issue.
   init(_ holder: UInt64, since: UInt64 = 0, allowsPlain: Bool = false) throws {
-    let data = NSTemporaryDirectory() + "quoin-peers-\(UUID().uuidString)"
     try FileManager.default.createDirectory(atPath: data, withIntermediateDirectories: true)
-    defer { try? FileManager.default.removeItem(atPath: data) }
     let directory = CertificateDirectory(in: data)
     try directory.write(
       Self.ca.get(), for: .node(holder, since: since), hosts: [], at: Date())
     certificates = try NodeCertificates(
       TLSOptions(directory: directory, node: holder, hosts: []), at: Date())
     self.allowsPlaintext = allowsPlain
+  }
+
+  deinit { try? FileManager.default.removeItem(atPath: data) }
+
+  /// Applies a step of a CA rotation, and checks the open connections.
+  func apply(_ step: CARotationStep) throws {
+    _ = try certificates.apply(step, at: Date())
+    _ = certificates.closeInvalidConnections(at: Date())
   }
 
   /// Each node has its own certificate.
@@ -53,8 +60,10 @@ final class TestPeerTLS: PeerSecurity, Sendable {
     guard let verified = NodeCertificates.identity(on: channel),
       case .node(let number, let since) = verified.identity
     else { return nil }
-    return VerifiedPeer(node: NodeID(number), since: LogIndex(since)) {
-      verified.verify($0, with: $1)
-    }
+    return VerifiedPeer(
+      node: NodeID(number), since: LogIndex(since), certificate: verified.certificate
+    ) { verified.verify($0, with: $1) }
   }
+
+  func isOutdated(_ channel: any Channel) -> Bool { certificates.isOutdated(channel) }
 }

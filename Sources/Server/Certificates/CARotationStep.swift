@@ -72,8 +72,8 @@ extension CertificateDirectory {
     try SecretFile.write(next.keyText, to: caKeyFile, isSecret: true)
   }
 
-  /// Replaces all trusted CAs with `ca`. The node must be restarted to close connections
-  /// authenticated by the old CA.
+  /// Replaces all trusted CAs with `ca`. Stop the node first, because it closes connections
+  /// authenticated by the old CA only after a delay.
   package func replace(with ca: CertificateAuthority) throws(CertificateManagementError) {
     try revokeTokens()
     let both = try [ca.certificate] + trusted().filter { $0 != ca.certificate }

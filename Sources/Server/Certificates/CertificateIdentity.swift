@@ -32,18 +32,11 @@ package enum CertificateIdentity: Hashable, Sendable {
     }
   }
 
-  /// Extracts the identity from a DER certificate. Only the subject is parsed, because
-  /// `Certificate` rejects some signature algorithms that BoringSSL accepts, such as RSA-PSS.
+  /// Extracts the identity from a DER certificate.
   init?(der: [UInt8]) {
-    guard case .constructed(let parts)? = try? DER.parse(der).content,
-      case .constructed(let fields)? = Array(parts).first?.content
+    guard let subject = ASN1Node.fieldsFromSubject(ofCertificate: der).first,
+      let name = try? DistinguishedName(derEncoded: subject)
     else { return nil }
-    // Skip the fields before the subject: optional version, serial number, algorithm, issuer and
-    // validity (RFC 5280, 4.1).
-    let subject = Array(fields.drop { $0.identifier.tagClass == .contextSpecific }.dropFirst(4))
-    guard let node = subject.first, let name = try? DistinguishedName(derEncoded: node) else {
-      return nil
-    }
     self.init(name)
   }
 

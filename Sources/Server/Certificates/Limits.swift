@@ -29,6 +29,14 @@ package enum Limits {
   /// previous one.
   static let inheritedNames = 32
 
+  /// The number of distinct certificates for which a TLS context remembers the chain, in a few MiB.
+  /// At the limit, the context is replaced, which costs each client one full handshake.
+  static let sessionChains = 16_384
+
+  /// How long a peer connection stays open after its certificate has become invalid: enough for
+  /// the dialing node to notice and open a new one, each of which can take two seconds.
+  static let peerReplacementTime = TimeAmount.seconds(6)
+
   /// How long a join token is valid.
   package static let tokenValidity: TimeInterval = 3600
 

@@ -51,6 +51,13 @@ struct LoadedCertificates: Equatable, Sendable {
   var earliestExpiry: Date { min(node?.expiry ?? presented.expiry, presented.expiry) }
   var caExpiry: Date { ca.map(\.notValidAfter).max() ?? .distantFuture }
 
+  /// Why clients reject the presented certificate at `now`, or nil if its dates are valid.
+  func presentedProblem(at now: Date) -> String? {
+    if presented.expiry <= now { return "expired at \(presented.expiry.ISO8601Format())" }
+    guard let start = presented.chain.map(\.notValidBefore).max(), start > now else { return nil }
+    return "is not valid before \(start.ISO8601Format())"
+  }
+
   /// The description and expiry of a certificate that expires before `date`, if any.
   func expiring(before date: Date) -> (String, Date)? {
     if presented.expiry < date { return ("the server certificate for clients", presented.expiry) }

@@ -9,7 +9,8 @@ internal import X509
 
 /// A node's active certificates, reloaded when their files change and renewed well before expiry.
 ///
-/// Existing connections keep their TLS context, so they are not interrupted.
+/// Existing connections keep their TLS context, and stay open while the remote certificate is
+/// valid.
 package final class NodeCertificates: Sendable {
   /// A certificate event to log for the operator.
   package enum Event: Hashable, Sendable {
@@ -17,6 +18,8 @@ package final class NodeCertificates: Sendable {
     case reloaded
     /// The named certificate expires at this date, and the node cannot renew it.
     case expiring(String, Date)
+    /// The certificate for clients is outside its validity period, as `servingProblem` describes.
+    case notServing(String)
     /// The files are invalid, so the previous certificates stay in use.
     case unusable(CertificateManagementError)
   }
@@ -29,23 +32,24 @@ package final class NodeCertificates: Sendable {
 
   private let options: TLSOptions
   private let state: Mutex<State>
+  private let monitor: CertificateMonitor
   /// Serializes access to the certificate files. It is separate from the `state` lock, so that
   /// event loops never wait for disk I/O.
   private let files = Mutex(())
 
-  /// Loads the certificates. Throws if any is missing, invalid or expired.
-  package init(_ options: TLSOptions, at now: Date) throws(CertificateManagementError) {
+  /// Loads the certificates. Throws if any is missing or malformed, but not if one has expired,
+  /// because the cluster may need this node's vote.
+  ///
+  /// - Parameter clock: the time at which a handshake completes.
+  package init(
+    _ options: TLSOptions, at now: Date, clock: @escaping @Sendable () -> Date = { Date() }
+  ) throws(CertificateManagementError) {
     self.options = options
     _ = try Self.renew(options, since: nil, hosts: [], at: now)
     let contents = try LoadedCertificates(options)
-    guard contents.earliestExpiry > now else {
-      throw CertificateManagementError(
-        "the certificate for clients (\(options.files?.certificate ?? options.directory.path)) has "
-          + "expired: replace it")
-    }
-    state = Mutex(
-      State(contents: contents, contexts: try TLSContexts(contents, clientAuth: options.clientAuth))
-    )
+    let contexts = try TLSContexts(contents, clientAuth: options.clientAuth)
+    state = Mutex(State(contents: contents, contexts: contexts))
+    monitor = CertificateMonitor(contexts.trust, clock: clock)
   }
 
   /// Reloads the files and renews the node certificate if due. Blocks on disk I/O.
@@ -74,19 +78,34 @@ package final class NodeCertificates: Sendable {
   private func reload(since: UInt64?, hosts: [String], at now: Date) -> [Event] {
     var events: [Event] = []
     do throws(CertificateManagementError) {
+      let old = state.withLock { $0 }
+      if old.contexts.isStale(at: now) { try use(old.contents) }
       if let expiry = try Self.renew(options, since: since, hosts: hosts, at: now) {
         events.append(.renewed(until: expiry))
       }
       let contents = try LoadedCertificates(options)
-      guard contents != state.withLock(\.contents) else { return expiryWarnings(at: now) }
-      let contexts = try TLSContexts(contents, clientAuth: options.clientAuth)
-      state.withLock {
-        $0.contents = contents
-        $0.contexts = contexts
-      }
+      guard contents != old.contents else { return expiryWarnings(at: now) }
+      try use(contents)
       return (events.isEmpty ? [.reloaded] : events) + expiryWarnings(at: now)
     } catch {
       return deduplicated(.unusable(error))
+    }
+  }
+
+  private func use(_ contents: LoadedCertificates) throws(CertificateManagementError) {
+    let contexts = try TLSContexts(contents, clientAuth: options.clientAuth)
+    state.withLock {
+      ($0.contents, $0.contexts) = (contents, contexts)
+      monitor.update(contexts.trust)
+    }
+  }
+
+  /// Why clients reject this node's certificate at `now`, and the remedy, as a predicate whose
+  /// subject is the node. Nil if the certificate's dates are valid.
+  package func servingProblem(at now: Date) -> String? {
+    state.withLock(\.contents).presentedProblem(at: now).map {
+      "has a certificate for clients that \($0), so it avoids leading; check the clock, or replace "
+        + (options.files?.certificate ?? "the certificates in \(options.directory.path)")
     }
   }
 
@@ -96,11 +115,15 @@ package final class NodeCertificates: Sendable {
   }
 
   private func expiryWarnings(at now: Date) -> [Event] {
+    if let problem = servingProblem(at: now) { return deduplicated(.notServing(problem)) }
     guard
       let (name, expiry) = state.withLock({
         $0.contents.expiring(before: now + Limits.expiryWarningWindow)
       })
-    else { return [] }
+    else {
+      state.withLock { $0.lastEvent = nil }
+      return []
+    }
     return deduplicated(.expiring(name, expiry))
   }
 
@@ -155,14 +178,15 @@ package final class NodeCertificates: Sendable {
   package func makeClientPortHandler(
     named name: String, scheduler: HandshakeScheduler
   ) -> ScheduledHandshakeHandler {
-    ScheduledHandshakeHandler(scheduler, tlsName: name) { [self] hello, context in
+    ScheduledHandshakeHandler(scheduler) { [self] hello, context in
       let contexts = state.withLock(\.contexts)
       guard let administrators = contexts.administrators else {
-        return NIOSSLServerHandler(context: contexts.clients)
+        return CertificateCheckHandler(contexts.clients, monitor, tlsName: name)
       }
       guard let server = Self.serverName(in: hello, context) else { return nil }
       let isAdministrator = server == .hostname(CertificateAuthority.clusterName)
-      return NIOSSLServerHandler(context: isAdministrator ? administrators : contexts.clients)
+      return CertificateCheckHandler(
+        isAdministrator ? administrators : contexts.clients, monitor, tlsName: name)
     }
   }
 
@@ -198,15 +222,22 @@ package final class NodeCertificates: Sendable {
     scheduler: HandshakeScheduler, isPreferred: Bool
   ) throws -> any ChannelHandler {
     let server = try members().server
-    return ScheduledHandshakeHandler(scheduler, isPreferred: isPreferred) { _, _ in
-      NIOSSLServerHandler(context: server)
+    return ScheduledHandshakeHandler(scheduler, isPreferred: isPreferred) { [monitor] _, _ in
+      CertificateCheckHandler(server, monitor)
     }
   }
 
   /// The TLS handler for an outgoing peer connection.
   package func makePeerClientHandler() throws -> any ChannelHandler {
-    try NIOSSLClientHandler(context: try members().client, serverHostname: nil)
+    CertificateCheckHandler(try members().client, monitor)
   }
+
+  /// Closes the connections whose remote certificate has expired or lost its CA. Does not block.
+  /// - Returns: the number of client connections among them.
+  package func closeInvalidConnections(at now: Date) -> Int { monitor.closeInvalid(at: now) }
+
+  /// Whether a peer connection should be replaced, because of the certificate at either end.
+  package func isOutdated(_ channel: any Channel) -> Bool { monitor.isOutdated(channel) }
 
   /// The identity in the remote certificate after the TLS handshake, or nil if none was presented.
   package static func identity(on channel: any Channel) -> VerifiedIdentity? {
@@ -228,7 +259,7 @@ package final class NodeCertificates: Sendable {
 package struct VerifiedIdentity: Sendable {
   package let identity: CertificateIdentity
   /// In DER. It is parsed on demand, because few connections ever need the key.
-  let certificate: [UInt8]
+  package let certificate: [UInt8]
 
   /// Whether `signature` is this peer's signature of `bytes`.
   package func verify(_ bytes: [UInt8], with signature: [UInt8]) -> Bool {

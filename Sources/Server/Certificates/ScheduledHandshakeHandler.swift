@@ -27,7 +27,6 @@ package final class ScheduledHandshakeHandler: ChannelDuplexHandler, RemovableCh
 
   private let scheduler: HandshakeScheduler
   private let isPreferred: Bool
-  private let tlsName: String?
   private let makeTLS: Factory
   private let observer = PlaintextObserver()
   private var context: ChannelHandlerContext?
@@ -40,12 +39,10 @@ package final class ScheduledHandshakeHandler: ChannelDuplexHandler, RemovableCh
   package private(set) var isStarted = false
 
   init(
-    _ scheduler: HandshakeScheduler, isPreferred: Bool = false, tlsName: String? = nil,
-    makeTLS: @escaping Factory
+    _ scheduler: HandshakeScheduler, isPreferred: Bool = false, makeTLS: @escaping Factory
   ) {
     self.scheduler = scheduler
     self.isPreferred = isPreferred
-    self.tlsName = tlsName
     self.makeTLS = makeTLS
   }
 
@@ -104,7 +101,7 @@ package final class ScheduledHandshakeHandler: ChannelDuplexHandler, RemovableCh
       isStarted = true
       do {
         try pipeline.addHandler(observer, position: .after(self))
-        try pipeline.addHandler(tls, name: tlsName, position: .after(self))
+        try pipeline.addHandler(tls, position: .after(self))
       } catch {
         return context.close(promise: nil)
       }

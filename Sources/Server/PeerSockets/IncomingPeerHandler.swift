@@ -94,6 +94,17 @@ final class IncomingPeerHandler: ChannelInboundHandler {
     channel = nil
   }
 
+  /// Closes this connection, because the peer has opened `successor`. If it did so to start TLS or
+  /// to change a certificate, it sends here until it is welcomed there, so those frames get time to
+  /// arrive.
+  func close(replacedBy successor: IncomingPeerHandler) {
+    guard let channel, successor.isEncrypted, hello?.identity == successor.hello?.identity,
+      verifiedPeer?.certificate != successor.verifiedPeer?.certificate
+        || hub.security?.isOutdated(channel) == true
+    else { return close() }
+    hub.eventLoop.assumeIsolated().scheduleTask(in: hub.timing.handshake.amount) { self.close() }
+  }
+
   private func finishReading() {
     guard delivered else { return }
     delivered = false

@@ -59,6 +59,11 @@ final class OutgoingPeerLink {
   var isOpen: Bool {
     if case .open = state { true } else { false }
   }
+  /// Whether the connection is open, but is plaintext or has an outdated certificate.
+  var isOutdated: Bool {
+    guard case .open(let channel, since: _) = state else { return false }
+    return !isEncrypted || hub.security?.isOutdated(channel) == true
+  }
   /// The identity of the connected peer, or nil while disconnected.
   var remoteIdentity: Handshake.Identity? { isOpen ? responder : nil }
   /// The open connection's socket. The channel owns it, so do not close it.

@@ -37,13 +37,12 @@ extension PeerConnectionManager {
     return view.members[peer.node] == nil && peer.since < view.configuration
   }
 
-  /// Upgrades plaintext peer connections to TLS without interrupting traffic. Each plaintext
-  /// connection stays in use until a new TLS connection to the same peer is open. Call this
+  /// Replaces plaintext connections and those with an outdated certificate, without interrupting
+  /// traffic. Each stays in use until a new TLS connection to the same peer is open. Call this
   /// periodically.
-  package func encryptOpenLinks() {
+  package func replaceOutdatedLinks() {
     guard let security else { return }
-    for (key, link) in links where link.isOpen && !link.isEncrypted && replacementLinks[key] == nil
-    {
+    for (key, link) in links where link.isOutdated && replacementLinks[key] == nil {
       let replacement = OutgoingPeerLink(to: link.member, key.channel, of: self)
       replacementLinks[key] = replacement
       replacement.dial()
@@ -60,8 +59,8 @@ extension PeerConnectionManager {
       + incomingConnections.values.count { !$0.isEncrypted }
   }
 
-  /// Stops `link` if it was being opened to replace a plaintext connection with TLS. Returns false
-  /// for any other link.
+  /// Stops `link` if it was being opened to replace an outdated one. Returns false for any other
+  /// link.
   func abandonReplacement(_ link: OutgoingPeerLink) -> Bool {
     let key = PeerConnectionKey(peer: link.member.id, channel: link.channelKind)
     guard replacementLinks[key] === link else { return false }
@@ -70,8 +69,8 @@ extension PeerConnectionManager {
     return true
   }
 
-  /// Switches traffic to `link` if it was opened to replace a plaintext connection with TLS.
-  /// Returns false for any other link.
+  /// Switches traffic to `link` if it was opened to replace an outdated one. Returns false for any
+  /// other link.
   func promoteReplacement(_ link: OutgoingPeerLink) -> Bool {
     let key = PeerConnectionKey(peer: link.member.id, channel: link.channelKind)
     guard replacementLinks[key] === link else { return false }

@@ -30,7 +30,7 @@ package final class PeerConnectionManager: PeerLinks {
   private var provisionalPeers = SortedMap<NodeID, PeerWithNewerMembership>()
   private var listener: (any Channel)?
   var links = SortedMap<PeerConnectionKey, OutgoingPeerLink>()
-  /// TLS links that will replace plaintext ones once they are open.
+  /// TLS links that will replace outdated ones once they are open.
   var replacementLinks = SortedMap<PeerConnectionKey, OutgoingPeerLink>()
   private(set) var incomingConnections = SortedMap<PeerConnectionKey, IncomingPeerHandler>()
   /// Accepted connections that have not been authenticated, oldest first.
@@ -352,8 +352,7 @@ extension PeerConnectionManager {
   ) {
     let older = incomingConnections[key]
     incomingConnections[key] = handler
-    // If TLS replaces a plaintext connection, leave the old one open to drain.
-    if older?.isEncrypted ?? true || !handler.isEncrypted { older?.close() }
+    older?.close(replacedBy: handler)
     addProvisionalPeer(hello)
     links[key]?.sourceHost = handler.remoteHost
     links[key]?.retryNow()

@@ -22,6 +22,7 @@ final class ProcessStatusReporter {
   private let host = ProcessMetadata.hostName
   private var next: Scheduled<Void>?
   private var details = NodeProcessInfo()
+  private var certificateProblem: String?
 
   private let leadership: LeadershipPreference
   /// The number of consecutive seconds for which this node has been a follower that is fit to lead.
@@ -74,9 +75,9 @@ final class ProcessStatusReporter {
     return rejections.first { members?[$0.0] != nil }?.1
   }
 
-  /// Problems between this node and its peers, the most serious first.
+  /// Problems between this node and its peers or clients, the most serious first.
   private var warnings: [String] {
-    (gateway.epochs?.monitor.warnings ?? []) + (rejection.map { [$0] } ?? [])
+    (gateway.epochs?.monitor.warnings ?? []) + [rejection, certificateProblem].compactMap { $0 }
   }
 
   /// The first warning that says that this node is excluded from Raft or is rejected by another
@@ -103,6 +104,8 @@ final class ProcessStatusReporter {
     details.certificateSecondsLeft = gateway.security?.expiry.map {
       UInt64(max(0, $0 - Double(now)))
     }
+    certificateProblem = gateway.security?.servingProblem
+    loop.enqueue(.certificateInvalid(certificateProblem != nil))
     if loop.replica.state.core.membership?.learners.contains(loop.replica.state.settings.id) == true
     {
       let applied = Int(clamping: loop.replica.state.store.appliedTime.milliseconds)

@@ -50,6 +50,11 @@ final class NodeTLSManager {
 
   var requiresClientTLS: Bool { modes.clients == .on }
 
+  /// The status warning while clients cannot connect because of this node's certificate.
+  var servingProblem: String? {
+    modes.clients == .off ? nil : certificates?.servingProblem(at: Date())
+  }
+
   func stop() { reloadTask?.cancel() }
 
   /// Applies the TLS settings to the servers of a newly built node.
@@ -60,6 +65,8 @@ final class NodeTLSManager {
   }
 
   private func reload() {
+    // Expiry must take effect even if the files cannot be read.
+    closeInvalidConnections()
     let this = NIOLoopBound(self, eventLoop: loop)
     let (settings, certificates, modes) = (settings, certificates, modes)
     let (since, hosts) = (hub?.membershipIndexIfMember?.number, memberHosts())
@@ -84,7 +91,14 @@ final class NodeTLSManager {
       log.notice("TLS mode: clients \(modes.clients), members \(modes.members)")
       apply()
     }
-    hub?.encryptOpenLinks()
+    closeInvalidConnections()
+  }
+
+  private func closeInvalidConnections() {
+    if let count = certificates?.closeInvalidConnections(at: Date()), count > 0 {
+      log.notice("closed client connections whose certificate expired or lost its CA: \(count)")
+    }
+    hub?.replaceOutdatedLinks()
   }
 
   private func apply() {
@@ -118,7 +132,9 @@ final class NodeTLSManager {
       log.info("renewed this node's certificate, valid until \(Self.day(expiry))")
     case .reloaded: log.notice("reloaded the certificates and keys")
     case .expiring(let subject, let expiry):
-      log.error("\(subject) expires on \(Self.day(expiry)): replace it; no restart is needed")
+      let verb = expiry > Date() ? "expires" : "expired"
+      log.error("\(subject) \(verb) on \(Self.day(expiry)): replace it; no restart is needed")
+    case .notServing(let problem): log.error("this node \(problem); no restart is needed")
     case .unusable(let error):
       log.error("keeping the current certificates, because the new ones are invalid: \(error)")
     }

@@ -25,10 +25,12 @@ final class PeerTLSProvider: PeerSecurity {
     guard let verified = NodeCertificates.identity(on: channel),
       case .node(let number, let since) = verified.identity
     else { return nil }
-    return VerifiedPeer(node: NodeID(number), since: LogIndex(since)) {
-      verified.verify($0, with: $1)
-    }
+    return VerifiedPeer(
+      node: NodeID(number), since: LogIndex(since), certificate: verified.certificate
+    ) { verified.verify($0, with: $1) }
   }
+
+  func isOutdated(_ channel: any Channel) -> Bool { certificates.isOutdated(channel) }
 
   func sign(_ bytes: [UInt8]) -> [UInt8]? { certificates.sign(bytes) }
 }
