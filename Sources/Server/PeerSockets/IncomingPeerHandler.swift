@@ -148,8 +148,11 @@ final class IncomingPeerHandler: ChannelInboundHandler {
     let response = hub.validate(hello, from: remoteHost, verifiedAs: verifiedPeer)
     var writer = ByteWriter()
     Handshake.write(response, to: &writer)
+    // A write that fails delivers the remaining input and closes the channel before it returns.
+    state = .closed
     let written = channel.writeAndFlush(ByteBuffer(bytes: writer.bytes))
     hub.endHandshake(self, nil)
+    guard channel.isActive else { return }
     switch response {
     case .welcome:
       let key = PeerConnectionKey(peer: hello.identity.node, channel: hello.channel)
@@ -162,7 +165,6 @@ final class IncomingPeerHandler: ChannelInboundHandler {
       }
       hub.incomingOpened(self, key, hello)
     case .refused:
-      state = .closed
       self.channel = nil
       written.assumeIsolated().whenComplete { _ in channel.close(promise: nil) }
     }

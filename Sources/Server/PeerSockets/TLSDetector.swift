@@ -9,6 +9,8 @@ final class TLSDetector: ChannelInboundHandler, RemovableChannelHandler {
   private let security: any PeerSecurity
   private let connection: IncomingPeerHandler
   private var bytes = ByteBuffer()
+  /// A write that fails while the first bytes are processed re-enters `channelRead`.
+  private var hasDetected = false
 
   init(_ security: any PeerSecurity, _ connection: IncomingPeerHandler) {
     self.security = security
@@ -16,9 +18,11 @@ final class TLSDetector: ChannelInboundHandler, RemovableChannelHandler {
   }
 
   func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+    guard !hasDetected else { return context.fireChannelRead(data) }
     var chunk = unwrapInboundIn(data)
     bytes.writeBuffer(&chunk)
     guard bytes.readableBytes >= 3 else { return }
+    hasDetected = true
     let pipeline = context.pipeline.syncOperations
     if Self.isEncrypted(bytes.readableBytesView) {
       do {
