@@ -63,6 +63,9 @@ public struct ClientCall: Hashable, Sendable {
   /// removal. If not, it fails with `transferRequired`. Not encoded, because a transfer drains only
   /// the leader's own clients.
   package var waitsForTransfer = true
+  /// Writes with the same pipeline ID are never applied in another order than they were submitted.
+  /// Not encoded, because the node that the client is connected to keeps the order.
+  package var pipeline: UInt64?
 
   public init(
     _ request: ClientRequest, minIndex: LogIndex? = nil, timeoutMilliseconds: UInt32,

@@ -43,12 +43,13 @@ package final class ClientRequestDispatcher {
   package func submit(
     _ request: ClientRequest, as caller: Caller?, timeout: TimeSpan, minIndex: LogIndex?,
     transactionConsistency: Consistency = .linearizable, waitsForTransfer: Bool = true,
-    to receiver: any ClientReplyReceiver, tag: UInt64
+    pipeline: UInt64? = nil, to receiver: any ClientReplyReceiver, tag: UInt64
   ) {
     var call = ClientCall(
       request, minIndex: minIndex, timeoutMilliseconds: timeout.callTimeout, caller: caller)
     call.transactionConsistency = transactionConsistency
     call.waitsForTransfer = waitsForTransfer
+    call.pipeline = pipeline
     guard audit != nil || caller == nil && hasIgnoredCredential else {
       return port.submit(call, from: receiver, tag: tag)
     }

@@ -18,6 +18,13 @@ extension ClientError {
   static let tooManyRequests = transient(.overloaded, "too many requests in progress; retry later")
   static let tooManyScans = transient(.overloaded, "too many range reads in progress; retry later")
   static let leaderOverloaded = transient(.overloaded, "the leader is overloaded; retry later")
+  static let overtaken = transient(
+    .connectionLost,
+    "the write did not reach the leader's log, and a later pipelined write may have been "
+      + "applied; send it again if their order does not matter")
+  static let pipelineStalled = transient(
+    .timeout,
+    "the write timed out while it waited for the leader or for other pipelined writes; retry")
   static let noQuorum = transient(
     .noQuorum,
     "no leader: fewer than a majority of the voters can reach each other; start the missing nodes")

@@ -27,11 +27,12 @@ struct ClientRequestCoordinator: Sendable {
   /// (pitfall 60).
   private let idOffset: UInt64
   private var writes = PendingWrites()
-  /// Calls that wait for a leader.
+  /// Calls that wait for a leader, or for other writes of their pipeline.
   private var queued: [RequestID] = []
   private var nextRetry = Instant.distantFuture
   private var forwarder: RequestForwarder
   private var filter = ForwardedWriteFilter()
+  private var pipelines = WritePipelines()
   private(set) var waitingReads = WaitingReads()
   /// Long reads in progress on another thread.
   private var scans = 0
@@ -82,7 +83,9 @@ struct ClientRequestCoordinator: Sendable {
       }
       call.readOnly = Command.readOnlyTransaction(in: command).map(ReadOnlyTransaction.init)
     }
-    route(calls.add(call), call, &node)
+    let requestID = calls.add(call)
+    if let pipeline = call.call.pipeline { pipelines.add(requestID, to: pipeline) }
+    route(requestID, call, &node)
   }
 
   /// Handles a call locally, forwards it to the leader, or queues it until a leader is known.
@@ -95,6 +98,7 @@ struct ClientRequestCoordinator: Sendable {
     if node.store.asksWhoCalls, let denial = call.denial(&node) {
       return fail(requestID, ClientError(denial), &node)
     }
+    if let pipeline = call.call.pipeline, !admit(requestID, call, of: pipeline, &node) { return }
     switch call.call.request {
     case .read(_, let consistency), .examine(_, let consistency):
       read(requestID, call, consistency, &node)
@@ -136,6 +140,23 @@ struct ClientRequestCoordinator: Sendable {
     }
   }
 
+  /// Returns whether a pipelined write may be sent now. Otherwise it is queued or has failed.
+  private mutating func admit(
+    _ requestID: RequestID, _ call: InFlightCall, of pipeline: UInt64, _ node: inout ReplicaState
+  ) -> Bool {
+    let isOrdered =
+      call.isWrite && (node.core.isLeader || node.store.level >= ForwardedWriteID.level)
+    switch pipelines.admit(requestID, of: pipeline, orderedIn: isOrdered ? node.core.term : nil) {
+    case .send: return true
+    case .overtaken: fail(requestID, .overtaken, &node)
+    case .wait:
+      // Time spent waiting for other writes does not count toward `leaderTimeout`.
+      calls.move(requestID, to: .queued(since: node.now))
+      enqueue(requestID, &node)
+    }
+    return false
+  }
+
   /// Queues a request until a leader is known. The request must not have taken effect yet. If a
   /// peer forwarded the request, it is rejected instead, so that no request is forwarded twice.
   private mutating func enqueue(_ requestID: RequestID, _ node: inout ReplicaState) {
@@ -148,6 +169,9 @@ struct ClientRequestCoordinator: Sendable {
   private mutating func hold(_ requestID: RequestID, _ node: inout ReplicaState) {
     if calls.stage(of: requestID)?.isQueued == false {
       calls.move(requestID, to: .queued(since: node.now))
+    }
+    if let pipeline = calls[requestID]?.call.pipeline {
+      pipelines.markUnsent(requestID, of: pipeline)
     }
     queued.append(requestID)
     nextRetry = min(nextRetry, node.now + node.settings.consensus.heartbeat)
@@ -297,11 +321,11 @@ struct ClientRequestCoordinator: Sendable {
   private mutating func serve(_ requestID: RequestID, _ node: inout ReplicaState) {
     guard let call = calls.remove(requestID) else { return }
     if node.store.asksWhoCalls, let denial = call.readDenial(&node) {
-      return deliver(.failed(ClientError(denial)), to: call.origin, &node)
+      return respond(.failed(ClientError(denial)), to: call, requestID, &node)
     }
     if let transaction = call.readOnly?.transaction {
       guard node.store.isScan(transaction) else {
-        return deliver(.written(node.store.evaluate(transaction)), to: call.origin, &node)
+        return respond(.written(node.store.evaluate(transaction)), to: call, requestID, &node)
       }
       calls.restore(call, as: requestID)
       return scan(requestID, .transaction(requestID, transaction), until: call.deadline, &node)
@@ -342,7 +366,7 @@ struct ClientRequestCoordinator: Sendable {
     guard calls.stage(of: requestID) == .scanning else { return }
     guard node.core.stateIsSound else { return fail(requestID, .corruptState, &node) }
     guard let call = calls.remove(requestID) else { return }
-    deliver(reply, to: call.origin, &node)
+    respond(reply, to: call, requestID, &node)
   }
 
   // MARK: Forwarding
@@ -411,9 +435,9 @@ struct ClientRequestCoordinator: Sendable {
         return calls.move(requestID, to: .snapshotting(position.index))
       }
       guard let call = calls.remove(requestID) else { return }
-      deliver(
-        ClientReply(stamp: reply.stamp, body: call.adjustedForResend(reply.body)), to: call.origin,
-        &node)
+      respond(
+        ClientReply(stamp: reply.stamp, body: call.adjustedForResend(reply.body)), to: call,
+        requestID, &node)
     }
   }
 
@@ -577,6 +601,8 @@ struct ClientRequestCoordinator: Sendable {
     } else if error == .noQuorum, node.readFloor.index == nil, calls[requestID]?.isStaleRead == true
     {
       error = .staleStateWithoutLeader
+    } else if error == .noQuorum, node.core.leader != nil, calls[requestID]?.call.pipeline != nil {
+      error = .pipelineStalled
     }
     finish(requestID, .failed(error), &node)
   }
@@ -587,7 +613,26 @@ struct ClientRequestCoordinator: Sendable {
     if case .ready(let index) = call.stage { waitingReads.remove(requestID, awaiting: index) }
     if case .forwarded = call.stage { forwarder.cancel(call.attempt) }
     if case .failed = body, call.isWrite { failedWrites += 1 }
-    deliver(call.adjustedForResend(body), to: call.origin, &node)
+    respond(call.adjustedForResend(body), to: call, requestID, &node)
+  }
+
+  private mutating func respond(
+    _ body: ClientReply.Body, to call: InFlightCall, _ requestID: RequestID,
+    _ node: inout ReplicaState
+  ) {
+    respond(ClientReply(stamp: node.header, body: body), to: call, requestID, &node)
+  }
+
+  /// Responds to a call that has been removed from `calls`. Every write must end here.
+  private mutating func respond(
+    _ reply: ClientReply, to call: InFlightCall, _ requestID: RequestID, _ node: inout ReplicaState
+  ) {
+    if let pipeline = call.call.pipeline,
+      pipelines.remove(requestID, of: pipeline, result: reply.body)
+    {
+      retrySoon(&node)
+    }
+    deliver(reply, to: call.origin, &node)
   }
 
   mutating func deliver(
