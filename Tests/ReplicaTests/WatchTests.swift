@@ -268,6 +268,62 @@ struct WatchTests {
     #expect(receivedItems(2)?.first?.value == Bytes("2".utf8) && receivedItems(4) == nil)
   }
 
+  @Test("a wait from a revision that a restore lost gets the restored state, and a watch an error")
+  func lostRevision() throws {
+    var (replicas, leader, _) = ReplicaTestCluster.withLeader()
+    replicas.raiseLevel(to: .newest)
+    var tag: UInt64 = 0
+    func update(_ request: ClientRequest) -> WatchUpdate? {
+      tag += 1
+      let call = ClientCall(request, timeoutMilliseconds: 5000)
+      replicas.step(leader, .subscribe(call, tag: tag), .requestNext(tag: tag))
+      return replicas[leader].watchUpdates[tag]?.first
+    }
+    func items(of key: String, after: Revision) -> Int? {
+      let read = RangeQuery(range: .key(Bytes(key.utf8)))
+      guard case .reply(let reply)? = update(.awaitChange(read, after: after)),
+        case .range(let range) = reply.body
+      else { return nil }
+      return range.items.count
+    }
+    func write(_ request: ClientRequest) -> Revision {
+      _ = replicas.call(leader, request)
+      return replicas[leader].replica.store.revision
+    }
+    func compactAll() {
+      _ = write(.write(Command(.compact(write(.put("other", "2")))).encoded()[...]))
+    }
+    let (written, seen) = (write(.put("k", "1")), write(.put("other", "1")))
+    compactAll()
+    #expect(items(of: "k", after: seen) == nil, "compaction alone loses no write")
+    let lost = Revision(seen.number + 100)
+    // The same jump as `Store.resume` makes.
+    let resumed = write(
+      .write(Command(.raiseRevision(Revision(1_798_000_000_000_000))).encoded()[...]))
+    for _ in 0..<2 {
+      #expect(items(of: "k", after: lost) == 1 && items(of: "missing", after: lost) == 0)
+      #expect(items(of: "k", after: written) == nil && items(of: "k", after: resumed) == nil)
+      guard case .end(let error)? = update(.watch(query("k", from: lost.number + 1))) else {
+        Issue.record("the watch was started")
+        return
+      }
+      #expect(error?.code == .compacted)
+      compactAll()
+    }
+  }
+
+  @Test("every revision that a restore skips counts as lost, even if the clock was set back")
+  func skippedRevisions() {
+    var store = Store()
+    for second: UInt32 in [1_798_000_000, 1_798_000_001, 5] {
+      let next = store.revision.next
+      store.resume(at: second)
+      let (last, current) = (Revision(store.revision.number - 1), store.revision)
+      let lost: [Bool] = [next, last, current].map { store.mayHaveLost($0) }
+      #expect(lost == [true, true, false])
+    }
+  }
+
   @Test("a wait for one key ends with its change, or after its time")
   func value() {
     var (replicas, leader, _) = ReplicaTestCluster.withLeader()

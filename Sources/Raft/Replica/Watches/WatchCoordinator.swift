@@ -201,8 +201,10 @@ struct WatchCoordinator: Sendable {
       let put =
         query.range.end == .single ? (try? node.store.read(key))?.items.first?.modRevision : nil
       // Keep waiting if the key is unchanged. With start revision 0, wait for a missing key to be
-      // created, ignoring any earlier deletion.
-      if put.map({ $0 <= start }) ?? (start == Revision(0)) {
+      // created, ignoring any earlier deletion. An older write proves nothing if `start` was lost
+      // in a restore, because the client may have seen a later one.
+      let mayBeLost = node.store.mayHaveLost(start)
+      if put.map({ mayBeLost ? $0 == start : $0 <= start }) ?? (start == Revision(0)) {
         table.update(tag) { $0.position = WatchPosition(newest) }
       } else if put == nil, start.next >= node.store.oldestChange {
         serve(tag, &node)

@@ -1,4 +1,4 @@
-internal import ClientProtocol
+package import ClientProtocol
 
 extension Store {
   /// Raises the revision above every revision that the cluster could have issued before a snapshot
@@ -21,6 +21,16 @@ extension Store {
     let (later, overflow) = (current / jump + 1).multipliedReportingOverflow(by: jump)
     contents.revision = Revision(first > current ? first : overflow ? current : later)
     contents.compacted = contents.revision
+  }
+
+  /// Whether `revision` may have been issued before a restore and be missing from this history.
+  ///
+  /// The store does not record restores. But `resume` compacts up to a multiple of
+  /// `Limits.revisionsPerSecond`, so every lost revision precedes the last such multiple that is
+  /// compacted.
+  package func mayHaveLost(_ revision: Revision) -> Bool {
+    let step = Limits.revisionsPerSecond
+    return revision.number / step < contents.compacted.number / step
   }
 
   /// Raises the current revision to `revision` and compacts all earlier history. Used when
