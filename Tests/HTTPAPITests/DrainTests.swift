@@ -231,7 +231,7 @@ final class DrainTests {
   }
 }
 
-private final class BackloggedTLS: ClientTLSProvider, ChannelInboundHandler {
+final class BackloggedTLS: ClientTLSProvider, ChannelInboundHandler {
   typealias InboundIn = ByteBuffer
 
   let allowsPlaintext = true

@@ -120,6 +120,7 @@ struct KeyRoutesTests {
           revision: Revision(41),
           outcome: .transaction(
             TransactionResult(succeeded: true, steps: [.put(previous: nil)])))))
+    http.run()
     let page = RangeResult(
       items: [.example("a")], count: 1, more: false, readRevision: Revision(41))
     http.node.reply(

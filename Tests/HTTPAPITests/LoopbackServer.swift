@@ -192,6 +192,17 @@ struct LoopbackClient: ~Copyable {
 
   func closeOutput() { shutdown(descriptor, Int32(SHUT_WR)) }
 
+  /// Resets the connection, by dissolving the socket's association (connect(2)).
+  func reset() {
+    // AF_UNSPEC is zero.
+    let unspecified = [UInt8](repeating: 0, count: MemoryLayout<sockaddr>.size)
+    let descriptor = descriptor
+    unspecified.withUnsafeBytes { bytes in
+      guard let address = bytes.baseAddress?.assumingMemoryBound(to: sockaddr.self) else { return }
+      _ = connect(descriptor, address, socklen_t(bytes.count))
+    }
+  }
+
   func receive() -> ReceiveResult {
     var bytes = [UInt8](repeating: 0, count: 64 << 10)
     let count = recv(descriptor, &bytes, bytes.count, 0)

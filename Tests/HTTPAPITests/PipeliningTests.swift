@@ -32,8 +32,8 @@ struct PipeliningTests {
   @Test("the responses of one event-loop iteration are sent in one write")
   func corking() throws {
     let http = try EmbeddedHTTPConnection()
-    for _ in 0..<10 { try http.request("PUT", "/v1/kv/a", body: [1]) }
-    for revision in 41..<51 as Range<UInt64> { http.node.reply(.put(revision)) }
+    for _ in 0..<10 { try http.request("GET", "/v1/kv/a") }
+    for _ in 0..<10 { http.node.reply(.found([.example("a")])) }
     let writes = try http.writes()
     #expect(writes.count == 1)
     #expect(try ParsedResponse.all(in: writes[0], toHead: false).count == 10)
@@ -76,8 +76,8 @@ struct PipeliningTests {
     var limits = Limits()
     limits.inFlight = 1
     let http = try EmbeddedHTTPConnection(FakeNode(), limits)
-    for _ in 0..<2 { try http.request("PUT", "/v1/kv/a", body: [1]) }
-    http.node.reply(.put(41))
+    for _ in 0..<2 { try http.request("GET", "/v1/kv/a") }
+    http.node.reply(.found([.example("a")]))
     let responses = try http.responses()
     #expect(responses.map(\.status) == [200, 429])
     #expect(responses[1].field("error", "outcome") == "not_applied")
@@ -158,7 +158,7 @@ struct PipeliningTests {
     var limits = Limits()
     limits.inFlightBytes = 5000
     let http = try EmbeddedHTTPConnection(FakeNode(), limits)
-    try http.request("PUT", "/v1/kv/slow", body: [1])
+    try http.request("GET", "/v1/kv/slow")
     for _ in 0..<4 { try http.request("GET", "/v1/kv/big") }
     let item = KeyValue(
       key: Array("big".utf8)[...], value: Array(repeating: 7, count: 2000)[...],
@@ -168,7 +168,7 @@ struct PipeliningTests {
     for _ in 0..<4 { http.node.reply(.range(page), to: 1) }
     #expect(try http.writes().isEmpty)
     #expect((4000...5000).contains(http.server.metrics.bufferedBytes))
-    http.node.reply(.put(41))
+    http.node.reply(.range(page))
     let responses = try http.responses()
     #expect(responses.map(\.status) == [200, 200, 200, 429, 429])
     #expect(responses[4].field("error", "outcome") == "not_applied")
@@ -179,7 +179,7 @@ struct PipeliningTests {
   @Test("closing a connection releases its buffered responses")
   func disconnectWithBufferedResponses() throws {
     let http = try EmbeddedHTTPConnection()
-    try http.request("PUT", "/v1/kv/slow", body: [1])
+    try http.request("GET", "/v1/kv/slow")
     try http.request("GET", "/v1/kv/a")
     let emptyPage = RangeResult(items: [], count: 0, more: false, readRevision: Revision(1))
     http.node.reply(.range(emptyPage), to: 1)

@@ -46,7 +46,7 @@ package struct Limits: Hashable, Sendable {
   /// further ones are closed without a response. They use the node's reserved file descriptors.
   package var lingeringConnections = 128
   /// Maximum number of pending requests per connection. At this limit, the server stops reading
-  /// from the socket, but still serves the requests that it has already read (at most 64 KiB).
+  /// from the socket and starts no further request.
   package var pipelined = 128
   /// Maximum pending requests across all connections; further ones get 429. Enough for 1,000 busy
   /// clients. At 20,000 writes/s this is 50 ms of work, and admitted requests should complete

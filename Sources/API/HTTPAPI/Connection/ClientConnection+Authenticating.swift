@@ -34,12 +34,4 @@ extension ClientConnection {
       writeReadyResponses()
     }
   }
-
-  private func resumeDecoding() {
-    guard context != nil else { return }
-    var bytes = ByteBuffer()
-    swap(&bytes, &unread)
-    processInput(from: &bytes)
-    resumeReading()
-  }
 }

@@ -31,7 +31,7 @@ extension ClientConnection: DrainableConnection {
       // A new connection is about to carry a request, perhaps after a TLS handshake.
       if wireProtocol == .http1 || isLongIdle { closeIfIdle() }
       return .waitingForClient
-    case .receiving?: return isAuthenticating ? .waitingForNode : .waitingForClient
+    case .receiving?: return isPaused ? .waitingForNode : .waitingForClient
     case .streaming(let stream)?:
       return stream.framing == nil && stream.isChunkRequested ? .waitingForNode : .waitingForClient
     case .waiting?, .rejectionDelayed?, .responseReady?: return .waitingForNode

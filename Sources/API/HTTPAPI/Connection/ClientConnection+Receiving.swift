@@ -7,10 +7,15 @@ internal import NIOCore
 
 extension ClientConnection {
   func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+    guard !isSending else { return }
     guard !permit.isRevoked else { return reset() }
     var bytes = unwrapInboundIn(data)
     server.metrics.receivedBytes += UInt64(bytes.readableBytes)
     if wireProtocol == .http2 { return context.fireChannelRead(wrapInboundOut(bytes)) }
+    if isPaused {
+      unread.writeBuffer(&bytes)
+      return
+    }
     if case .idle = inputState { setInputState(.head) }
     if unread.readableBytes > 0 {
       unread.writeBuffer(&bytes)
@@ -28,6 +33,8 @@ extension ClientConnection {
     decode(&bytes)
     guard bytes.readableBytes > 0, self.context != nil else { return }
     if case .ended = inputState { return }
+    // Input can pause after every request, so copying it each time would take quadratic time.
+    guard !isPaused else { return swap(&unread, &bytes) }
     // Copy the unparsed remainder, because a slice would keep the whole read buffer in memory.
     unread = ByteBuffer(bytes: bytes.readableBytesView)
     if case .idle = inputState { setInputState(.head) }
@@ -88,7 +95,7 @@ extension ClientConnection {
     do throws(FramingError) {
       while true {
         if case .ended = inputState { return }
-        if isAuthenticating { return }
+        if isPaused { return }
         switch try decoder.next(&bytes) {
         case .head(let head): receive(head)
         case .part(let part): receive(part)
@@ -120,6 +127,7 @@ extension ClientConnection {
     guard event as? ChannelEvent == .inputClosed else {
       return context.fireUserInboundEventTriggered(event)
     }
+    guard !isSending else { return }
     // Thousands of clients may disconnect at once.
     server.closes.submit {
       if self.context != nil { self.inputClosed() }
@@ -128,11 +136,14 @@ extension ClientConnection {
   }
 
   /// Handles a half-close by the client, which may still be waiting for responses.
-  private func inputClosed() {
+  func inputClosed() {
+    isInputClosed = true
     guard outputState != .closed, wireProtocol != .http2 else {
       context?.close(promise: nil)
       return
     }
+    // The requests before the half-close come first, and `resumeDecoding` then repeats this call.
+    guard !isPaused else { return endStreamIfAbandoned() }
     switch inputState {
     case .head, .body, .discarding:
       rejectAndClose(HTTPRejection(.badRequest("the request is truncated")))
@@ -146,12 +157,12 @@ extension ClientConnection {
   private var headerLimit: Int { server.limits.headerBytes }
 
   private func receive(_ head: RequestHead) {
+    sendDelayedRejection()
     switch inputState {
     case .ended: return
     case .idle, .head: break
     case .body, .discarding: preconditionFailure("a head came inside a body")
     }
-    sendDelayedRejection()
     var exchange = HTTPExchange(
       state: .receiving(needsContinue: false),
       delivery: .init(
@@ -248,7 +259,11 @@ extension ClientConnection {
     case .discarding: finishRequest()
     case .body(let request, let body):
       finishRequest()
-      perform(request, body)
+      if mayStart(request) {
+        perform(request, body)
+      } else {
+        heldRequest = (request, body)
+      }
     }
   }
 
@@ -264,7 +279,8 @@ extension ClientConnection {
     }
   }
 
-  private func perform(_ request: Request, _ body: ByteBuffer) {
+  func perform(_ request: Request, _ body: ByteBuffer) {
+    running = request.route.concurrency
     guard !server.group.isAtInFlightLimit || !request.route.submitsToNode else {
       return shedLoad()
     }
@@ -335,7 +351,7 @@ extension ClientConnection {
     server.metrics.inFlight += 1
     server.services.submit(
       clientRequest, as: request.caller, timeout: timeout, minIndex: request.fields.minIndex,
-      to: self,
+      pipeline: running == .orderedWrite ? pipeline : nil, to: self,
       tag: firstTag + UInt64(exchanges.count - 1))
   }
 

@@ -148,7 +148,9 @@ extension ClientConnection {
     let count = out.readableBytes
     guard let context, count > 0 else { return }
     countSent(count)
+    isSending = true
     context.writeAndFlush(wrapOutboundOut(out), promise: nil)
+    isSending = false
     // After the write the buffer is uniquely referenced again, so `clear` keeps its capacity for
     // reuse.
     if out.capacity > Self.retainedCapacity { out = ByteBuffer() } else { out.clear() }

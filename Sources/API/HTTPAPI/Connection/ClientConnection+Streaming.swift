@@ -69,7 +69,7 @@ extension ClientConnection: ResponseChunkReceiver {
   }
 
   func endStreamIfAbandoned() {
-    guard case .ended(.byClient) = inputState else { return }
+    guard isInputClosed, context != nil else { return }
     endStream(
       or: .badRequest("the client half-closed the connection; keep it open until the response ends")
     )

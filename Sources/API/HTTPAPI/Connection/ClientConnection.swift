@@ -11,7 +11,8 @@ internal import NIOCore
 ///
 /// Invariants: `exchanges` holds the requests whose responses have not been written, oldest first;
 /// exchange i has the tag `firstTag + i`; only the newest can be `receiving`; the port calls
-/// `deliver` exactly once for each `waiting` exchange, even after the connection has closed.
+/// `deliver` exactly once for each `waiting` exchange, even after the connection has closed. Any
+/// call that writes a response may close the connection before it returns.
 final class ClientConnection: ChannelDuplexHandler, ClientReplyReceiver {
   typealias InboundIn = ByteBuffer
   typealias InboundOut = ByteBuffer
@@ -26,8 +27,8 @@ final class ClientConnection: ChannelDuplexHandler, ClientReplyReceiver {
   var context: ChannelHandlerContext?
 
   var decoder: RequestDecoder
-  /// Received bytes that have not been decoded yet, such as an incomplete header line. Usually
-  /// empty.
+  /// Received bytes that have not been decoded yet, such as an incomplete header line or the input
+  /// after a paused request. Usually empty.
   var unread = ByteBuffer()
   var inputState = ConnectionInputState.idle
   var wireProtocol = DetectedHTTPVersion.unknown
@@ -41,6 +42,11 @@ final class ClientConnection: ChannelDuplexHandler, ClientReplyReceiver {
   var outputState = ConnectionOutputState.open
   var backpressure = BackpressureState.writable
   var isFlushScheduled = false
+  /// Whether a write to the channel is in progress. If it fails, NIO delivers the socket's
+  /// remaining input from within the write, and then closes the channel. That input must be
+  /// ignored: it would overtake the bytes that are being decoded, and nobody is left to read its
+  /// responses.
+  var isSending = false
   /// The total number of response bytes written to the channel.
   var sentBytes = 0
   /// The number of bytes written while the channel was not writable.
@@ -55,6 +61,14 @@ final class ClientConnection: ChannelDuplexHandler, ClientReplyReceiver {
   var certificate: Credential? { callerName.map { .certificate($0) } }
   /// Whether the newest request is being authenticated. Later requests wait until that finishes.
   var isAuthenticating = false
+  /// The newest request, while it waits for earlier ones to finish.
+  var heldRequest: (request: Request, body: ByteBuffer)?
+  /// The kind of all requests that have started and not finished.
+  var running = Route.Concurrency.exclusive
+  /// The `ClientCall.pipeline` of this connection's writes, once the client has pipelined one.
+  var pipeline: UInt64?
+  /// Whether the client has half-closed the connection. `unread` may still hold requests.
+  var isInputClosed = false
   var permit: ConnectionPermit
   let openedTick: UInt64
   /// Whether the last request was one that the reserve admits.
@@ -87,7 +101,7 @@ final class ClientConnection: ChannelDuplexHandler, ClientReplyReceiver {
 
   private func cleanUp() {
     guard context != nil else { return }
-    (context, http2) = (nil, nil)
+    (context, http2, heldRequest) = (nil, nil, nil)
     releasePermit()
     server.timeouts.move(self, to: nil)
     out = ByteBuffer()
@@ -111,6 +125,9 @@ final class ClientConnection: ChannelDuplexHandler, ClientReplyReceiver {
   /// Whether the final response has been written or is about to be.
   var isClosing: Bool { outputState != .open }
 
+  /// Whether decoding waits for the newest request to start.
+  var isPaused: Bool { isAuthenticating || heldRequest != nil }
+
   /// The exchange of the most recent request. `exchanges` must not be empty.
   var newestExchange: HTTPExchange {
     get { exchanges[offset: exchanges.count - 1] }
@@ -119,13 +136,13 @@ final class ClientConnection: ChannelDuplexHandler, ClientReplyReceiver {
 
   // MARK: Flow control
 
-  /// Whether to keep reading from the socket. Reading pauses while too many pipelined requests are
-  /// pending, an overload rejection is waiting to be sent, or the client is not reading its
-  /// responses. The socket buffer then fills, and TCP applies backpressure.
+  /// Whether to keep reading from the socket. Reading pauses while a request waits to start, too
+  /// many are pending, an overload rejection is waiting to be sent, or the client is not reading
+  /// its responses. The socket buffer then fills, and TCP applies backpressure.
   private var mayRead: Bool {
     if case .http2 = wireProtocol { return true }
     if case .rejectionDelayed? = exchanges.first?.state { return false }
-    guard case .writable = backpressure, !isAuthenticating else { return false }
+    guard case .writable = backpressure, !isPaused else { return false }
     return exchanges.count < server.limits.pipelined
   }
 

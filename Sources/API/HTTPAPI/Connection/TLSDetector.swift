@@ -12,6 +12,8 @@ final class TLSDetector: ChannelInboundHandler, RemovableChannelHandler {
 
   private let security: any ClientTLSProvider
   private let connection: ClientConnection
+  /// A write that fails while the first bytes are processed re-enters `channelRead`.
+  private var hasDetected = false
 
   init(_ security: any ClientTLSProvider, _ connection: ClientConnection) {
     self.security = security
@@ -19,8 +21,10 @@ final class TLSDetector: ChannelInboundHandler, RemovableChannelHandler {
   }
 
   func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+    guard !hasDetected else { return context.fireChannelRead(data) }
     let bytes = unwrapInboundIn(data)
     guard let first = bytes.readableBytesView.first else { return }
+    hasDetected = true
     let pipeline = context.pipeline.syncOperations
     if first == Self.handshakeRecordType {
       do {

@@ -42,6 +42,17 @@ final class Route: Sendable {
     case value
   }
 
+  /// Which pipelined requests may be in progress together: those of the same kind, unless it is
+  /// `exclusive`.
+  enum Concurrency {
+    /// A safe method (RFC 9110, section 9.2.1).
+    case safe
+    /// Always an `Action.write`, whose order the replica keeps. It must not change permissions,
+    /// because the next request is authenticated before the write is applied.
+    case orderedWrite
+    case exclusive
+  }
+
   let method: RequestMethod
   /// `{key}` matches the rest of the path, including slashes. Any other name in braces matches one
   /// segment.
@@ -57,6 +68,7 @@ final class Route: Sendable {
   /// Whether this route submits requests to the node, and so is subject to the limit on in-flight
   /// requests.
   let submitsToNode: Bool
+  let concurrency: Concurrency
 
   private init(
     _ method: RequestMethod, _ path: String, _ summary: String, _ parameters: [QueryParameter],
@@ -73,6 +85,8 @@ final class Route: Sendable {
     self.body = body
     supportsPreconditions = conditions || self.path.endsWithKey
     self.handler = handler
+    let isOrdered = ["/v1/kv", "/v1/txn", "/v1/leases"].contains { path.hasPrefix($0) }
+    concurrency = method == .get ? .safe : isOrdered ? .orderedWrite : .exclusive
   }
 
   /// Creates a route that calls the node. It accepts `timeout_ms` in addition to `parameters`.

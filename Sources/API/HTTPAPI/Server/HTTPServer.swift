@@ -115,7 +115,10 @@ package final class HTTPServer {
   private func flush() {
     let connections = connectionsToFlush
     connectionsToFlush.removeAll(keepingCapacity: true)
-    for connection in connections { connection.flush() }
+    for connection in connections {
+      connection.startHeldRequest()
+      connection.flush()
+    }
   }
 
   /// Returns whether an overload rejection may be sent now. If not, queues `connection` and calls
