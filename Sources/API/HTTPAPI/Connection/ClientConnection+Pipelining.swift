@@ -1,6 +1,6 @@
 internal import NIOCore
 
-/// Pipelined requests take effect in order (RFC 9112, section 9.3.2, and decision 80). One that may
+/// Pipelined requests take effect in order (RFC 9112, section 9.3.2, and decision 81). One that may
 /// not overlap with the unfinished ones is held, and the input after it is not decoded.
 extension ClientConnection {
   /// Whether `request`, the newest, may start now. One after the last response never does (RFC

@@ -3,7 +3,7 @@ internal import Determinism
 internal import RaftCore
 internal import RaftTypes
 
-/// Keeps the writes of each `ClientCall.pipeline` in order (decision 80).
+/// Keeps the writes of each `ClientCall.pipeline` in order (decision 81).
 ///
 /// Writes that are sent in one term keep their order in the log, because the leader appends its own
 /// proposals in order and `ForwardedWriteFilter` orders the tracked ones. Only a retry could
