@@ -35,8 +35,8 @@ struct SlowDiskElectionTests {
       }
       for id in cluster.ids where !alive.contains(id) { try cluster.crash(id) }
       if seed.isMultiple(of: 2) { for id in alive { try cluster.step(id, .connectionLost(old)) } }
-      // Two elections of four syncs each allow for one split vote.
-      let leader = try cluster.elect(atMost: .seconds(2) + slowest * 9)
+      // An election takes four syncs and its first entry one. A split vote adds up to six.
+      let leader = try cluster.elect(atMost: .seconds(2) + slowest * 11)
       let term = cluster[leader].term
       try cluster.propose("x", at: leader)
       try cluster.run(for: .seconds(1) + slowest * 3)
@@ -44,14 +44,14 @@ struct SlowDiskElectionTests {
     }
   }
 
-  @Test("a candidate's timer starts when its vote is durable")
+  @Test("a candidate's timer starts when its vote is durable, and allows for as slow a voter")
   func candidateWaitsForItsDisk() throws {
     var harness = try Self.candidate()
     let issued = harness.effects
     #expect(issued.messages.isEmpty)
     #expect(try harness.wait(.seconds(4)).allMessages.isEmpty)
     try harness.completeWrites(issued)
-    #expect(try harness.wait(.milliseconds(299)).allMessages.isEmpty)
+    #expect(try harness.wait(.milliseconds(4299)).allMessages.isEmpty)
     #expect(try harness.wait(.milliseconds(301)).preVoteRequests.count == 2)
   }
 
@@ -87,9 +87,12 @@ struct SlowDiskElectionTests {
     #expect(try harness.wait(.seconds(4)).allMessages.isEmpty)
     let next = VoteRequest(candidacy: Term(2), lastLog: at(0, 1), isTransfer: false)
     #expect(try harness.receive(.preVoteRequest(next), from: n3, term: 1).allMessages.isEmpty)
-    try harness.wait(.milliseconds(290))
     try harness.completeWrites(issued)
-    #expect(harness.node.nextDeadline >= harness.now + Settings.lan.electionLeast)
+    #expect(try harness.wait(.milliseconds(3999)).allMessages.isEmpty)
+    #expect(try harness.receive(.preVoteRequest(next), from: n3, term: 1).allMessages.isEmpty)
+    #expect(try harness.wait(.milliseconds(1)).allMessages.isEmpty)
+    let replies = try harness.receive(.preVoteRequest(next), from: n3, term: 1).preVoteReplies
+    #expect(replies.map(\.granted) == [true])
   }
 
   @Test("a follower that is saving a term answers that term's leader, and no earlier one")
@@ -98,7 +101,6 @@ struct SlowDiskElectionTests {
     let heartbeat = Message.heartbeat(Heartbeat(round: 7, commit: .zero))
     let current = try harness.receive(heartbeat, term: 2)
     #expect(current.messages.count == 1 && current.heartbeatReplies.map(\.round) == [7])
-    #expect(try harness.step(.read([1])).messages.count == 1)
     let stale = try harness.receive(heartbeat, from: n3, term: 1)
     #expect(stale.messages.isEmpty && stale.heartbeatReplies.map(\.round) == [0])
   }

@@ -87,12 +87,9 @@ extension RaftTestCluster {
   mutating func transmit(_ envelope: Envelope) throws {
     guard let server = servers[envelope.from] else { return }
     let hardState = server.disk.hardState
+    // The acknowledgement of a heartbeat promises nothing about the disk.
     let promisesNothing =
-      switch envelope.message {
-      case .heartbeatReply(let reply): reply.round > 0
-      case .readIndexRequest: true
-      default: false
-      }
+      if case .heartbeatReply(let reply) = envelope.message { reply.round > 0 } else { false }
     guard envelope.term <= hardState.term || promisesNothing else {
       throw TestViolation(
         "\(envelope.from) speaks in \(envelope.term), its disk knows \(hardState.term)")

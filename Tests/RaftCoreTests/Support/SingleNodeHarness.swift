@@ -99,6 +99,7 @@ struct SingleNodeHarness {
   /// Wins an election. The term's first entry is not yet durable.
   @discardableResult
   mutating func becomeLeader() throws -> Effects {
+    if node.isSavingHardState { try step(.ballotDurable(node.ballot)) }
     try advanceToDeadline()
     let candidacy = node.term.next
     for peer in peers {

@@ -5,8 +5,8 @@ internal import RaftTypes
 // force the others into a higher term (§9.6).
 //
 // An election takes as long as its syncs, which can be many election timeouts (decision 80). So a
-// node that is saving its hard state neither requests nor grants pre-votes, and an election that
-// has timed out stays open until a pre-vote replaces it.
+// node neither requests nor grants pre-votes while it saves a vote, nor for as long again, and an
+// election that has timed out stays open until a pre-vote replaces it.
 extension RaftNode {
   /// Requests pre-votes to check whether an election could be won.
   mutating func startPreVote() {
@@ -84,15 +84,17 @@ extension RaftNode {
   mutating func hardStateBecameDurable(_ durable: HardState) {
     guard durable == ballot else { return }
     durableHardState = durable
-    guard let vote = durable.vote else { return }
+    guard let vote = durable.vote, leader == nil else { return }
+    let syncTime = min(now.since(hardStateChangedAt), Limits.slowestSync * 2)
+    awaitsVotersUntil = now + syncTime
     if case .candidate(var campaign) = role, vote == id {
       campaign.votes[id] = true
-      campaign.deadline = retryDeadline()
+      campaign.deadline = retryDeadline() + syncTime
       role = .candidate(campaign)
       tally(campaign)
-    } else if leader == nil, role.follower != nil {
+    } else if role.follower != nil {
       // The vote leaves only now, and its candidate needs time to announce a win.
-      let deadline = nextElectionDeadline()
+      let deadline = nextElectionDeadline() + syncTime
       role.follower?.deadline = deadline
     }
   }

@@ -23,8 +23,8 @@ extension RaftNode {
   }
 
   mutating func handlePreVote(_ request: VoteRequest, from candidate: NodeID) {
-    // The reply would leave together with a vote, and start an election that deposes the winner.
-    guard !isSavingHardState else { return }
+    // While votes are on their way, a pre-vote would start an election that deposes their winner.
+    guard !isSavingHardState, now >= awaitsVotersUntil else { return }
     let granted =
       mayVote && now >= earliestVoteTime && !hasActiveLeader && !hasVotePromise
       && request.candidacy > term

@@ -209,7 +209,7 @@ extension Effects {
   /// Effects that `RaftNode.step` rarely produces. `Effects` documents the processing order.
   public struct RareEffects: Hashable, Sendable {
     /// Messages to send only once the latest hard state is durable: votes, and all messages of a
-    /// term that is not yet on disk, except heartbeat replies and read index requests.
+    /// term that is not yet on disk, except replies to the heartbeats of its leader.
     public var afterBallot: [Envelope] = []
 
     /// Replace the state machine by this received snapshot before applying `committed`.

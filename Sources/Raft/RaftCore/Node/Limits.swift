@@ -49,8 +49,8 @@ public struct Limits: Hashable, Sendable {
   /// idle node, heartbeats cause enough calls to free 20,000 entries per second.
   static let freedEachStep = 1024
 
-  /// The longest sync that leadership transfers allow for. Writes pause during a transfer, so its
-  /// deadlines must stay bounded.
+  /// The longest sync that elections and leadership transfers allow for. Writes pause during both,
+  /// so their deadlines must stay bounded.
   static let slowestSync = TimeSpan.seconds(2)
   /// How long a leader may commit nothing before it looks for a failed disk. An entry can wait for
   /// two of the slowest syncs: the one in progress, and its own.

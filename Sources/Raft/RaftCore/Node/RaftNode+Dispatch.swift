@@ -131,7 +131,7 @@ extension RaftNode {
     rejectForwardedReads()
     if newTerm > term { setHardState(newTerm, vote: nil) }
     timedOutElection = nil
-    if leader != nil { resignedUntil = now }
+    if leader != nil { (awaitsVotersUntil, resignedUntil) = (now, now) }
     role = .follower(Follower(leader: leader, deadline: nextElectionDeadline()))
   }
 }

@@ -45,6 +45,10 @@ public struct RaftNode: Hashable, Sendable {
   /// This term's election, if it has timed out. A vote that a slow disk delayed can still win it,
   /// until this node enters another term or follows a leader.
   var timedOutElection: Campaign?
+  var hardStateChangedAt = Instant(nanoseconds: 0)
+  /// After a slow sync of its vote, a node ignores pre-votes until this time, unless it follows a
+  /// leader first. The other voters' syncs may take longer still.
+  var awaitsVotersUntil = Instant(nanoseconds: 0)
   /// A leader that has resigned starts no election before this time, unless it follows another
   /// leader first.
   var resignedUntil = Instant(nanoseconds: 0)
@@ -278,15 +282,6 @@ extension RaftNode {
     }
   }
 
-  /// Queues a message for the current leader that promises nothing about this node's disk. It does
-  /// not wait for the hard state, so a slow sync costs the leader neither its quorum nor its lease.
-  ///
-  /// A crash may make this node forget the term. That is safe, because the majority that elected
-  /// the leader has stored the term, and rejects every earlier leader.
-  mutating func sendWithoutSync(_ message: Message, toLeader leader: NodeID) {
-    effects.messages.append(Envelope(from: id, to: leader, term: term, message: message))
-  }
-
   var isSavingHardState: Bool { durableHardState != ballot }
 
   /// Updates the term and vote, which must be durable before any dependent message is sent (§5.2).
@@ -295,6 +290,7 @@ extension RaftNode {
       term > ballot.term || (term == ballot.term && ballot.vote == nil),
       "RaftNode: \(ballot) cannot become a vote for \(String(describing: vote)) in \(term)")
     ballot = HardState(term: term, vote: vote)
+    hardStateChangedAt = now
     effects.ballot = ballot
   }
 }

@@ -20,7 +20,7 @@ extension RaftNode {
       let query = nextReadIndexID
       nextReadIndexID += 1
       role.follower?.forwardedReads[query] = ForwardedReads(requestIDs: requestIDs, since: now)
-      sendWithoutSync(.readIndexRequest(ReadIndexRequest(ticket: query)), toLeader: leader)
+      send(.readIndexRequest(ReadIndexRequest(ticket: query)), to: leader)
     case .preCandidate, .candidate:
       for requestID in requestIDs { reject(.local(requestID), .notLeader) }
     }
@@ -95,7 +95,11 @@ extension RaftNode {
     let reply = HeartbeatReply(
       round: heartbeat.round, mark: checksums.last, applied: applied, needsState: !stateIsSound,
       isFit: isFit, loyalty: makeVotePromise())
-    sendWithoutSync(.heartbeatReply(reply), toLeader: leader)
+    // The reply promises nothing about the disk, so it does not wait for the hard state, and a slow
+    // sync costs the leader neither its quorum nor its lease. A crash may make this node forget the
+    // term, but the majority that elected the leader has stored it, and rejects earlier leaders.
+    let envelope = Envelope(from: id, to: leader, term: term, message: .heartbeatReply(reply))
+    effects.messages.append(envelope)
   }
 
   mutating func handle(_ reply: HeartbeatReply, from peer: NodeID) {

@@ -10,7 +10,6 @@ internal import RaftTypes
 /// entry, so it polls the others' status.
 struct SuccessionMonitor: Sendable {
   private let began: Instant
-  /// When each peer last reported that its disk can store entries.
   private var lastReports = SortedMap<NodeID, Instant>()
   private var haveOthersCommitted = false
   private(set) var nextDeadline: Instant
@@ -20,7 +19,7 @@ struct SuccessionMonitor: Sendable {
     nextDeadline = node.now + node.settings.consensus.heartbeat
   }
 
-  /// Returns whether the others have committed without this node, cannot do so, or took too long.
+  /// Returns whether the others have committed without this node, are too few, or took too long.
   mutating func reconcile(_ node: inout ReplicaState) -> Bool {
     let (now, timeout) = (node.now, node.settings.consensus.electionMost)
     guard now < began + max(Limits.succession, timeout * 4) else { return true }
@@ -40,7 +39,7 @@ struct SuccessionMonitor: Sendable {
   }
 
   mutating func receive(_ report: NodeStatusReport, _ node: inout ReplicaState) {
-    if report.status.canStore { lastReports[report.status.id] = node.now }
+    lastReports[report.status.id] = node.now
     guard report.status.role == .leader, report.status.term >= node.core.term else { return }
     // The first release does not report which voters are up to date.
     if node.areOthersQuorum({ report.upToDateVoters?.contains($0) ?? true }) {
