@@ -95,6 +95,18 @@ struct SlowDiskElectionTests {
     #expect(replies.map(\.granted) == [true])
   }
 
+  @Test("a slow vote in an election that is already decided does not delay the next one")
+  func decidedElection() throws {
+    var harness = SingleNodeHarness()
+    let issued = try harness.receive(.voteRequest(Self.request), term: 1)
+    try harness.receive(.heartbeat(Heartbeat(round: 1, commit: .zero)), term: 1)
+    try harness.wait(.seconds(4))
+    try harness.completeWrites(issued)
+    let next = VoteRequest(candidacy: Term(2), lastLog: at(0, 1), isTransfer: false)
+    let replies = try harness.receive(.preVoteRequest(next), from: n3, term: 1).preVoteReplies
+    #expect(replies.map(\.granted) == [true])
+  }
+
   @Test("a follower that is saving a term answers that term's leader, and no earlier one")
   func answersWhileSyncing() throws {
     var harness = SingleNodeHarness(hardState: HardState(term: Term(1), vote: n3))

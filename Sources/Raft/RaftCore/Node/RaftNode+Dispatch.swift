@@ -131,7 +131,9 @@ extension RaftNode {
     rejectForwardedReads()
     if newTerm > term { setHardState(newTerm, vote: nil) }
     timedOutElection = nil
-    if leader != nil { (awaitsVotersUntil, resignedUntil) = (now, now) }
+    if leader != nil {
+      (hardStateChangedAt, awaitsVotersUntil, resignedUntil) = (.distantFuture, now, now)
+    }
     role = .follower(Follower(leader: leader, deadline: nextElectionDeadline()))
   }
 }

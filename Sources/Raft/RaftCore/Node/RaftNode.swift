@@ -45,6 +45,7 @@ public struct RaftNode: Hashable, Sendable {
   /// This term's election, if it has timed out. A vote that a slow disk delayed can still win it,
   /// until this node enters another term or follows a leader.
   var timedOutElection: Campaign?
+  /// The distant future once a leader is known, because no election then waits for the sync.
   var hardStateChangedAt = Instant(nanoseconds: 0)
   /// After a slow sync of its vote, a node ignores pre-votes until this time, unless it follows a
   /// leader first. The other voters' syncs may take longer still.
