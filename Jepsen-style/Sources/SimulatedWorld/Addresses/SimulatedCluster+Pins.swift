@@ -30,7 +30,9 @@ extension SimulatedCluster {
   func endPins(_ table: ServiceAddressTable) {
     for (address, entry) in table.entries where address != examinedPin {
       guard let hold = entry.hold, let pin = hold.pin else { continue }
-      if node(hold.node).isPermanentlyDown || membership?.members[hold.node] == nil {
+      // A node is needed until its removal has committed.
+      let isRemoved = possibleMemberships().allSatisfy { $0.members[hold.node] == nil }
+      if node(hold.node).isPermanentlyDown || isRemoved {
         crash(node(hold.node), .power)
         change(.pin(address, .hostIsOff(hold.node)))
       } else if !pin.isEnding {
