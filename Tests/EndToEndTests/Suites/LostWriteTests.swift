@@ -82,7 +82,7 @@ extension EndToEnd {
         try await cluster.client.put("k", Self.marker)
         if inSnapshot {
           #expect(try await cluster.ctl("snapshot", "save", cluster.scratch.path + "/s").code == 0)
-          try await waitForLog(of: 3, in: cluster, "snapshot at index")
+          try await waitForLog(of: 3, in: cluster, "wrote a snapshot of")
         }
         try await cluster.waitForConvergence()
         for id in 1...2 { try cluster.signal(id, SIGSTOP) }
