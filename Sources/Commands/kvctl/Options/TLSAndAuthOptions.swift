@@ -119,8 +119,8 @@ struct TLSAndAuthOptions: ParsableArguments {
   /// Caches the results of `fallingBack`, like `checked`.
   private static let fallbacks = Mutex<[[Endpoint]: [Endpoint]]>([:])
 
-  /// Returns `found`, or other endpoints of the same cluster if none of them responds. The
-  /// endpoints of `--endpoints` are never replaced, so that they can be tested.
+  /// Returns `found`, after other endpoints of the same cluster if none of them responds. The
+  /// endpoints of `--endpoints` get no addition, so that they can be tested.
   func fallingBack(from found: [Endpoint], given: String?, dialer: Dialer) throws(CommandFailure)
     -> [Endpoint]
   {
@@ -134,8 +134,10 @@ struct TLSAndAuthOptions: ParsableArguments {
       let lists = [found, others].map { $0.map(\.description).joined(separator: ", ") }
       Terminal.printError("cannot reach the cluster at \(lists[0]); using \(lists[1])")
     }
-    Self.fallbacks.withLock { $0[found] = others ?? found }
-    return others ?? found
+    // A watch or a lock outlasts the outage, and may outlast the node that it fell back to.
+    let usable = (others ?? []) + found
+    Self.fallbacks.withLock { $0[found] = usable }
+    return usable
   }
 
   /// Returns a dialer that authenticates as root with the CA of this machine's node at `node`. A
