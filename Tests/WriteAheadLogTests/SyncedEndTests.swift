@@ -95,6 +95,16 @@ struct SyncedEndTests {
     #expect(try LogFixtures.recover(disk.afterCrash(.nothing)).lostEnd == nil)
   }
 
+  @Test("committed entries that a full disk never stored are not reported as lost")
+  func committedButNotStored() throws {
+    try log.recordSyncedEnd()
+    let applied = LogFixtures.entry(2, 4).position
+    try CleanShutdownRecord(
+      incarnation: LogFixtures.identity.incarnation, logEnd: applied, commit: applied.index
+    ).write(to: disk)
+    #expect(try LogFixtures.recover(disk).lostEnd == nil)
+  }
+
   @Test("entries that were not synced at the stop are not recorded")
   func unsynced() throws {
     try log.append([LogFixtures.entry(2, 4)])

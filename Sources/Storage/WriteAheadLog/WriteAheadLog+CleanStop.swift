@@ -15,9 +15,11 @@ extension WriteAheadLog {
   func recoverSyncedEnd(_ replay: LogReplay) {
     syncedEnd = SyncedEndFile.read(files) ?? .origin
     // Release 0.3.0 leaves only the shutdown record, whose log end may have been unsynced. It
-    // counts if the entry is on the disk or was committed.
+    // counts if the entry is on the disk or was committed. A node with a full disk commits entries
+    // that it has not stored, so a position that this version has recorded takes precedence.
     if let stop = CleanShutdownRecord.read(from: files), stop.incarnation == identity.incarnation,
-      stop.logEnd > syncedEnd, stop.logEnd == last || stop.logEnd.index == stop.commit
+      stop.logEnd > syncedEnd,
+      stop.logEnd == last || (stop.logEnd.index == stop.commit && syncedEnd == .origin)
     {
       syncedEnd = stop.logEnd
       // A full disk must not prevent the start. The position then holds for this process only.
