@@ -11,7 +11,7 @@ struct EarlyElectionTests {
   /// A follower that has just received a term 1 heartbeat from n2.
   private func follower() throws -> SingleNodeHarness {
     var harness = SingleNodeHarness()
-    try harness.receive(.heartbeat(Heartbeat(round: 1, commit: .zero)), term: 1)
+    try harness.follow()
     return harness
   }
 
@@ -33,7 +33,7 @@ struct EarlyElectionTests {
     var harness = SingleNodeHarness()
     let promiseEnds = harness.now
     harness.now = promiseEnds - .milliseconds(100)
-    try harness.receive(.heartbeat(Heartbeat(round: 1, commit: .zero)), term: 1)
+    try harness.follow()
     try harness.step(.connectionLost(n2))
     #expect(harness.effects.allMessages.isEmpty)
     harness.now = promiseEnds - .nanoseconds(1)
@@ -66,7 +66,7 @@ struct EarlyElectionTests {
   @Test("a rejected early pre-vote is retried within milliseconds and keeps its grants")
   func repeats() throws {
     var harness = SingleNodeHarness(voters: 5)
-    try harness.receive(.heartbeat(Heartbeat(round: 1, commit: .zero)), term: 1)
+    try harness.follow()
     try harness.step(.connectionLost(n2))
     try harness.receive(vote(false), from: n3, term: 1)
     try harness.receive(vote(false), from: n4, term: 1)
@@ -115,7 +115,7 @@ struct EarlyElectionTests {
     var harness = SingleNodeHarness()
     harness.now = harness.now + .seconds(2)
     let start = harness.now
-    try harness.receive(.heartbeat(Heartbeat(round: 1, commit: .zero)), term: 1)
+    try harness.follow()
     try harness.step(.connectionLost(n2))
     harness.now = start + .milliseconds(20)
     try harness.receive(vote(true), from: n3, term: 1)

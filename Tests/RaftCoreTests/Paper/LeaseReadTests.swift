@@ -163,6 +163,7 @@ struct LeaseReadTests {
     // A late reply with a higher term makes this node forget its leader.
     try harness.receive(.preVoteReply(.denying(Term(3))), from: n3, term: 3)
     try #require(harness.node.term == Term(3) && harness.node.leader == nil)
+    try harness.saveHardState()
     harness.now = harness.now + .milliseconds(299)
     try harness.receive(.preVoteRequest(request(4)), from: n3, term: 3)
     #expect(harness.effects.preVoteReplies.map(\.granted) == [false])
@@ -193,6 +194,7 @@ struct LeaseReadTests {
   @Test("a broken connection starts no election, and helps none")
   func brokenConnection() throws {
     var harness = try voter()
+    try harness.saveHardState()
     try harness.step(.connectionLost(n2))
     #expect(harness.effects.allMessages.isEmpty)
     #expect(harness.node.leader == n2)

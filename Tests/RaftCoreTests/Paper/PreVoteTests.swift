@@ -33,7 +33,7 @@ struct PreVoteTests {
   @Test("a node with a live leader denies pre-votes and ignores vote requests (§4.2.3)")
   func sticky() throws {
     var harness = SingleNodeHarness()
-    try harness.receive(.heartbeat(Heartbeat(round: 1, commit: .zero)), term: 1)
+    try harness.follow()
     let request = VoteRequest(candidacy: Term(2), lastLog: at(9, 9), isTransfer: false)
     harness.now = harness.now + .milliseconds(299)
     try harness.receive(.preVoteRequest(request), from: n3, term: 1)

@@ -40,6 +40,7 @@ struct LostEntryTests {
       #expect(replies.map(\.granted) == [last == at(1, 3)])
     }
     try harness.append([SingleNodeHarness.entry(1, 3)], after: at(1, 2), term: 5)
+    try harness.saveHardState()
     #expect(try !harness.wait(.seconds(10)).preVoteRequests.isEmpty)
   }
 

@@ -93,6 +93,7 @@ struct MembershipPitfallTests {
     guard case .preCandidate = harness.node.role else { throw TestViolation("it counted itself") }
     // The node stops campaigning once its removal is known to be committed.
     try harness.append([], after: at(1, 3), commit: 3, term: 2)
+    try harness.saveHardState()
     try harness.advanceToDeadline()
     #expect(harness.effects.preVoteRequests.isEmpty)
     #expect(harness.node.nextDeadline == .distantFuture)

@@ -140,6 +140,7 @@ struct RolledBackDiskTests {
       #expect(harness.effects.preVoteReplies.map(\.granted) == [isGranted])
       try harness.receive(.voteRequest(request), from: n3, term: end)
       #expect(harness.effects.voteReplies.map(\.granted) == [isGranted])
+      try harness.saveHardState()
     }
   }
 }

@@ -36,7 +36,11 @@ struct SlowDiskElectionTests {
       for id in cluster.ids where !alive.contains(id) { try cluster.crash(id) }
       if seed.isMultiple(of: 2) { for id in alive { try cluster.step(id, .connectionLost(old)) } }
       // An election takes four syncs and its first entry one. A split vote adds up to six.
-      let leader = try cluster.elect(atMost: .seconds(2) + slowest * 11)
+      let election = TimeSpan.seconds(2) + slowest * 11
+      try cluster.elect(atMost: election)
+      // A node that had already won its pre-vote for the next term can still cause one election.
+      try cluster.run(for: slowest * 2)
+      let leader = try cluster.elect(atMost: election)
       let term = cluster[leader].term
       try cluster.propose("x", at: leader)
       try cluster.run(for: .seconds(1) + slowest * 3)

@@ -101,7 +101,7 @@ struct RandomWalkTests {
     }
     #expect(leaseReads > 100)
     var (configurations, renewals, corrupted, quarantines) = (0, 0, 0, 0)
-    for seed in UInt64(0)..<30 {
+    for seed in UInt64(0)..<45 {
       var churn = RandomWalk(seed: seed, .churn)
       try churn.run(steps: 1500)
       configurations += churn.cluster.oracle.configurations

@@ -96,10 +96,20 @@ struct SingleNodeHarness {
     return all
   }
 
+  mutating func saveHardState() throws {
+    if node.isSavingHardState { try step(.ballotDurable(node.ballot)) }
+  }
+
+  /// Follows node 2 in term 1, which is durable.
+  mutating func follow() throws {
+    try receive(.heartbeat(Heartbeat(round: 1, commit: .zero)), term: 1)
+    try saveHardState()
+  }
+
   /// Wins an election. The term's first entry is not yet durable.
   @discardableResult
   mutating func becomeLeader() throws -> Effects {
-    if node.isSavingHardState { try step(.ballotDurable(node.ballot)) }
+    try saveHardState()
     try advanceToDeadline()
     let candidacy = node.term.next
     for peer in peers {
