@@ -191,7 +191,7 @@ let ioTargets: [Target] = [
     ],
     external: nio + crypto),
   library("Sources/Server/LoopEnvironment", ["ClientServices", "Determinism"], external: nio),
-  library("Sources/Server/NodeConfig", base + ["NetworkTypes"], external: ["CYAML"]),
+  library("Sources/Server/NodeConfig", base + ["JSONText", "NetworkTypes"], external: ["CYAML"]),
   library(
     "Sources/Server/Certificates", ["DurableFiles", "LoopEnvironment"],
     external: certificates + tls + nio),

@@ -22,6 +22,23 @@ struct ManifestTests {
     ("users:\n- name: a\n- name: a", "line 3: user a is also in the entry at line 2"),
     ("users:\n- name: a\n  roles: [b]", "line 3: user a has the undefined role b"),
     (role + "    prefix:\n", "line 5: prefix has no value"), (role, "line 4: a permission needs"),
+    (role + "    prefix: !ENV TENANT", "line 5: the tag !ENV is not supported"),
+    (role + "    prefix: !vault |\n      abc", "line 5: the tag !vault is not supported"),
+    (role + "    !k prefix: a", "line 5: the tag !k"), ("--- !site\nusers: []", "line 1: the tag"),
+    ("roles: []\nusers: !reset []", "line 2: the tag !reset"),
+    ("users: !!set {a}", "line 1: the tag !!set"), ("users: !!str []", "requires a single value"),
+    ("%TAG !! tag:example.com,2000:\n---\nusers: !!seq []", "line 3: the tag tag:example.com"),
+    (role + "    prefix: !!binary /w==", "line 5: the tag !!binary requires UTF-8 text"),
+    (role + "    prefix: !!binary shop/", "line 5: the tag !!binary requires"),
+    (role + "    prefix: !!int 010", "line 5: the tag !!int requires a decimal"),
+    (role + "    prefix: !!float .inf", "line 5: the tag !!float requires"),
+    (role + "    prefix: !!bool shop/", "line 5: the tag !!bool requires"),
+    (role + "    prefix: !!null shop/", "line 5: the tag !!null requires"),
+    (role + "    prefix: !!null ''", "line 5: prefix has no value"),
+    (role + "    prefix: !!str", "line 5: prefix has no value"),
+    (role + "    prefix: !", "line 5: prefix has no value"),
+    (role + "    prefix: !shop/", "line 5: ! begins a tag; put the value in quotes"),
+    (role + "    prefix: a\n    !!binary cHJlZml4: b", "the key prefix is repeated"),
     (role + "    start: b\n    end: a", "the key range is empty"),
     (address + "  failback: 30", "line 3: failback needs a unit"),
     (address + "  group: [10.9.9.9]", "the cluster's own virtual IP"),
@@ -54,6 +71,21 @@ struct ManifestTests {
     let file = "- &a0 " + String(repeating: "x", count: 1000) + "\n" + levels.joined()
     #expect(try StoredCluster().errors(file).contains("with its aliases expanded"))
     #expect(try StoredCluster().errors(file + "- *a12 : 1").contains("with its aliases expanded"))
+  }
+
+  @Test(
+    "a standard tag is decoded",
+    arguments: [
+      ("!!binary c2hvcC8=", "shop/"), ("!!binary |\n      c2hv\n      cC8=\n", "shop/"),
+      ("!<tag:yaml.org,2002:binary> c2hvcC8=", "shop/"), ("!!str null", "null"), ("! ~", "~"),
+      ("!!int '-12'", "-12"), ("!!float 1.5", "1.5"), ("!!bool true", "true"),
+    ])
+  func tags(tagged: String, text: String) throws {
+    let start =
+      "!!map\nroles: !!seq\n- !!str name: a\n  permissions:\n  - !!merge <<: {access: read}\n"
+    #expect(
+      try StoredCluster(start + "    prefix: \(tagged)").dump
+        == StoredCluster(Self.role + "    prefix: '\(text)'").dump)
   }
 
   @Test("CRLF, comments, merge keys, on and yes mean the same as the JSON")

@@ -1,5 +1,6 @@
-import NodeConfig
 import Testing
+
+@testable import NodeConfig
 
 @Suite("YAML documents")
 struct YAMLComposerTests {
@@ -32,6 +33,27 @@ struct YAMLComposerTests {
     ])
   func errors(text: String, message: String) {
     #expect(error(in: text)?.description == "invalid YAML at " + message)
+  }
+
+  @Test("node.yaml decodes standard tags, and stays valid with others but warns of each")
+  func tagsInNodeFile() throws {
+    let file = try ConfigurationFile(
+      text: """
+        node: !!map
+          id: !!int 1
+          name: !!binary bjE=
+          data: !path /var/lib/quoin
+        log: !section
+          level: !hunter2
+        """)
+    #expect([file[.nodeID], file[.nodeName], file[.nodeData]] == ["1", "n1", "/var/lib/quoin"])
+    let advice = "is not supported; write the value itself, without a tag"
+    #expect(
+      file.warnings.sorted()
+        == [
+          "4: the tag !path \(advice)", "5: the tag !section \(advice)",
+          "6: ! begins a tag; put the value in quotes",
+        ].map { "ignoring a YAML tag in node.yaml, line " + $0 })
   }
 
   @Test("node.yaml with nested aliases as a key is rejected")

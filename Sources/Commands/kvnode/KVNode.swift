@@ -46,17 +46,13 @@ enum KVNode {
       } catch {
         terminate(2, "kvnode: \(error)")
       }
+      configuration.warnings.forEach(warn)
       return print("the configuration is valid")
     }
     configuration.version = String(cString: build_version())
     configuration.processMetrics = HeapStatistics.write
     do {
-      try RootPrivilegeDropper.dropPrivileges(configuration) { warning in
-        // Write the warning directly to standard error, because the upcoming exec would discard
-        // buffered log output.
-        let line = Array("kvnode: \(warning)\n".utf8)
-        _ = write(STDERR_FILENO, line, line.count)
-      }
+      try RootPrivilegeDropper.dropPrivileges(configuration) { warn($0) }
       FileDescriptorLimit.raiseLimit()
       try FileDescriptorLimit.check(for: configuration)
       FileDescriptorLimit.growTable(for: configuration)
@@ -96,6 +92,12 @@ enum KVNode {
       server.requestStop()
     }
     try await server.waitUntilStopped()
+  }
+
+  /// Writes directly to standard error, because an exec or exit would discard buffered log output.
+  private static func warn(_ warning: String) {
+    let line = Array("kvnode: \(warning)\n".utf8)
+    _ = write(STDERR_FILENO, line, line.count)
   }
 
   private static func terminate(_ code: Int32, _ reason: String) -> Never {

@@ -10,6 +10,9 @@ package struct ConfigurationFile {
   package let text: String
   /// All values in the file by dotted key, such as `log.level`, including unrecognized keys.
   let entries: [(key: String, value: YAMLNode)]
+  /// The tags that were ignored. They are no error, because an upgrade must not keep a node from
+  /// starting with a file that it has accepted before.
+  let warnings: [String]
   private let root: [(key: YAMLNode, value: YAMLNode)]
 
   package init(path: String) throws(ConfigurationError) {
@@ -39,7 +42,13 @@ package struct ConfigurationFile {
   package init(text: String, path: String = name) throws(ConfigurationError) {
     let bounds = YAMLBounds(values: Limits.values, bytes: Limits.fileBytes, depth: Limits.depth)
     let document: YAMLNode?
-    do { document = try YAMLComposer.compose(text, within: bounds) } catch {
+    var warnings: [String] = []
+    do throws(YAMLError) {
+      document = try YAMLComposer.compose(text, within: bounds) { error in
+        guard warnings.count < Limits.tagWarnings else { return }
+        warnings.append("ignoring a YAML tag in \(path), \(error)")
+      }
+    } catch {
       throw .unreadable(file: path, reason: error.description)
     }
     guard let root = document?.mapping else {
@@ -49,6 +58,7 @@ package struct ConfigurationFile {
     self.path = path
     self.text = text
     self.root = root
+    self.warnings = warnings
     // Flatten only two levels. No valid key is nested deeper.
     let top = root.map { (key: $0.key.string ?? "?", value: $0.value) }
     let nested = top.flatMap { section, value in

@@ -4,6 +4,8 @@ package struct ConfigurationValues {
   /// The path of the configuration file, from which the data directory is located. Nil if there is
   /// no file, or if an override such as a flag or environment variable sets `node.data`.
   package let fileLocatingData: String?
+  /// What the file has that may not be read as its author meant.
+  package let warnings: [String]
 
   /// A flag overrides the environment, which overrides the file.
   package init(_ flags: NodeCommandLine, environment: [String: String]) throws(ConfigurationError) {
@@ -29,9 +31,10 @@ package struct ConfigurationValues {
 
   private init(file: String?, overrides: [ConfigurationKey: [String]]) throws(ConfigurationError) {
     let stored = try file.map { path throws(ConfigurationError) in
-      try ConfigurationFile(path: path).values()
+      try ConfigurationFile(path: path)
     }
-    values = overrides.merging(stored ?? [:]) { override, _ in override }
+    values = overrides.merging(try stored?.values() ?? [:]) { override, _ in override }
+    warnings = stored?.warnings ?? []
     fileLocatingData = overrides[.nodeData] == nil ? file : nil
   }
 

@@ -21,6 +21,9 @@ extension ManifestNode {
     let root: YAMLNode?
     do { root = try YAMLComposer.compose(text, within: bounds) } catch {
       if case .exceeds(_, let line) = error { throw ManifestError(bounds.problem, line: line) }
+      if case .unsupportedTag(let problem, let line) = error {
+        throw ManifestError(problem, line: line)
+      }
       throw ManifestError(error.description + Self.hint(for: error, bytes))
     }
     guard let root else { throw ManifestError("the file is empty; kvctl dump prints a valid one") }
@@ -66,9 +69,8 @@ extension ManifestNode {
   private init(expanding node: YAMLNode) throws(ManifestError) {
     let line = node.line
     switch node.content {
-    case .scalar(let text, let style):
-      let isNull = style == .plain && ["", "~", "null", "Null", "NULL"].contains(text)
-      self.init(isNull ? .null : .text(text), line: line)
+    case .scalar(let text, _):
+      self.init(node.isNull ? .null : .text(text), line: line)
     case .sequence(let sequence):
       var items: [ManifestNode] = []
       for item in sequence { items.append(try Self(expanding: item)) }

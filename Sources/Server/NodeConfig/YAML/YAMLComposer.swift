@@ -2,24 +2,29 @@ internal import CYAML
 
 /// Builds a document from libyaml's events, and checks its bounds after each event.
 package struct YAMLComposer {
+  package typealias TagHandler = (YAMLError) throws(YAMLError) -> Void
   private typealias Size = (values: Int, bytes: Int, depth: Int)
 
   private struct OpenCollection {
     let anchor: String?
+    let tag: YAMLTag?
     let start: yaml_mark_t
     var children: [YAMLNode] = []
     var size: Size = (1, 0, 0)
   }
 
   private let bounds: YAMLBounds
+  private let onUnsupportedTag: TagHandler
   private var anchors: [String: (node: YAMLNode, size: Size)] = [:]
   private var open: [OpenCollection] = []
   private var root: YAMLNode?
 
   /// Returns nil if the text has no document.
-  package static func compose(_ text: String, within bounds: YAMLBounds) throws(YAMLError)
-    -> YAMLNode?
-  {
+  /// - Parameter onUnsupportedTag: if it returns, the value is read as if it had no tag.
+  package static func compose(
+    _ text: String, within bounds: YAMLBounds,
+    onUnsupportedTag: @escaping TagHandler = { error throws(YAMLError) in throw error }
+  ) throws(YAMLError) -> YAMLNode? {
     // libyaml keeps pointers to the parser and the input, so both need a stable address.
     let input = UnsafeMutableBufferPointer<UInt8>.allocate(capacity: text.utf8.count + 1)
     let parser = UnsafeMutablePointer<yaml_parser_t>.allocate(capacity: 1)
@@ -31,7 +36,7 @@ package struct YAMLComposer {
     }
     yaml_parser_set_encoding(parser, YAML_UTF8_ENCODING)
     yaml_parser_set_input_string(parser, input.baseAddress, input.initialize(from: text.utf8).1)
-    var composer = YAMLComposer(bounds: bounds)
+    var composer = YAMLComposer(bounds: bounds, onUnsupportedTag: onUnsupportedTag)
     var event = yaml_event_t()
     while yaml_parser_parse(parser, &event) == 1 {
       defer { yaml_event_delete(&event) }
@@ -59,21 +64,24 @@ package struct YAMLComposer {
     case YAML_DOCUMENT_START_EVENT where root != nil:
       throw .secondDocument(line: mark.line + 1, column: mark.column + 1)
     case YAML_SEQUENCE_START_EVENT:
-      open.append(OpenCollection(anchor: name(event.data.sequence_start.anchor), start: mark))
+      let start = event.data.sequence_start
+      open.append(OpenCollection(anchor: name(start.anchor), tag: YAMLTag(start.tag), start: mark))
     case YAML_MAPPING_START_EVENT:
-      open.append(OpenCollection(anchor: name(event.data.mapping_start.anchor), start: mark))
+      let start = event.data.mapping_start
+      open.append(OpenCollection(anchor: name(start.anchor), tag: YAMLTag(start.tag), start: mark))
     case YAML_SEQUENCE_END_EVENT, YAML_MAPPING_END_EVENT:
       let closed = open.removeLast()
       let content =
         event.type == YAML_SEQUENCE_END_EVENT
         ? .sequence(closed.children) : try Self.mapping(of: closed.children)
-      add(content, at: closed.start, closed.size, as: closed.anchor)
+      try add(content, closed.tag, at: closed.start, closed.size, as: closed.anchor)
     case YAML_SCALAR_EVENT:
       let scalar = event.data.scalar
       let bytes = UnsafeBufferPointer(start: scalar.value, count: scalar.length)
       let content = YAMLNode.Content.scalar(
         String(decoding: bytes, as: UTF8.self), Self.style(scalar.style))
-      add(content, at: mark, (1, scalar.length, 0), as: name(scalar.anchor))
+      try add(
+        content, YAMLTag(scalar.tag), at: mark, (1, scalar.length, 0), as: name(scalar.anchor))
     case YAML_ALIAS_EVENT:
       guard let anchor = name(event.data.alias.anchor), let (node, size) = anchors[anchor] else {
         throw .undefinedAlias(line: mark.line + 1, column: mark.column + 1)
@@ -107,9 +115,19 @@ package struct YAMLComposer {
   }
 
   private mutating func add(
-    _ content: YAMLNode.Content, at mark: yaml_mark_t, _ size: Size, as anchor: String?
-  ) {
-    let node = YAMLNode(content: content, line: mark.line + 1, column: mark.column + 1)
+    _ content: YAMLNode.Content, _ tag: YAMLTag?, at mark: yaml_mark_t, _ size: Size,
+    as anchor: String?
+  ) throws(YAMLError) {
+    let resolved = tag?.resolve(content)
+    if let tag, resolved == nil {
+      try onUnsupportedTag(.unsupportedTag(tag.problem(with: content), line: mark.line + 1))
+    }
+    var isNull = tag?.name == "!!null"
+    if !isNull, case .scalar(let text, .plain) = content {
+      isNull = tag == nil ? YAMLTag.nulls.contains(text) : text.isEmpty
+    }
+    let node = YAMLNode(
+      content: resolved ?? content, line: mark.line + 1, column: mark.column + 1, isNull: isNull)
     if let anchor { anchors[anchor] = (node, size) }
     add(node, size)
   }

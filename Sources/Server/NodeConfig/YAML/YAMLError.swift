@@ -8,6 +8,7 @@ package enum YAMLError: Error, Equatable, CustomStringConvertible {
   /// `line` is that of the key's first occurrence.
   case repeatedKey(String, line: Int)
   case exceeds(YAMLBounds, line: Int)
+  case unsupportedTag(String, line: Int)
 
   package var description: String {
     switch self {
@@ -21,6 +22,7 @@ package enum YAMLError: Error, Equatable, CustomStringConvertible {
     case .repeatedKey(let key, let line):
       "invalid YAML at line \(line): the key \(key) is repeated"
     case .exceeds(let bounds, let line): "line \(line): \(bounds.problem)"
+    case .unsupportedTag(let problem, let line): "line \(line): \(problem)"
     }
   }
 }

@@ -1,4 +1,4 @@
-/// A value of a YAML document, with aliases resolved and tags ignored.
+/// A value of a YAML document, with aliases and tags resolved.
 package struct YAMLNode {
   package enum Style { case plain, singleQuoted, doubleQuoted, block }
 
@@ -12,6 +12,9 @@ package struct YAMLNode {
   /// Where the value starts, counting from 1. An alias has the position of its anchor.
   package let line: Int
   let column: Int
+  /// True for `~`, but not for `"~"` or `!!str ~`. A tag alone is null too: as an empty prefix, a
+  /// forgotten value would match every key.
+  package let isNull: Bool
 
   var string: String? { if case .scalar(let text, _) = content { text } else { nil } }
 

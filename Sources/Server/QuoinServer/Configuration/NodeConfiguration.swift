@@ -42,6 +42,8 @@ package struct NodeConfiguration: Sendable {
   let auditFile: String?
   /// The settings that a new node copies from this one when it joins the cluster.
   let sharedSettings: [(key: String, value: String)]
+  /// See `ConfigurationValues.warnings`.
+  package let warnings: [String]
   /// A callback through which the program that runs the node adds process-wide metrics, such as
   /// heap statistics.
   package var processMetrics: (@Sendable (inout MetricsPage) -> Void)?
@@ -58,6 +60,7 @@ package struct NodeConfiguration: Sendable {
   }
 
   init(_ values: ConfigurationValues) throws(ConfigurationError) {
+    warnings = values.warnings
     replicas = try ReplicaDiscoverySettings(values)
     let number = if let replicas { "\(replicas.id.number)" } else { try values.required(.nodeID) }
     guard let id = UInt64(number), id > 0 else {

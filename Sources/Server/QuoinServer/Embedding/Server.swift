@@ -47,7 +47,9 @@ public final class Server: Sendable {
       return log
     }
     endpoint = configuration.client.description
-    service = NodeRunner(configuration, log: logger ?? standard, ownsProcess: ownsProcess)
+    let log = logger ?? standard
+    for warning in configuration.warnings { log.warning("\(warning)") }
+    service = NodeRunner(configuration, log: log, ownsProcess: ownsProcess)
     let running = try await service.start()
     task = Task { [isFinished] in
       defer { isFinished.withLockedValue { $0 = true } }
