@@ -20,16 +20,20 @@ struct UnitGraphTests {
   private func show(_ names: [String], _ units: KeyValuePairs<String, String>) -> String {
     UnitGraph.query(names).dropFirst(3).map { name in
       let text = units.first { $0.key == name }?.value ?? "LoadState=not-found"
-      return "LoadState=loaded|ActiveState=active|\(text)|Id=\(name)|".replacing("|", with: "\n")
+      // "->" makes an alias.
+      let id = text.hasPrefix("->") ? String(text.dropFirst(2)) : name
+      let own = units.first { $0.key == id }?.value ?? text
+      return "LoadState=loaded|ActiveState=active|\(own)|Id=\(id)|".replacing("|", with: "\n")
     }.joined(separator: "\n")
   }
 
-  private func graph(_ units: KeyValuePairs<String, String>, former: [String] = []) throws
-    -> UnitGraph
-  {
-    var names = [units[0].key] + former
+  private func graph(
+    _ units: KeyValuePairs<String, String>, former: [String] = [], canonical: [String] = []
+  ) throws -> UnitGraph {
+    var names = [units[0].key] + former + canonical.filter { $0 != units[0].key }
     while true {
-      let graph = try #require(UnitGraph(names: names, output: show(names, units), former: former))
+      let graph = try #require(
+        UnitGraph(names: names, output: show(names, units), former: former, canonical: canonical))
       let missing = graph.requiredNames.filter { !names.contains($0) }
       if missing.isEmpty { return graph }
       names += missing
@@ -93,6 +97,97 @@ struct UnitGraphTests {
   func ordinaryUnitsAreAccepted(unit: String) throws {
     #expect(
       try graph(["a.service": unit, "b.service": "", "c.service": ""]).snapshot().rejection == nil)
+  }
+
+  @Test func anAliasIsRecordedByItsCanonicalName() throws {
+    let graph = try graph(["db.service": "->real.service", "real.service": ""])
+    #expect(graph.canonicalNames == ["real.service"] && graph.restrictedNames == [])
+  }
+
+  @Test(
+    arguments: [
+      ("not-found", "loaded", nil), ("not-found", "not-found", "real.service is not installed"),
+      ("error", "masked", "real.service is masked"), ("masked", "loaded", "db.service is masked"),
+    ] as [(String, String, String?)])
+  func aUnitIsTrackedAfterItsAliasIsGone(alias: String, unit: String, cause: String?) throws {
+    let graph = try graph(
+      [
+        "db.service": "LoadState=\(alias)|ActiveState=inactive|ConsistsOf=part.service",
+        "real.service": "LoadState=\(unit)|ControlGroup=/system.slice/real.service",
+        "part.service": "PartOf=db.service",
+      ], canonical: ["real.service"])
+    let snapshot = graph.snapshot()
+    #expect(snapshot.rejection.map { String($0.prefix { $0 != ";" }) } == cause)
+    #expect(snapshot.units.compactMap(\.cgroup) == ["/system.slice/real.service"])
+    #expect(graph.canonicalNames == ["real.service"])
+    #expect(graph.restrictedNames.contains("part.service"))
+  }
+
+  @Test(arguments: [
+    ("", true), ("ActiveState=failed|ControlGroup=/old.service", true),
+    ("ActiveState=inactive|Job=3", true), ("ActiveState=inactive", false),
+  ])
+  func theEarlierUnitOfAnAliasStaysUntilItHasEnded(old: String, stays: Bool) throws {
+    let graph = try graph(
+      ["db.service": "->new.service", "new.service": "", "old.service": old],
+      canonical: ["old.service"])
+    let expected = ["new.service"] + (stays ? ["old.service"] : [])
+    #expect(graph.snapshot().units.map(\.name) == expected && graph.canonicalNames == expected)
+  }
+
+  @Test(arguments: ["db.service", "older.service"])
+  func aRenamedUnitKeepsItsCgroup(name: String) throws {
+    let graph = try graph([
+      "db.service": "->new.service",
+      "new.service": "Names=new.service older.service|Slice=a.slice|ControlGroup=/a.slice/\(name)",
+    ])
+    #expect(graph.snapshot().units.map(\.cgroup) == ["/a.slice/\(name)"])
+  }
+
+  @Test func aTemplateCannotBeManaged() throws {
+    let graph = try graph(["a@.service": "", "a@quoin-sample.service": ""])
+    #expect(graph.snapshot().rejection?.contains("is a template") == true)
+    #expect(graph.canonicalNames == [])
+  }
+
+  private static func dropIn(_ path: String) -> String {
+    switch path {
+    case "/permit", "/a/50-quoin.conf":
+      "[Unit]\nConditionPathExists=/run/quoin-units/a.service.held"
+    case "/b/50-quoin.conf", "/zzzz-main-quoin-hold-b.conf", "/50-quoin-hold-b.conf":
+      "[Unit]\nConditionPathExists=/run/quoin-units/b.service.held\n"
+    case "/reset", #"/my \x2d.conf"#: "[Unit]\r\n  ConditionHost = \r\nConditionHost=n1\r\n"
+    case "/harmless":
+      "[Unit]\n#ConditionHost=\nAssertHost=\nConditionHost=a\n[Service]\nConditionHost="
+    default: ""
+    }
+  }
+
+  @Test(
+    arguments: [
+      ("/permit /harmless", nil), ("/reset /permit", nil), ("/permit /reset /permit", nil),
+      ("", "is not in effect"), ("/emptied /b/50-quoin.conf", "is not in effect"),
+      ("/permit /reset", "delete its line ConditionHost="),
+      (#"/permit "/my \\x2d.conf""#, #"/my \x2d.conf lets"#),
+    ] as [(String, String?)], [false, true])
+  func thePermitMustBeInEffect(test: (paths: String, cause: String?), isMember: Bool) throws {
+    let graph = try graph([
+      "a.service":
+        "ConsistsOf=m.service t.service|DropInPaths=\(isMember ? "/permit" : test.paths)",
+      "m.service": "DropInPaths=\(isMember ? test.paths : "/permit")", "t.service": "Transient=yes",
+    ])
+    let problem = graph.permitProblem(dropIns: Self.dropIn)
+    #expect(test.cause.map { problem?.contains($0) == true } ?? (problem == nil))
+  }
+
+  @Test(arguments: [
+    ("/b/50-quoin.conf", true), ("/zzzz-main-quoin-hold-b.conf", true),
+    ("/50-quoin-hold-b.conf", false),
+  ])
+  func aUnitIsManagedUnderOneName(path: String, conflicts: Bool) throws {
+    let graph = try graph(["a.service": "DropInPaths=/a/50-quoin.conf \(path)"])
+    let conflict = graph.nameConflict(dropIns: Self.dropIn)
+    #expect(conflict?.contains("same unit as b.service") == (conflicts ? true : nil))
   }
 
   @Test func corruptOutputNeverNamesAnotherUnitsCgroup() {

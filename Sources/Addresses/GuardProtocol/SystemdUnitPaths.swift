@@ -25,6 +25,18 @@ package enum SystemdUnitPaths {
   /// A file that exists from a change to the drop-ins of `unit` until systemd has loaded them.
   package static func reloadMarker(of unit: String) -> String { "\(directory)/\(unit).reload" }
 
+  /// The drop-in, written by setup, that makes a unit depend on its permit.
+  package static let permitDropIn = "50-quoin.conf"
+  /// Begins the name of a link to `permitDropIn` under a managed unit's canonical name. systemd
+  /// applies drop-ins in the order of their names, and a later one could reset the condition.
+  package static let canonicalLinkPrefix = "zzzz-main-"
+
+  /// Whether this drop-in marks a managed unit, as opposed to a member.
+  package static func isManagedUnitDropIn(_ path: String) -> Bool {
+    let name = path.split(separator: "/").last ?? ""
+    return name == permitDropIn || name.hasPrefix(canonicalLinkPrefix)
+  }
+
   /// The name of the supervisor's socket unit and service template, without a suffix.
   package static func supervisor(of unit: String) -> String {
     "quoin-hold-" + String(unit.dropLast(".service".count).map { $0 == "@" ? "_" : $0 })

@@ -9,7 +9,11 @@ import UnitSupervision
 final class LinuxUnitHost: UnitHost {
   private let unit: String
   private let inspector: UnitInspector
+  /// The unit's name in the latest snapshot. An alias may have been removed since setup.
+  private var canonicalName: String
   private var isRequestInProgress = false
+  /// Whether a reload has ended during the request, whose result may therefore predate it.
+  private var hasReloaded = false
   private var job: SystemctlCommand?
   private var jobError: String?
   private var reload: SystemctlCommand?
@@ -17,7 +21,9 @@ final class LinuxUnitHost: UnitHost {
   private var lastError: String?
   private var hasLoggedKillError = false
 
-  init(_ unit: String) { (self.unit, inspector) = (unit, UnitInspector(unit)) }
+  init(_ unit: String) {
+    (self.unit, canonicalName, inspector) = (unit, unit, UnitInspector(unit))
+  }
 
   /// What `advance` waits for. A nil element means that it must be called again at once.
   var descriptors: [Int32?] {
@@ -26,11 +32,11 @@ final class LinuxUnitHost: UnitHost {
   }
 
   func submit(_ request: SystemdRequest) {
-    (isRequestInProgress, jobError) = (true, nil)
+    (isRequestInProgress, hasReloaded, jobError) = (true, false, nil)
     do throws(SystemError) {
       switch request {
       case .query: break
-      case .start: job = try SystemctlCommand(["start", "--no-block", "--", unit])
+      case .start: job = try SystemctlCommand(["start", "--no-block", "--", canonicalName])
       case .stop(let names): job = try SystemctlCommand(["stop", "--no-block", "--"] + names)
       }
     } catch { jobError = error.description }
@@ -102,6 +108,7 @@ final class LinuxUnitHost: UnitHost {
 
   private func reconcile(_ inspection: UnitInspector.Inspection) -> UnitSnapshot {
     var snapshot = inspection.snapshot
+    canonicalName = snapshot.units.first?.name ?? unit
     snapshot.jobError = jobError
     snapshot.isPackageManagerRunning = Self.isPackageManagerRunning
     do throws(SystemError) {
@@ -111,10 +118,14 @@ final class LinuxUnitHost: UnitHost {
         if try UnitFileAccess.read(path) != script { try UnitFileAccess.write(script, to: path) }
       }
       // A reload in progress could miss a change, and would still remove the marker.
-      if reload == nil { try UnitDropIns(unit).reconcile(restricting: inspection.restrictedNames) }
+      if reload == nil { try UnitDropIns(unit).reconcile(restricting: inspection.restricted) }
       snapshot.needsReload = try UnitFileAccess.exists(SystemdUnitPaths.reloadMarker(of: unit))
       if snapshot.needsReload, reload == nil, BootClock.now() >= nextReload {
         reload = try SystemctlCommand(["daemon-reload"], timeout: Limits.reloadTimeout)
+      }
+      if let problem = inspection.permitProblem {
+        snapshot.needsReload = snapshot.needsReload || hasReloaded
+        if !snapshot.needsReload { snapshot.rejection = snapshot.rejection ?? problem }
       }
     } catch { snapshot.rejection = snapshot.rejection ?? error.description }
     return snapshot
@@ -126,7 +137,7 @@ final class LinuxUnitHost: UnitHost {
       guard try running.result() != nil else { return }
       try UnitFileAccess.remove(SystemdUnitPaths.reloadMarker(of: unit))
     } catch { log("cannot load the drop-ins of \(unit): \(error)") }
-    (reload, nextReload) = (nil, BootClock.now() + Limits.reloadInterval)
+    (reload, hasReloaded, nextReload) = (nil, true, BootClock.now() + Limits.reloadInterval)
   }
 
   /// Tests the locks of dpkg and rpm without taking them. A lock that cannot be tested counts as

@@ -1,17 +1,29 @@
 import Glibc
 import GuardProtocol
 
-/// The drop-ins that extend the permit and the supervisor's `ExecStopPost=` to a unit's members.
-/// They run no program of Quoin, so they also work with the vipguard of another release.
+/// The drop-ins that extend the permit and the supervisor's `ExecStopPost=` to a unit's canonical
+/// name and its members. They run no program of Quoin, so they also work with the vipguard of
+/// another release.
 package struct UnitDropIns: Sendable {
-  private static let persistent = "/etc/systemd/system"
-  /// Used if /etc is read-only or full.
-  private static let runtime = "/run/systemd/system"
-  private static let directories = [persistent, runtime]
+  /// The units that depend on the permit, each list in ascending order.
+  package struct Restricted: Equatable, Sendable {
+    /// See `UnitGraph.canonicalNames`.
+    package var canonical: [String] = []
+    /// See `UnitGraph.restrictedNames`.
+    package var members: [String] = []
+  }
 
   private let unit: String
+  private let persistent: String
+  /// Used if /etc is read-only or full.
+  private let runtime: String
+  private var directories: [String] { [persistent, runtime] }
 
-  package init(_ unit: String) { self.unit = unit }
+  /// - Parameter root: a directory that stands in for `/`.
+  package init(_ unit: String, root: String = "") {
+    self.unit = unit
+    (persistent, runtime) = (root + "/etc/systemd/system", root + "/run/systemd/system")
+  }
 
   package var supervisorFile: String {
     SystemdUnitPaths.supervisor(of: unit) + "@.service.d/50-quoin.conf"
@@ -37,62 +49,92 @@ package struct UnitDropIns: Sendable {
       """
   }
 
-  /// The units that have a drop-in for this unit's permit, in ascending order.
-  package func restrictedNames() throws(SystemError) -> [String] {
-    var names: [String] = []
-    for directory in Self.directories {
-      for entry in try UnitFileAccess.subdirectories(of: directory) where entry.hasSuffix(".d") {
-        let name = String(entry.dropLast(2))
-        if try UnitFileAccess.exists(link(of: name, in: directory)) { names.append(name) }
-      }
-    }
-    return Set(names).sorted()
+  /// The units that have a link to this unit's permit.
+  package func restricted() throws(SystemError) -> Restricted {
+    // Links that outlast the drop-in belong to an earlier setup, perhaps of another unit.
+    let isSetUp = try UnitFileAccess.exists(permitDropIn)
+    return Restricted(
+      canonical: isSetUp ? try names(having: canonicalLink) : [],
+      members: try names(having: memberLink))
   }
 
   /// Makes exactly these units depend on the permit. Each gets a symbolic link to the managed
   /// unit's drop-in, so that deleting that one file frees them all.
-  package func restrict(_ names: [String]) throws(SystemError) {
-    let present = try restrictedNames()
-    for name in names where !present.contains(name) {
-      let isLinked = Self.directories.contains { directory in
-        mkdir("\(directory)/\(name).d", 0o755)
-        return symlink(permitDropIn, link(of: name, in: directory)) == 0
+  /// - Parameter willChange: called before each change.
+  package func restrict(
+    _ units: Restricted, willChange: () throws(SystemError) -> Void = {}
+  ) throws(SystemError) {
+    // Release 0.3.0 finds members by `memberLink`, but other drop-ins can sort after that name.
+    let links = [
+      (canonicalLink, units.canonical), (memberLink, units.members),
+      ("zzzz-\(SystemdUnitPaths.supervisor(of: unit)).conf", units.members),
+    ]
+    for (file, wanted) in links {
+      let present = try names(having: file)
+      if present != wanted { try willChange() }
+      for name in wanted where !present.contains(name) {
+        let isLinked = dropInDirectories(of: name).contains { directory in
+          mkdir(directory, 0o755)
+          return symlink(permitDropIn, "\(directory)/\(file)") == 0
+        }
+        guard isLinked else { throw SystemError("cannot create a drop-in for \(name)") }
       }
-      guard isLinked else { throw SystemError("cannot create a drop-in for \(name)") }
-    }
-    for name in present where !names.contains(name) {
-      for path in Self.directories.map({ link(of: name, in: $0) }) {
-        guard try UnitFileAccess.exists(path) else { continue }
-        try UnitFileAccess.remove(path)
-        rmdir(UnitFileAccess.parent(of: path))
+      for directory in present.filter({ !wanted.contains($0) }).flatMap(dropInDirectories) {
+        guard try UnitFileAccess.exists("\(directory)/\(file)") else { continue }
+        try UnitFileAccess.remove("\(directory)/\(file)")
+        rmdir(directory)
       }
     }
   }
 
   /// Repairs the drop-ins, and leaves the reload marker if that changed anything.
-  func reconcile(restricting names: [String]) throws(SystemError) {
+  func reconcile(restricting units: Restricted) throws(SystemError) {
+    func markForReload() throws(SystemError) {
+      try UnitFileAccess.write("", to: SystemdUnitPaths.reloadMarker(of: unit))
+    }
     guard try UnitFileAccess.exists(permitDropIn) else {
       throw SystemError(message: "\(permitDropIn) is missing; run kvctl setup --unit \(unit)")
     }
     // An unreadable file is rewritten, like a wrong one.
-    let hasSupervisorFile = Self.directories.contains {
+    let hasSupervisorFile = directories.contains {
       (try? UnitFileAccess.read("\($0)/\(supervisorFile)")) == supervisorText
     }
-    if hasSupervisorFile, try restrictedNames() == names { return }
-    try UnitFileAccess.write("", to: SystemdUnitPaths.reloadMarker(of: unit))
     if !hasSupervisorFile {
+      try markForReload()
       do {
-        try UnitFileAccess.write(supervisorText, to: "\(Self.persistent)/\(supervisorFile)")
+        try UnitFileAccess.write(supervisorText, to: "\(persistent)/\(supervisorFile)")
       } catch {
-        try UnitFileAccess.write(supervisorText, to: "\(Self.runtime)/\(supervisorFile)")
+        try UnitFileAccess.write(supervisorText, to: "\(runtime)/\(supervisorFile)")
       }
     }
-    try restrict(names)
+    try restrict(units, willChange: markForReload)
   }
 
-  private var permitDropIn: String { "\(Self.persistent)/\(unit).d/50-quoin.conf" }
+  private var permitDropIn: String { "\(persistent)/\(unit).d/\(SystemdUnitPaths.permitDropIn)" }
+  private var memberLink: String { "50-\(SystemdUnitPaths.supervisor(of: unit)).conf" }
+  private var canonicalLink: String {
+    SystemdUnitPaths.canonicalLinkPrefix + SystemdUnitPaths.supervisor(of: unit) + ".conf"
+  }
 
-  private func link(of name: String, in directory: String) -> String {
-    "\(directory)/\(name).d/50-\(SystemdUnitPaths.supervisor(of: unit)).conf"
+  /// Omits a directory that is a symbolic link, because a file there would name two units.
+  private func dropInDirectories(of name: String) -> [String] {
+    directories.map { "\($0)/\(name).d" }.filter { path in
+      var status = stat()
+      return lstat(path, &status) != 0 || status.st_mode & S_IFMT != S_IFLNK
+    }
+  }
+
+  private func names(having file: String) throws(SystemError) -> [String] {
+    var names: Set<String> = []
+    for directory in directories {
+      for entry in try UnitFileAccess.subdirectories(of: directory) where entry.hasSuffix(".d") {
+        let (name, path) = (String(entry.dropLast(2)), "\(directory)/\(entry)")
+        if try UnitFileAccess.exists("\(path)/\(file)"), dropInDirectories(of: name).contains(path)
+        {
+          names.insert(name)
+        }
+      }
+    }
+    return names.sorted()
   }
 }

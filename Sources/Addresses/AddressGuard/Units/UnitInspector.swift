@@ -5,15 +5,17 @@ package import UnitSupervision
 package final class UnitInspector {
   package struct Inspection {
     package var snapshot: UnitSnapshot
-    /// See `UnitGraph.restrictedNames`.
-    package let restrictedNames: [String]
+    package let restricted: UnitDropIns.Restricted
+    /// See `UnitGraph.permitProblem`. It is expected until systemd has loaded new drop-ins.
+    package let permitProblem: String?
   }
 
   private(set) var hierarchy: CgroupHierarchy?
   private(set) var command: SystemctlCommand?
   private let unit: String
   private var names: [String] = []
-  private var former: [String] = []
+  private var known = UnitDropIns.Restricted()
+  private var hasSearchedAliases = false
   private var rounds = 0
   /// A complete graph that waits for the list of jobs.
   private var graph: UnitGraph?
@@ -29,7 +31,7 @@ package final class UnitInspector {
       if hierarchy == nil { hierarchy = try CgroupHierarchy.find() }
       if names.isEmpty {
         // systemd forgets an inactive member that no loaded unit refers to. The drop-ins do not.
-        former = try UnitDropIns(unit).restrictedNames()
+        known = try UnitDropIns(unit).restricted()
         setNames([])
       }
       command = try SystemctlCommand(UnitGraph.query(names))
@@ -42,8 +44,13 @@ package final class UnitInspector {
     if let graph { return try finish(graph, jobs: output) }
     rounds += 1
     guard rounds <= Limits.inspectionRounds,
-      let found = UnitGraph(names: names, output: output, former: former)
+      let found = UnitGraph(
+        names: names, output: output, former: known.members, canonical: known.canonical)
     else { throw SystemError(message: "systemctl show did not describe \(unit) and its members") }
+    if found.isUnresolved, known.canonical.isEmpty, !hasSearchedAliases {
+      known.canonical = try UnitAliases.units(declaring: unit)
+      hasSearchedAliases = true
+    }
     let shown = names
     setNames(found.requiredNames)
     if !names.allSatisfy(shown.contains) {
@@ -58,12 +65,15 @@ package final class UnitInspector {
   }
 
   private func setNames(_ required: [String]) {
-    let others = (required + former.filter { !required.contains($0) }).filter { $0 != unit }
+    var seen: Set = [unit]
+    let others = (known.canonical + required + known.members).filter { seen.insert($0).inserted }
     names = [unit] + others.prefix(UnitSupervision.Limits.units)
   }
 
   private func finish(_ graph: UnitGraph, jobs: String) throws(SystemError) -> Inspection {
-    former = graph.restrictedNames
+    known = UnitDropIns.Restricted(canonical: graph.canonicalNames, members: graph.restrictedNames)
+    var texts: [String: String] = [:]
+    for path in Set(graph.dropInPaths) { texts[path] = try UnitFileAccess.read(path) }
     var snapshot = graph.snapshot(jobs: jobs, cgroupRoot: hierarchy?.root ?? "")
     for (index, status) in snapshot.units.enumerated() where status.state == .active {
       guard let main = status.mainProcess, let own = status.cgroup,
@@ -76,11 +86,12 @@ package final class UnitInspector {
         "the main process of \(status.name) moves to \(other), where it cannot be tracked; "
         + "use User= instead of su or PAMName=, then restart quoin-kvnode"
     }
-    snapshot.rejection = snapshot.rejection ?? escape
+    snapshot.rejection = snapshot.rejection ?? escape ?? graph.nameConflict { texts[$0] ?? "" }
     if hierarchy == nil {
       snapshot.rejection =
         "the processes of \(unit) cannot be tracked; mount systemd's cgroups at /sys/fs/cgroup"
     }
-    return Inspection(snapshot: snapshot, restrictedNames: former)
+    return Inspection(
+      snapshot: snapshot, restricted: known, permitProblem: graph.permitProblem { texts[$0] ?? "" })
   }
 }

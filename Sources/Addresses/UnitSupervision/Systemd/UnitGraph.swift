@@ -11,11 +11,16 @@ package struct UnitGraph: Sendable {
   /// systemctl cannot show a template, so this instance of it is shown. It is never started.
   private static let sample = "@quoin-sample."
 
+  /// The name in the address's definition, which may be an alias of `root`.
+  let managed: String
   let root: UnitProperties
   /// The units that were shown, by the name in the query.
   let shown: SortedMap<String, UnitProperties>
   /// Begins with `root`.
   private(set) var members: [UnitProperties]
+  /// The canonical name of the managed unit. If its alias now leads elsewhere, this also has the
+  /// earlier unit, until that has ended. In ascending order.
+  package let canonicalNames: [String]
 
   /// The arguments with which systemctl describes these units.
   package static func query(_ names: [String]) -> [String] {
@@ -29,17 +34,26 @@ package struct UnitGraph: Sendable {
   /// Nil unless `output` describes each of `names`, of which the first is the managed unit.
   /// - Parameter former: earlier members. One that is masked or removed has lost its dependencies,
   ///   but not its processes, so it stays a member.
-  package init?(names: [String], output: String, former: [String] = []) {
+  /// - Parameter canonical: the earlier `canonicalNames`. `systemctl disable` removes an alias, and
+  ///   systemd then reports it as inactive while the unit keeps running.
+  package init?(names: [String], output: String, former: [String] = [], canonical: [String] = []) {
     let units = UnitProperties.parse(output)
     guard units.count == names.count, let first = units.first else { return nil }
-    (root, members, shown) = (first, [first], SortedMap(zip(names, units)))
+    let known = zip(names, units).filter { canonical.contains($0.0) }.map(\.1)
+    let root = first.isUnresolved && known.count == 1 ? known[0] : first
+    let kept =
+      (root.isLoaded && !Self.isSample(root.name) ? [root] : [])
+      + known.filter { !root.isLoaded || !$0.hasEnded }
+    canonicalNames = SortedMap(kept.map { ($0.name, true) }).keys
+    (managed, self.root, members, shown) = (names[0], root, [root], SortedMap(zip(names, units)))
+    for unit in kept where !isMember(unit.name) { members.append(unit) }
     var candidates = units.filter { Self.memberTypes.contains($0.type) && !Self.isSample($0.name) }
     var index = 0
     while index < members.count {
       let (name, stopped) = (members[index].name, members[index].stops)
       candidates.removeAll { $0.name == name }
       for unit in candidates where !isMember(unit.name) {
-        let isLinked = stopped.contains(unit.name) || unit.stopsWith.contains(name)
+        let isLinked = stopped.contains(unit.name) || unit.stopsWith.contains(where: isMember)
         if isLinked || !unit.isLoaded && former.contains(unit.name) { members.append(unit) }
       }
       index += 1
@@ -49,8 +63,9 @@ package struct UnitGraph: Sendable {
   /// The units that a query must show, besides the managed unit, for the graph to be complete.
   package var requiredNames: [String] {
     let others = members.dropFirst().map(\.name)
-    let names =
-      others + members.flatMap(\.stops) + others.compactMap(Self.template)
+    let names: [String] =
+      others + members.flatMap(\.stops) + (shown[managed]?.stops ?? [])
+      + others.compactMap(Self.template)
       + members.filter(\.isWrapper).flatMap(\.wrapped)
     let needed = names.filter { $0 != root.name && !Self.isSample($0) }
     return SortedMap(needed.map { ($0, true) }).keys
@@ -67,6 +82,8 @@ package struct UnitGraph: Sendable {
       + templates.map(\.0)).sorted()
   }
 
+  package var isUnresolved: Bool { root.isUnresolved }
+
   package var hasJobs: Bool { members.contains(where: \.hasJob) }
 
   /// - Parameter jobs: the output of `systemctl list-jobs`. `show` omits a job's type.
@@ -79,7 +96,7 @@ package struct UnitGraph: Sendable {
     let started = members.flatMap(\.starts)
     let units = tracked.map { unit in
       let jobType = jobTypes.first { $0.0 == unit["Job"] }?.1
-      var status = unit.status(cgroupRoot: cgroupRoot, jobType: jobType)
+      var status = unit.status(cgroupRoot: cgroupRoot, jobType: jobType, managed: managed)
       let isWrapped = root.isWrapper && !unit["PartOf"].isEmpty && unit["TriggeredBy"].isEmpty
       let isNeeded = started.contains(unit.name) || isWrapped
       status.isEssential =
@@ -89,12 +106,13 @@ package struct UnitGraph: Sendable {
     return UnitSnapshot(units: units, rejection: rejection)
   }
 
-  func isMember(_ name: String) -> Bool { members.contains { $0.name == name } }
+  /// A dependency on a removed alias still counts, or `systemctl disable` would free a member.
+  func isMember(_ name: String) -> Bool { name == managed || members.contains { $0.name == name } }
 
   /// Quoin's own units are never restricted or killed, whatever their dependencies say.
-  private var tracked: [UnitProperties] { [root] + members.dropFirst().filter { !$0.isQuoin } }
+  var tracked: [UnitProperties] { [root] + members.dropFirst().filter { !$0.isQuoin } }
 
-  private static func isSample(_ name: String) -> Bool { name.drop { $0 != "@" }.hasPrefix(sample) }
+  static func isSample(_ name: String) -> Bool { name.drop { $0 != "@" }.hasPrefix(sample) }
 
   private static func template(of name: String) -> String? {
     guard let at = name.firstIndex(of: "@"), let dot = name.lastIndex(of: "."), at < dot else {

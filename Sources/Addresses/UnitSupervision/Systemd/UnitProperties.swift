@@ -7,7 +7,7 @@ struct UnitProperties: Sendable {
     "Type", "RemainAfterExit", "TimeoutStartUSec", "ExecStart", "ControlGroup", "Slice",
     "Transient", "RefuseManualStart", "RefuseManualStop", "ConsistsOf", "PartOf", "BoundBy",
     "BindsTo", "PropagatesStopTo", "StopPropagatedFrom", "Wants", "Requires", "Upholds", "After",
-    "TriggeredBy",
+    "TriggeredBy", "Names", "DropInPaths",
   ]
 
   private var values = SortedMap<String, String>()
@@ -39,9 +39,15 @@ struct UnitProperties: Sendable {
 
   subscript(key: String) -> String { values[key] ?? "" }
 
+  /// The canonical name, even if the query used an alias.
   var name: String { self["Id"] }
   var type: Substring { name.split(separator: ".").last ?? "" }
   var isLoaded: Bool { self["LoadState"] == "loaded" }
+  /// What an alias looks like once it is removed, or leads to a masked unit.
+  var isUnresolved: Bool { ["not-found", "error"].contains(self["LoadState"]) }
+  /// The unit is down, and no process has outlived it. systemd keeps a populated cgroup on record
+  /// even after the unit's file is gone.
+  var hasEnded: Bool { UnitStatus(name, state).isDown && !hasJob && self["ControlGroup"].isEmpty }
   var isOneshot: Bool { self["Type"] == "oneshot" }
   /// The unit becomes inactive as soon as its commands have run.
   var isBatchJob: Bool { isOneshot && self["RemainAfterExit"] != "yes" }
@@ -49,17 +55,30 @@ struct UnitProperties: Sendable {
   var stops: [String] { units("ConsistsOf", "BoundBy", "PropagatesStopTo") }
   var starts: [String] { units("Wants", "Requires", "BindsTo", "Upholds") }
 
-  /// The names in dependency lists. systemctl quotes a name that has backslashes, and doubles them.
-  func units(_ keys: String...) -> [String] {
-    keys.flatMap { self[$0].split(separator: " ") }.map {
-      guard $0.first == "\"" else { return String($0) }
-      let name = $0.dropFirst().dropLast()
-      return (name.first == "\\" ? "\\" : "") + name.split(separator: "\\").joined(separator: "\\")
-    }.sorted()
+  /// The names in dependency lists.
+  func units(_ keys: String...) -> [String] { keys.flatMap(list).sorted() }
+
+  /// The items of a list. systemctl quotes an item that has spaces or backslashes, as for a shell.
+  func list(_ key: String) -> [String] {
+    var (items, isQuoted, isEscaped) = ([""], false, false)
+    for character in self[key] {
+      if !isEscaped, character == "\"" {
+        isQuoted.toggle()
+      } else if !isEscaped, isQuoted, character == "\\" {
+        isEscaped = true
+      } else if !isQuoted, character == " " {
+        items.append("")
+      } else {
+        items[items.count - 1].append(character)
+        isEscaped = false
+      }
+    }
+    return items.filter { !$0.isEmpty }
   }
 
   /// - Parameter root: the cgroup of systemd's root slice, which is not empty in some containers.
-  func status(cgroupRoot root: String, jobType: String?) -> UnitStatus {
+  /// - Parameter managed: the name under which the managed unit was set up.
+  func status(cgroupRoot root: String, jobType: String?, managed: String) -> UnitStatus {
     var status = UnitStatus(name, state)
     // A job that ended before it was listed counts as a start, which only causes another query.
     if hasJob, jobType != "reload" { status.job = jobType == "stop" ? .stop : .start }
@@ -69,8 +88,10 @@ struct UnitProperties: Sendable {
     status.isOneshot = isWrapper
     status.startTimeout = Self.duration(self["TimeoutStartUSec"])
     // Processes get killed there, so only a cgroup that is named after the unit is accepted.
+    // A unit that is renamed while it runs stays in the cgroup of its former name.
     let actual = self["ControlGroup"]
-    status.cgroup = actual.hasSuffix(name) ? actual : futureCgroup.map { root + $0 }
+    let isOwn = ([name, managed] + units("Names")).contains { actual.hasSuffix($0) }
+    status.cgroup = isOwn ? actual : futureCgroup.map { root + $0 }
     return status
   }
 

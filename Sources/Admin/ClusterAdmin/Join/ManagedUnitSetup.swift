@@ -18,9 +18,6 @@ struct ManagedUnitSetup {
   }
 
   func check(_ units: [String]) async throws(CommandFailure) {
-    for unit in units where try await !SystemdController.isInstalled(unit) {
-      throw CommandFailure("--unit \(unit) is not installed; nothing was changed", status: .usage)
-    }
     for unit in units {
       guard let rejection = try await inspect(unit).snapshot.rejection else { continue }
       throw CommandFailure("--unit \(unit): \(rejection); nothing was changed", status: .usage)
@@ -64,9 +61,14 @@ struct ManagedUnitSetup {
       ExecStopPost=-systemctl kill --quiet --signal=KILL \(unit)
       ExecStopPost=-systemctl stop --no-block \(unit)
       """,
-      "\(unit).d/50-quoin.conf": "[Unit]\nConditionPathExists=\(permit)\nStartLimitIntervalSec=0",
+      "\(unit).d/\(SystemdUnitPaths.permitDropIn)":
+        "[Unit]\nConditionPathExists=\(permit)\nStartLimitIntervalSec=0",
     ]
     try await install(files, for: unit)
+    let installed = try await inspect(unit)
+    if let problem = installed.snapshot.rejection ?? installed.permitProblem {
+      throw CommandFailure("--unit \(unit): \(problem)", status: .usage)
+    }
     let socket = "\(holder).socket"
     try await transaction.enable(socket)
     guard try await SystemdController.state(of: socket) == .inactive else { return }
@@ -84,12 +86,13 @@ struct ManagedUnitSetup {
     // kvnode stops these units on taking control of them, so a rollback must start them again.
     for status in inspection.snapshot.units { try await transaction.recordRunning(status.name) }
     let dropIns = UnitDropIns(unit)
-    let former: [String]
-    do throws(SystemError) { former = try dropIns.restrictedNames() } catch {
+    let former: UnitDropIns.Restricted
+    do throws(SystemError) { former = try dropIns.restricted() } catch {
       throw CommandFailure(error.description)
     }
-    if Set(former) != Set(inspection.restrictedNames) {
-      transaction.report("updated the drop-ins of the members of \(unit)")
+    if former != inspection.restricted {
+      let names = inspection.restricted.canonical + inspection.restricted.members
+      transaction.report("updated the drop-ins of \(names.joined(separator: ", "))")
     }
     try await transaction.changeUnitFiles { () throws(CommandFailure) in
       for (name, text) in files {
@@ -97,7 +100,7 @@ struct ManagedUnitSetup {
       }
       try transaction.write(dropIns.supervisorText, to: "\(Self.systemd)/\(dropIns.supervisorFile)")
       transaction.onUndo { try dropIns.restrict(former) }
-      do throws(SystemError) { try dropIns.restrict(inspection.restrictedNames) } catch {
+      do throws(SystemError) { try dropIns.restrict(inspection.restricted) } catch {
         throw CommandFailure(error.description)
       }
     }

@@ -74,10 +74,6 @@ enum SystemdController {
     try await control(["show", "--property=UnitFileState", "--value", "--", unit]) == "enabled"
   }
 
-  static func isInstalled(_ unit: String) async throws(CommandFailure) -> Bool {
-    try await run(["systemctl", "cat", "--", unit]).succeeded
-  }
-
   static func control(_ arguments: String...) async throws(CommandFailure) {
     try await control(arguments, monitor: NoOpProgressMonitor())
   }
