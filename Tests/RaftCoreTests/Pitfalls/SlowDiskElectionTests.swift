@@ -111,6 +111,17 @@ struct SlowDiskElectionTests {
     #expect(replies.map(\.granted) == [true])
   }
 
+  @Test("a voter that missed its term's leader learns of it from a pre-vote")
+  func missedLeader() throws {
+    var harness = SingleNodeHarness()
+    let issued = try harness.receive(.voteRequest(Self.request), term: 1)
+    try harness.wait(.seconds(9))
+    try harness.completeWrites(issued)
+    let next = VoteRequest(candidacy: Term(2), lastLog: at(1, 2), isTransfer: false)
+    let replies = try harness.receive(.preVoteRequest(next), from: n3, term: 1).preVoteReplies
+    #expect(replies.map(\.granted) == [true])
+  }
+
   @Test("a follower that is saving a term answers that term's leader, and no earlier one")
   func answersWhileSyncing() throws {
     var harness = SingleNodeHarness(hardState: HardState(term: Term(1), vote: n3))

@@ -24,7 +24,9 @@ extension RaftNode {
 
   mutating func handlePreVote(_ request: VoteRequest, from candidate: NodeID) {
     // While votes are on their way, a pre-vote would start an election that deposes their winner.
-    guard !isSavingHardState, now >= awaitsVotersUntil else { return }
+    // An entry of this term shows that the election is over.
+    let awaitsVoters = now < awaitsVotersUntil && request.lastLog.term < term
+    guard !isSavingHardState, !awaitsVoters else { return }
     let granted =
       mayVote && now >= earliestVoteTime && !hasActiveLeader && !hasVotePromise
       && request.candidacy > term
