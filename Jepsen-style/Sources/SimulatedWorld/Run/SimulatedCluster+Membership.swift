@@ -44,10 +44,15 @@ extension SimulatedCluster {
 
   private func change(_ kind: MembershipChangeKind, _ membership: Membership) -> MembershipChange? {
     let nonMembers = nodes.filter { membership.members[$0.id] == nil }
+    // A new voter may be needed for every quorum, and no cluster survives the loss of such a disk.
+    func isHonest(_ node: SimulatedNode) -> Bool {
+      !node.disk.ignoresSyncs && !node.disk.hasIgnoredSync
+    }
     switch kind {
-    case .addVoter: return pick(nonMembers).map { .add(member($0)) }
+    case .addVoter: return pick(nonMembers).flatMap { isHonest($0) ? .add(member($0)) : nil }
     case .addLearner: return pick(nonMembers).map { .addLearner(member($0)) }
-    case .promote: return pick(membership.learners).map { .promote($0) }
+    case .promote:
+      return pick(membership.learners).flatMap { isHonest(node($0)) ? .promote($0) : nil }
     case .move:
       // Some members get new addresses but keep their IDs.
       return .move(
