@@ -67,7 +67,9 @@ struct OutageEndpointTests {
     let saved = SavedClusterContext.Members(cluster: Self.cluster.fullName, endpoints: nodes)
     func select(local: [Endpoint], _ responding: [Endpoint: ClusterID]) -> [Endpoint]? {
       EndpointFallback([vip], local: local, saved: saved).select { endpoints, _ in
-        endpoints.map { responding[$0] }
+        endpoints.map {
+          responding[$0].map { .success($0) } ?? .failure(HTTPTransportError.timedOut)
+        }
       }
     }
     let all = Dictionary(uniqueKeysWithValues: nodes.map { ($0, Self.cluster) })
@@ -77,6 +79,17 @@ struct OutageEndpointTests {
     #expect(select(local: [], all) == nodes)
     #expect(select(local: [nodes[1]], [nodes[2]: Self.cluster]) == [nodes[2]])
     #expect(select(local: [], others) == nil)
+  }
+
+  @Test("an endpoint that rejects a certificate, or hides its cluster, has responded")
+  func noFallback() {
+    let rejection = HTTPTransportError.tlsRejected("expired")
+    for reply in [Result<ClusterID?, any Error>.failure(rejection), .success(nil)] {
+      let found = EndpointFallback([vip], local: nodes, saved: nil).select { endpoints, _ in
+        endpoints.map { $0 == vip ? reply : .success(Self.cluster) }
+      }
+      #expect(found == nil)
+    }
   }
 
   @Test("nothing is probed if there is no other endpoint to use")

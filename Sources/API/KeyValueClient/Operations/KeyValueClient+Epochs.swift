@@ -24,6 +24,11 @@ extension KeyValueClient {
   /// Returns the ID of the cluster at the first endpoint, or nil if it cannot be determined. Makes
   /// one attempt, and sends no password or token.
   package func identifyCluster() -> EventLoopFuture<ClusterID?> {
+    requestClusterID().recover { _ in nil }
+  }
+
+  /// Like `identifyCluster`, but fails with an `HTTPTransportError` if there is no reply.
+  package func requestClusterID() -> EventLoopFuture<ClusterID?> {
     let timeout = TimeAmount(configuration.deadline)
     return Connection.open(
       configuration.endpoints[0], on: group, timeout: timeout, encryption: encryption
@@ -36,6 +41,6 @@ extension KeyValueClient {
       }.always { _ in connection.close() }
     }.map { (reply: HTTPReply) -> ClusterID? in
       reply.status == 200 ? try? JSONReplyParser.document(reply.body, JSONReplyParser.cluster) : nil
-    }.recover { _ in nil }
+    }
   }
 }

@@ -14,28 +14,38 @@ package struct EndpointFallback {
     (self.endpoints, self.local, self.saved) = (endpoints, local, saved)
   }
 
-  /// Returns the endpoints to use instead, or nil to keep the configured ones. Blocks the thread,
+  /// Returns the endpoints to try first, or nil if the configured ones will do. Blocks the thread,
   /// because kvctl resolves its options synchronously.
   package func run(dialer: Dialer) -> [Endpoint]? {
     select { endpoints, timeout in
-      endpoints.map { dialer.client($0, within: timeout).identifyCluster() }.map { try? $0.wait() }
+      endpoints.map { dialer.client($0, within: timeout).requestClusterID() }
+        .map { reply in Result { try reply.wait() } }
     }.map(dialer.secured)
   }
 
   /// - Parameter identify: returns the cluster that responds at each endpoint.
-  func select(identify: ([Endpoint], Duration) -> [ClusterID?]) -> [Endpoint]? {
+  func select(identify: ([Endpoint], Duration) -> [Result<ClusterID?, any Error>]) -> [Endpoint]? {
     let listed = endpoints.map(\.description)
     let local = local.filter { !listed.contains($0.description) }
     let members = (saved?.endpoints ?? []).filter { !listed.contains($0.description) }
-    guard !(local + members).isEmpty,
-      identify(endpoints, Limits.vipCheck).allSatisfy({ $0 == nil })
+    guard !(local + members).isEmpty, identify(endpoints, Limits.vipCheck).allSatisfy(isSilence)
     else { return nil }
-    if let node = zip(local, identify(local, Limits.probeTimeout)).first(where: { $0.1 != nil }) {
-      return [node.0]
+    func clusters(at endpoints: [Endpoint], within timeout: Duration) -> [(Endpoint, ClusterID)] {
+      zip(endpoints, identify(endpoints, timeout)).compactMap { endpoint, reply in
+        (try? reply.get()).map { (endpoint, $0) }
+      }
     }
+    if let node = clusters(at: local, within: Limits.probeTimeout).first { return [node.0] }
     // A saved address may belong to another cluster by now, which must get no credentials.
-    let confirmed = zip(members, identify(members, Limits.vipCheck))
-      .filter { $0.1?.fullName == saved?.cluster }.map(\.0)
+    let confirmed = clusters(at: members, within: Limits.vipCheck)
+      .filter { $0.1.fullName == saved?.cluster }.map(\.0)
     return confirmed.isEmpty ? nil : confirmed
+  }
+
+  /// A rejected certificate is a response, and a fault that a fallback would hide.
+  private func isSilence(_ reply: Result<ClusterID?, any Error>) -> Bool {
+    guard case .failure(let error) = reply else { return false }
+    if case .tlsRejected? = error as? HTTPTransportError { return false }
+    return true
   }
 }
