@@ -48,7 +48,9 @@ package final class UnitInspector {
         names: names, output: output, former: known.members, canonical: known.canonical)
     else { throw SystemError(message: "systemctl show did not describe \(unit) and its members") }
     if found.isUnresolved, known.canonical.isEmpty, !hasSearchedAliases {
-      known.canonical = try UnitAliases.units(declaring: unit)
+      // Of several units that declare the alias, none is known to be the managed one.
+      let declaring = try UnitAliases.units(declaring: unit)
+      if declaring.count == 1 { known.canonical = declaring }
       hasSearchedAliases = true
     }
     let shown = names
