@@ -151,6 +151,36 @@ struct CertificateDirectoryTests {
     }
   }
 
+  @Test(
+    "a certificate outside its dates replaces no valid one, and holds up no other file",
+    arguments: [-7200, 86_400] as [TimeInterval])
+  func invalidDates(offset: TimeInterval) throws {
+    try TemporaryDirectory.use { data in
+      _ = try makeDirectory(in: data)
+      let (own, users) = (data + "/own.pem", data + "/users.pem")
+      let ca = try CertificateAuthority(at: now - Self.day)
+      func install(issued: Date, validity: TimeInterval) throws {
+        let pair = try ca.issue(to: .user("web"), at: issued, validity: validity)
+        try SecretFile.write(pair.chainText + pair.keyText, to: own, isSecret: true)
+        let people = try CACertificate(CertificateAuthority(at: now))
+        try SecretFile.write(people.text, to: users, isSecret: false)
+      }
+      try install(issued: now, validity: 3 * Self.day)
+      let options = TLSOptions(
+        directory: CertificateDirectory(in: data), node: 3, hosts: [],
+        files: .init(certificate: own, key: own), userCA: users)
+      let certificates = try NodeCertificates(options, at: now)
+      try install(issued: now + offset, validity: 3600)
+      let events = certificates.refresh(since: nil, at: now)
+      #expect(events.count == 2 && events.first == .reloaded)
+      #expect("\(events)".contains(offset < 0 ? "has expired" : "is not valid before"))
+      #expect(certificates.servingProblem(at: now) == nil)
+      #expect(throws: CertificateManagementError.self) { try options.checkFiles(at: now) }
+      #expect(
+        certificates.refresh(since: nil, at: now + 86_400).contains(.reloaded) == (offset > 0))
+    }
+  }
+
   private func contents(_ directory: CertificateDirectory) throws -> LoadedCertificates {
     try LoadedCertificates(TLSOptions(directory: directory, node: 3, hosts: []))
   }

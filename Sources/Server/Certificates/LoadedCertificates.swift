@@ -12,19 +12,40 @@ struct LoadedCertificates: Equatable, Sendable {
   /// Additional CAs for client certificates, in DER.
   let userCA: [[UInt8]]
 
-  init(_ options: TLSOptions) throws(CertificateManagementError) {
+  /// Reads the files. With `previous`, an invalid file of the operator's is passed to `report` and
+  /// leaves its earlier contents in use, so that it cannot hold up a change to another file.
+  init(
+    _ options: TLSOptions, previous: (contents: LoadedCertificates, now: Date)? = nil,
+    report: (CertificateManagementError) -> Void = { _ in }
+  ) throws(CertificateManagementError) {
+    func read<Value>(
+      or earlier: Value?, _ body: () throws(CertificateManagementError) -> Value
+    ) throws(CertificateManagementError) -> Value {
+      do { return try body() } catch {
+        guard let earlier else { throw error }
+        report(error)
+        return earlier
+      }
+    }
     let hasCA = options.directory.hasCA
     // Read the CA key only to detect unsafe file permissions early.
     if hasCA { _ = try options.directory.ca() }
     let node = hasCA ? try options.directory.nodeCertificate() : nil
     self.node = node
     ca = hasCA ? try options.directory.trusted() : []
-    userCA =
-      try options.userCA.map { file throws(CertificateManagementError) in
-        try CACertificate.anchors(in: file)
-      } ?? []
-    let custom = try options.files.map { files throws(CertificateManagementError) in
-      try Self.read(files)
+    userCA = try read(or: previous?.contents.userCA) { () throws(CertificateManagementError) in
+      guard let file = options.userCA else { return [] }
+      return try CACertificate.anchors(in: file)
+    }
+    var custom: CertificateKeyPair?
+    if let files = options.files {
+      custom = try read(or: previous?.contents.presented) { () throws(CertificateManagementError) in
+        let pair = try Self.read(files)
+        if let (old, now) = previous, old.presented.problem(at: now) == nil {
+          try pair.checkDates(at: now, in: files)
+        }
+        return pair
+      }
     }
     guard let presented = custom ?? node else {
       throw CertificateManagementError(
@@ -51,13 +72,6 @@ struct LoadedCertificates: Equatable, Sendable {
   var earliestExpiry: Date { min(node?.expiry ?? presented.expiry, presented.expiry) }
   var caExpiry: Date { ca.map(\.notValidAfter).max() ?? .distantFuture }
 
-  /// Why clients reject the presented certificate at `now`, or nil if its dates are valid.
-  func presentedProblem(at now: Date) -> String? {
-    if presented.expiry <= now { return "expired at \(presented.expiry.ISO8601Format())" }
-    guard let start = presented.chain.map(\.notValidBefore).max(), start > now else { return nil }
-    return "is not valid before \(start.ISO8601Format())"
-  }
-
   /// The description and expiry of a certificate that expires before `date`, if any.
   func expiring(before date: Date) -> (String, Date)? {
     if presented.expiry < date { return ("the server certificate for clients", presented.expiry) }
@@ -68,17 +82,31 @@ struct LoadedCertificates: Equatable, Sendable {
 
 extension TLSOptions {
   /// Throws if the operator-supplied certificate, key or client CA file is invalid, or if the
-  /// certificate has expired.
+  /// certificate is outside its validity period.
   package func checkFiles(at now: Date) throws(CertificateManagementError) {
     if let userCA { _ = try CACertificate.anchors(in: userCA) }
-    guard let files, try LoadedCertificates.read(files).expiry <= now else { return }
-    throw CertificateManagementError("\(files.certificate) has expired: replace it")
+    if let files { try LoadedCertificates.read(files).checkDates(at: now, in: files) }
   }
 }
 
 extension CertificateKeyPair: Equatable {
   package static func == (a: CertificateKeyPair, b: CertificateKeyPair) -> Bool {
     a.chain == b.chain && a.keyText == b.keyText
+  }
+
+  /// Why clients reject this certificate at `now`, or nil if its dates are valid.
+  func problem(at now: Date) -> String? {
+    if expiry <= now { return "expired at \(expiry.ISO8601Format())" }
+    guard let start = chain.map(\.notValidBefore).max(), start > now else { return nil }
+    return "is not valid before \(start.ISO8601Format())"
+  }
+
+  fileprivate func checkDates(at now: Date, in files: TLSOptions.CertificateFiles)
+    throws(CertificateManagementError)
+  {
+    guard let problem = problem(at: now) else { return }
+    throw CertificateManagementError(
+      "\(files.certificate) \(expiry <= now ? "has expired" : problem): replace it")
   }
 
   /// The leaf certificate's subject alternative names.

@@ -20,7 +20,7 @@ package final class NodeCertificates: Sendable {
     case expiring(String, Date)
     /// The certificate for clients is outside its validity period, as `servingProblem` describes.
     case notServing(String)
-    /// The files are invalid, so the previous certificates stay in use.
+    /// A file is invalid, so its previous contents stay in use.
     case unusable(CertificateManagementError)
   }
 
@@ -83,10 +83,13 @@ package final class NodeCertificates: Sendable {
       if let expiry = try Self.renew(options, since: since, hosts: hosts, at: now) {
         events.append(.renewed(until: expiry))
       }
-      let contents = try LoadedCertificates(options)
-      guard contents != old.contents else { return expiryWarnings(at: now) }
-      try use(contents)
-      return (events.isEmpty ? [.reloaded] : events) + expiryWarnings(at: now)
+      var problem: CertificateManagementError?
+      let contents = try LoadedCertificates(options, previous: (old.contents, now)) { problem = $0 }
+      if contents != old.contents {
+        try use(contents)
+        if events.isEmpty { events = [.reloaded] }
+      }
+      return events + (problem.map { deduplicated(.unusable($0)) } ?? expiryWarnings(at: now))
     } catch {
       return deduplicated(.unusable(error))
     }
@@ -103,7 +106,7 @@ package final class NodeCertificates: Sendable {
   /// Why clients reject this node's certificate at `now`, and the remedy, as a predicate whose
   /// subject is the node. Nil if the certificate's dates are valid.
   package func servingProblem(at now: Date) -> String? {
-    state.withLock(\.contents).presentedProblem(at: now).map {
+    state.withLock(\.contents).presented.problem(at: now).map {
       "has a certificate for clients that \($0), so it avoids leading; check the clock, or replace "
         + (options.files?.certificate ?? "the certificates in \(options.directory.path)")
     }
