@@ -121,6 +121,14 @@ extension EndToEnd {
         #expect(stale.code == 0, "\(stale)")
         let verified = try await cluster.kvctl(["snapshot", "verify", file])
         #expect(verified.output.contains("1 key at revision"), "\(verified)")
+
+        // After a crash, only a leader can tell the node which entries are committed.
+        try cluster.kill(1)
+        try cluster.start(1)
+        _ = try await eventually("the node says why it has nothing to save") {
+          try await cluster.ctl("snapshot", "save", file, "--stale").errors
+            .contains("copy its data directory") ? true : nil
+        }
       }
     }
   }

@@ -22,7 +22,10 @@ final class SnapshotTransfer: @unchecked Sendable {
     func transfer(_ snapshot: EtcdSnapshot?) {
       guard let (content, view) = snapshot else {
         return context.output.end(
-          GRPCStatus(.unavailable, "this node has no verified state to snapshot; use another node"))
+          GRPCStatus(
+            .unavailable,
+            "this node has no verified state to snapshot; use another node, or stop this one and "
+              + "copy its data directory"))
       }
       if case .failure(let status) = context.open(view, reading: .everything) {
         return context.output.end(status)

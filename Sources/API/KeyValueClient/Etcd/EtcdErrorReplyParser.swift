@@ -23,6 +23,7 @@ enum EtcdErrorReplyParser {
       case "etcdserver: mvcc: required revision has been compacted": .compacted
       case "etcdserver: mvcc: required revision is a future revision": .futureRevision
       case "etcdserver: lease already exists": .leaseExists
+      case "etcdserver: permission denied": .permissionDenied
       default: byStatus.code
       }
     let shown = message.unicodeScalars.prefix(Limits.etcdMessageLength).filter {

@@ -54,7 +54,10 @@ final class HTTPLineStream: Sendable {
           }
       }.get()
       let head = try await stream.closingOnCancellation { try await headPromise.futureResult.get() }
-      guard head.status == 200 else { throw RequestAttemptError(errorReply: head, at: endpoint) }
+      guard head.status == 200 else {
+        let isEtcdAPI = target.hasPrefix("/v3/")
+        throw RequestAttemptError(errorReply: head, at: endpoint, isEtcdAPI: isEtcdAPI)
+      }
       return stream
     } catch let failure as RequestAttemptError {
       throw failure

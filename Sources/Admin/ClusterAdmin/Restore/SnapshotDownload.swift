@@ -85,7 +85,7 @@ package struct SnapshotDownload {
           receivedBytes += UInt64(bytes.count)
           monitor.update(share: nil, "\(NumberFormat.bytes(receivedBytes)) saved")
         }
-      } catch let error as ClientError {
+      } catch let error as ClientError where error.code != .permissionDenied {
         cause = error.message
       }
     }
