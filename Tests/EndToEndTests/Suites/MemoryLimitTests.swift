@@ -16,7 +16,9 @@ extension EndToEnd {
         _ = try await eventually("the leader is at its limit") {
           (try? await cluster.client.status())?.nodes.first { $0.isOutOfSpace }
         }
-        #expect(try await cluster.ctl("compact", "--keep", "1").output.hasSuffix("revision 5\n"))
+        let full = try await cluster.ctl("compact", "--keep", "1")
+        #expect(
+          full.output.hasSuffix("revision 5\n") && full.errors.contains("still at its memory"))
         #expect(try await cluster.readAll("b") == ["b": "1"])
       }
     }

@@ -46,6 +46,11 @@ struct CompactCommand: AsyncParsableCommand {
         // A deletion is kept while its revision is the oldest, and puts cannot start another one.
         try await client.raiseRevision(to: compacted.next)
         oldest = try await Self.compact(client, keeping: 1)
+        if try await Self.staysAtMemoryLimit(client) {
+          Terminal.printError(
+            "warning: the leader is still at its memory.limit; delete more keys, or raise the limit"
+          )
+        }
       } else {
         oldest = compacted
       }
