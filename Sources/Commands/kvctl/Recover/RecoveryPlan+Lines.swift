@@ -35,7 +35,7 @@ extension RecoveryPlan {
     lines.append(
       knownCommitted == .zero
         ? "committed  unknown, because there is no snapshot; all entries are kept"
-        : "committed  entries up to \(knownCommitted.number) (in a snapshot); the \(rest) later "
+        : "committed  entries up to \(knownCommitted.number) (in a snapshot); the next \(rest) "
           + "entries are also kept, even if never acknowledged")
     lines += lossLines + addressLines
     return withNext ? lines + [""] + nextLines : lines
@@ -57,12 +57,22 @@ extension RecoveryPlan {
         "           if their addresses have changed, run kvctl recover address",
       ]
     }
+    let apply =
+      "start recovery epoch \(nextCluster.epoch) with: kvctl recover apply "
+      + copies.map(\.directory).joined(separator: " ")
+    guard !absentVoters.isEmpty else {
+      return ["next       restore a backup, or accept the loss and \(apply)"]
+    }
     return [
       "next       if the other machines only changed addresses, nothing is lost; run kvctl "
         + "recover address",
-      "           if they are permanently lost, start recovery epoch \(nextCluster.epoch) "
-        + "with: kvctl recover apply \(copies.map(\.directory).joined(separator: " "))",
+      "           if they are permanently lost, \(apply)",
     ]
+  }
+
+  /// The voters without a directory. The other `lostVoters` have one that lacks entries.
+  private var absentVoters: [NodeID] {
+    lostVoters.filter { id in !copies.contains { $0.node == id } }
   }
 
   var addressLines: [String] {
@@ -113,11 +123,15 @@ extension RecoveryPlan {
             + "\(Self.describe(firstLost)): no directory has an intact copy of that entry", .red))
     }
     if mayLoseMore {
+      let reason =
+        absentVoters == lostVoters
+        ? "could form a quorum without these nodes"
+        : "are a quorum, and lack entries or a directory"
       lines.append(
         Terminal.styled(
           "at risk    writes acknowledged after entry \(kept.index.number): possibly "
-            + "everything since \(keptTime.utc); nodes \(Self.list(lostVoters)) could form a "
-            + "quorum without these nodes", .yellow))
+            + "everything since \(keptTime.utc); nodes \(Self.list(lostVoters)) \(reason)", .yellow)
+      )
     } else if firstLost == nil {
       lines.append(
         Terminal.styled(
