@@ -130,6 +130,18 @@ struct RequestOrderTests {
     #expect(http.reads.count == before + 1)
   }
 
+  @Test("the body of a waiting write stays unread, and its timeout starts with its turn")
+  func unreadBody() throws {
+    try http.send(Self.getKey + String(Self.request("PUT", "/v1/kv/a", "xy").dropLast()))
+    http.advance(ticks: Limits().bodyTicks + 1)
+    #expect(http.server.metrics.bufferedBytes == 0)
+    try reply(.found([]))
+    http.advance(ticks: Limits().bodyTicks - 1)
+    try http.send("y")
+    try reply(.put(41))
+    #expect(try http.responses().map(\.status) == [404, 200])
+  }
+
   @Test("an incomplete request times out once it is next")
   func incompleteHead() throws {
     try http.send(Self.putKey + Self.getKey + "GET / HTTP/1.1\r\n")

@@ -27,7 +27,8 @@ extension ClientConnection {
       if pipeline == nil, request.route.concurrency == .orderedWrite {
         pipeline = UInt64.random(in: .min ... .max)
       }
-      perform(request, body)
+      // The time for receiving an unread body starts now.
+      if let body { perform(request, body) } else { setInputState(inputState) }
     }
     resumeDecoding()
   }

@@ -194,6 +194,10 @@ extension ClientConnection {
       exchange.state = .receiving(needsContinue: fields.expectsContinue)
       exchanges.append(exchange)
       setInputState(.body(request, ByteBuffer()))
+      // The wait behind a watch is unbounded, so the body must not occupy the shared budget.
+      if fields.isChunked || fields.contentLength ?? 0 > 0, !mayStart(request) {
+        heldRequest = (request, nil)
+      }
       if fields.expectsContinue { writeReadyResponses() }
     } catch {
       exchange.state = .responseReady(.rejection(error))

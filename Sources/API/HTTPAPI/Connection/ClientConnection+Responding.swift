@@ -234,7 +234,7 @@ extension ClientConnection {
     case .head:
       if age >= limits.headTicks { rejectSlow("the request header") }
     case .body:
-      if age >= limits.bodyTicks { rejectSlow("the request body") }
+      if age >= limits.bodyTicks, !isPaused { rejectSlow("the request body") }
     case .discarding:
       if age >= limits.bodyTicks { abort() }
     case .ended:

@@ -61,8 +61,8 @@ final class ClientConnection: ChannelDuplexHandler, ClientReplyReceiver {
   var certificate: Credential? { callerName.map { .certificate($0) } }
   /// Whether the newest request is being authenticated. Later requests wait until that finishes.
   var isAuthenticating = false
-  /// The newest request, while it waits for earlier ones to finish.
-  var heldRequest: (request: Request, body: ByteBuffer)?
+  /// The newest request, while it waits for earlier ones to finish. `body` is nil if it is unread.
+  var heldRequest: (request: Request, body: ByteBuffer?)?
   /// The kind of all requests that have started and not finished.
   var running = Route.Concurrency.exclusive
   /// The `ClientCall.pipeline` of this connection's writes, once the client has pipelined one.
