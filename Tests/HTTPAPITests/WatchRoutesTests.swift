@@ -131,16 +131,6 @@ struct WatchRoutesTests {
     #expect(try http.response().status == 400)
   }
 
-  @Test("a long poll from a revision that the cluster has not reached is rejected")
-  func futureWait() throws {
-    try http.request("GET", "/v1/kv/a?after=900")
-    try #require(node.pendingCalls.count == 1, "the node may only be lagging")
-    node.reply(.found([]))
-    #expect(try http.response().field("error", "code") == "future_revision")
-    try http.request("GET", "/v1/kv/a?after=41")
-    #expect(node.subscriptions.count == 1)
-  }
-
   @Test("several keys are read at one revision")
   func keys() throws {
     try http.request("GET", "/v1/kv?key=b&key=a&consistency=stale")

@@ -83,14 +83,10 @@ package final class WatchSubscription: SubscriptionConsumer {
     context.end()
   }
 
-  private var startRevision: Revision? {
-    if case .awaitChange(_, let after) = call.request { return after }
-    return if case .watch(let query) = call.request { query.from } else { nil }
-  }
-
   private func open() {
     isOpened = true
-    guard rejectsFutureRevision, let first = startRevision, first > context.header.revision.next
+    guard rejectsFutureRevision, case .watch(let query) = call.request, let first = query.from,
+      first > context.header.revision.next
     else { return subscribe() }
     // The start revision may appear to be in the future only because this node is lagging. Catch up
     // before rejecting the watch.
