@@ -297,7 +297,8 @@ final class NodeRunner: Sendable {
       log.error(
         """
         recovery: the log has lost its last entries: it ended at \(end) at a clean stop. Check the \
-        disk. The node waits for a leader that has them; if none is elected, see kvctl recover plan
+        disk, unless it was too full to store them. The node waits for a leader that has them; if \
+        none is elected, see kvctl recover plan
         """)
     }
     let isCut = recovery.notes.contains { if case .tornTailCut = $0 { true } else { false } }
