@@ -116,16 +116,23 @@ struct FailedWriteTests {
       while try await server.connectionCount == 0 { await Task.yield() }
       let (input, repliesAtOnce) = (Self.input(&random), random.chance(1, in: 2))
       let (halfCloses, resetStep) = (random.chance(1, in: 3), Int(random.below(8)) - 3)
+      let resetCall = Int(random.below(20))
       // The client runs on the server's event loop, so that the seed decides what the server finds.
       var step = 0
       while try await server.collect({ [step] http in
         guard let node = http.port as? FakeNode else { return false }
         if step == 0 {
           node.response = repliesAtOnce ? Self.large : nil
+          // A reset during a read fails the next write, while input remains in the socket.
+          var calls = 0
+          node.onSubmit = {
+            if resetStep < 0, calls == resetCall { client.socket.reset() }
+            calls += 1
+          }
           client.socket.send(input)
           if halfCloses { client.socket.closeOutput() }
         }
-        if step == max(0, resetStep) { client.socket.reset() }
+        if step == (resetStep < 0 ? 50 : resetStep) { client.socket.reset() }
         while !node.pendingCalls.isEmpty {
           node.reply(Self.large, to: step % node.pendingCalls.count)
         }
