@@ -155,6 +155,22 @@ struct SlowDiskTests {
     #expect(writes(at: followers[0], within: .seconds(1)) == true)
   }
 
+  @Test("a leader gives way if its disk hangs after it has stored the first waiting entry")
+  mutating func hungAfterStoring() {
+    replicas.isolate(followers[1])
+    for number in 1...20 { _ = replicas.call(leader, .put("k\(number)", "v")) }
+    replicas.holdsSnapshots = true
+    replicas.heal()
+    cutLink(to: followers[0])
+    _ = replicas.call(leader, .put("stored", "v"))
+    replicas[leader].storage.isStalled = true
+    _ = replicas.call(leader, .put("key", "value"))
+    let leader = leader
+    #expect(advance(atMost: .seconds(6)) { $0.leader != leader } == true)
+    replicas.holdsSnapshots = false
+    #expect(writes(at: followers[0], within: .seconds(2)) == true)
+  }
+
   @Test("a follower that cannot save the term still upholds its leader's lease and reads")
   mutating func hungFollower() throws {
     replicas[followers[0]].storage.isStalled = true

@@ -25,7 +25,8 @@ extension RaftNode {
       now >= leadership.commitTiming.advancedAt + timeout
     else { return nil }
     let waiting = max(commit.next, leadership.termStart)
-    let isOwnDiskStuck = log.durable < waiting
+    // A disk that has stored the waiting entry can still hang before followers have read it.
+    let isOwnDiskStuck = log.durable < waiting || (!isFit && log.durable < log.last.index)
     func isResponsive(_ voter: NodeID) -> Bool {
       leadership.progress[voter]?.contact.map { now < $0 + settings.electionMost } ?? false
     }
