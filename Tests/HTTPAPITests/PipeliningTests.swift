@@ -144,10 +144,12 @@ struct PipeliningTests {
     limits.inFlightBytes = 10
     let http = try EmbeddedHTTPConnection(FakeNode(), limits)
     try http.request("PUT", "/v1/kv/a", body: Array(repeating: 1, count: 8))
-    try http.request("PUT", "/v1/kv/a", body: Array(repeating: 1, count: 8))
+    let other = try http.openAnother()
+    try other.request("PUT", "/v1/kv/a", body: Array(repeating: 1, count: 8))
+    #expect(try other.response().status == 429)
     #expect(http.server.metrics.bufferedBytes == 8)
     http.node.reply(.put(41))
-    #expect(try http.responses().map(\.status) == [200, 429])
+    #expect(try http.response().status == 200)
     #expect(http.server.metrics.bufferedBytes == 0)
     try http.request("PUT", "/v1/kv/a", body: Array(repeating: 1, count: 8))
     #expect(http.node.pendingCalls.count == 1)
@@ -194,7 +196,10 @@ struct PipeliningTests {
   @Test("a closed connection's resources are released once the node replies")
   func disconnect() throws {
     let http = try EmbeddedHTTPConnection()
-    try http.request("PUT", "/v1/kv/a", body: [1, 2])
+    // A connection's first write runs alone.
+    for _ in 0..<2 { try http.request("PUT", "/v1/kv/a", body: [1, 2]) }
+    http.node.reply(.put(40))
+    #expect(try http.response().status == 200)
     try http.send("PUT /v1/kv/b HTTP/1.1\r\nHost: q\r\nContent-Length: 9\r\n\r\nabc")
     #expect(http.server.metrics.bufferedBytes == 5)
     http.channel.close(promise: nil)
