@@ -12,7 +12,9 @@ extension RaftNode {
       let readDeadline = oldest.map { $0.since + settings.electionLeast } ?? .distantFuture
       let isWaiting = mayCampaign || wantsRepair || follower.leader != nil
       return min(readDeadline, isWaiting ? follower.deadline : .distantFuture)
-    case .preCandidate(let campaign), .candidate(let campaign): return campaign.deadline
+    case .preCandidate(let campaign), .candidate(let campaign):
+      // No timer runs while the vote is saved, but callers may skip ahead to this deadline.
+      return campaign.deadline == .distantFuture ? now + Limits.commitStall : campaign.deadline
     case .leader(let leadership):
       return min(leadership.heartbeatDue(settings), leadership.transfer.deadline)
     }
