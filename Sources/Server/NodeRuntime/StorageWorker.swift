@@ -4,7 +4,7 @@ package import WriteAheadLog
 /// The storage thread, which has exclusive access to the log and the hard state.
 package final class StorageWorker<Files: FileSystem & Sendable>: Sendable {
   private let worker: WorkerThread<WALTask>
-  private let runner: WALTaskRunner<Files>
+  private let recordEnd: @Sendable () throws(LogError) -> Void
   private let spares: WALSegmentPreallocator<Files>
   let growth = LogGrowthCounter()
   let times = LogWriteLatencies()
@@ -17,7 +17,8 @@ package final class StorageWorker<Files: FileSystem & Sendable>: Sendable {
     self.spares = spares
     let runner = WALTaskRunner(
       log, spares: spares, mailbox: mailbox, growth: growth, times: times)
-    self.runner = runner
+    // Only the thread retains the runner, so that the log's files close when the thread ends.
+    recordEnd = { [weak runner] () throws(LogError) in try runner?.recordSyncedEnd() }
     worker = WorkerThread("log") { tasks, worker in runner.perform(tasks, worker) }
   }
 
@@ -40,7 +41,7 @@ package final class StorageWorker<Files: FileSystem & Sendable>: Sendable {
   }
 
   /// Records the end of the log. Call this only from the `done` closure of `stop`.
-  package func recordSyncedEnd() throws(LogError) { try runner.recordSyncedEnd() }
+  package func recordSyncedEnd() throws(LogError) { try recordEnd() }
 }
 
 /// Performs slow segment-file operations off the storage thread: zero-filling 64 MiB spare
