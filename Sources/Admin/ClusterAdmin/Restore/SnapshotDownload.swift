@@ -89,7 +89,12 @@ package struct SnapshotDownload {
         cause = error.message
       }
     }
-    throw CommandFailure("nothing was saved: \(cause); \(reason)", status: .unavailable)
+    // Any state would have done, so the nodes have none.
+    let advice =
+      index == .zero
+      ? "a node that has had no leader since it crashed has no state to send: stop it and copy its "
+        + "data directory" : reason
+    throw CommandFailure("nothing was saved: \(cause); \(advice)", status: .unavailable)
   }
 
   private mutating func fetch(from source: Endpoint) async throws {
