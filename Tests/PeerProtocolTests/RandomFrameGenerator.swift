@@ -73,6 +73,15 @@ struct RandomFrameGenerator {
     return Append(previous: previous, entries: entries, commit: LogIndex(number()))
   }
 
+  private mutating func heartbeatReply() -> HeartbeatReply {
+    var reply = HeartbeatReply(
+      round: number(), mark: checksum(), applied: LogIndex(number()),
+      needsState: random.chance(1, in: 2), isFit: random.chance(1, in: 2),
+      loyalty: random.chance(1, in: 2) ? .zero : .nanoseconds(1 + number() / 2))
+    reply.isFallback = !reply.isFit && random.chance(1, in: 2)
+    return reply
+  }
+
   mutating func chunk() -> SnapshotChunk {
     let offset = number() >> 1
     let bytes = bytes(upTo: 200)
@@ -124,13 +133,7 @@ struct RandomFrameGenerator {
     case 6: .appendReply(.rejected(previous: position(), hint: position()))
     case 7:
       .heartbeat(Heartbeat(round: number(), commit: LogIndex(number()), agreed: checksum()))
-    case 8:
-      .heartbeatReply(
-        HeartbeatReply(
-          round: number(), mark: checksum(), applied: LogIndex(number()),
-          needsState: random.chance(1, in: 2),
-          isFit: random.chance(1, in: 2),
-          loyalty: random.chance(1, in: 2) ? .zero : .nanoseconds(1 + number() / 2)))
+    case 8: .heartbeatReply(heartbeatReply())
     case 9: .snapshotChunk(chunk())
     case 10: .snapshotReply(SnapshotReply(position: position(), received: number()))
     case 11: .timeoutNow(TimeoutNow(lastLog: position()))

@@ -81,6 +81,38 @@ struct LeaderFitnessTests {
   }
 
   @Test(
+    "if all certificates are invalid, a full leader gives way from level 6, and not to a witness",
+    arguments: [FeatureLevel(5), .fallbackLeaders], [0, 1])
+  func allCertificatesInvalid(level: FeatureLevel, witness: Int) {
+    var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
+    replicas.raiseLevel(to: level)
+    replicas.kill(followers[witness])
+    replicas.start(followers[witness]) { $0.isWitness = true }
+    replicas.step(followers[1 - witness], .certificateInvalid(true))
+    replicas.advance(.seconds(1))
+    let term = replicas[leader].replica.core.term
+    replicas.step(leader, .certificateInvalid(true))
+    replicas.advance(.seconds(5))
+    #expect(replicas[leader].replica.core.term == term)
+    replicas.step(leader, .diskFull(true))
+    replicas.advance(.seconds(20))
+    let moves = level >= .fallbackLeaders
+    #expect(replicas.leader == (moves ? followers[1 - witness] : leader))
+    #expect(replicas[leader].replica.core.term == (moves ? term.next : term))
+  }
+
+  @Test("the only node with a valid certificate keeps leading with a full disk")
+  func onlyValidCertificate() {
+    var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
+    replicas.raiseLevel(to: .newest)
+    for node in followers { replicas.step(node, .certificateInvalid(true)) }
+    replicas.advance(.seconds(1))
+    replicas.step(leader, .diskFull(true))
+    replicas.advance(.seconds(10))
+    #expect(replicas.leader == leader)
+  }
+
+  @Test(
     "a leader with a stuck disk stays while the others cannot commit", arguments: [true, false])
   func noSuccessor(isFull: Bool) {
     var (replicas, leader, followers) = ReplicaTestCluster.withLeader()

@@ -103,17 +103,17 @@ extension MessageFormat {
     let applied = LogIndex(try reader.readNumber())
     let needsState = try reader.readBool()
     let flags = try reader.readUInt8()
-    guard flags <= HeartbeatFlags.isFit | HeartbeatFlags.hasVotePromise else {
-      throw .unknown("signs", value: UInt64(flags))
-    }
+    guard flags <= HeartbeatFlags.all else { throw .unknown("signs", value: UInt64(flags)) }
     let hasVotePromise = flags & HeartbeatFlags.hasVotePromise != 0
     let votePromise = TimeSpan(nanoseconds: hasVotePromise ? try reader.readNumber() : 0)
     guard hasVotePromise == (votePromise > .zero) else {
       throw .inconsistent("the leader lease duration is zero")
     }
-    return HeartbeatReply(
+    var reply = HeartbeatReply(
       round: round, mark: checksum, applied: applied, needsState: needsState,
       isFit: flags & HeartbeatFlags.isFit != 0, loyalty: votePromise)
+    reply.isFallback = flags & HeartbeatFlags.isFallback != 0
+    return reply
   }
 
   private static func readPositions(

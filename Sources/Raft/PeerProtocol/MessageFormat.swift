@@ -150,7 +150,7 @@ enum MessageFormat {
     // that older builds can still decode the reply when lease reads are disabled.
     let hasVotePromise = reply.loyalty > .zero
     writer.write(
-      (reply.isFit ? HeartbeatFlags.isFit : 0)
+      (reply.isFit ? HeartbeatFlags.isFit : 0) | (reply.isFallback ? HeartbeatFlags.isFallback : 0)
         | (hasVotePromise ? HeartbeatFlags.hasVotePromise : 0))
     if hasVotePromise { writer.write(reply.loyalty.nanoseconds) }
   }
@@ -159,6 +159,8 @@ enum MessageFormat {
   enum HeartbeatFlags {
     static let isFit: UInt8 = 1
     static let hasVotePromise: UInt8 = 2
+    static let isFallback: UInt8 = 4
+    static let all = isFit | hasVotePromise | isFallback
   }
 
   private static func write(_ chunk: SnapshotChunk, to writer: inout ByteWriter) {

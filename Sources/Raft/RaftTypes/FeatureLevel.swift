@@ -15,6 +15,8 @@ public struct FeatureLevel: Comparable, Hashable, Sendable, CustomStringConverti
   public static let newest = FeatureLevel(6)
   /// The first level with unknown health, start grace times and recorded downtime for addresses.
   package static let addressConditions = FeatureLevel(5)
+  /// The first level with `HeartbeatReply.isFallback`.
+  package static let fallbackLeaders = FeatureLevel(6)
 
   @inlinable public static func < (a: FeatureLevel, b: FeatureLevel) -> Bool { a.number < b.number }
   public var description: String { "level \(number)" }

@@ -459,14 +459,20 @@ package struct Replica: Sendable {
       watches.endUnservableWatches(&state)
     }
     fitness.setDrained(services.isDrained)
-    let isHealthy = fitness.isFit(at: state.now, diskIsFull: state.diskIsFull) && !state.diskIsHung
-    let isFit = isHealthy && !services.isDrained && !state.settings.isWitness
+    let isOperable =
+      fitness.isOperable(at: state.now, diskIsFull: state.diskIsFull) && !state.diskIsHung
+    let isHealthy = isOperable && !fitness.isCertificateInvalid
+    let canLead = isOperable && !services.isDrained && !state.settings.isWitness
+    let isFit = canLead && isHealthy
     state.core.isFit = isFit && !state.isLeaving
+    state.core.isFallback =
+      canLead && !isFit && !state.isLeaving && state.store.level >= .fallbackLeaders
     guard state.core.isLeader, !handover.isActive, state.now >= fitness.backoffUntil else { return }
     let needsNewTerm = address.isRelinquished(in: state.core.term) && state.core.isAtRest
-    guard isFit ? needsNewTerm : state.core.hasFitSuccessor && canSuccessorCommit else { return }
+    let givesWay = !isFit && hasBetterSuccessor(canLead: canLead) && canSuccessorCommit
+    guard givesWay || (canLead && needsNewTerm) else { return }
     fitness.recordTransfer(at: state.now, backingOff: !state.settings.isWitness)
-    if !isFit {
+    if givesWay {
       let problem =
         state.settings.isWitness
         ? "the node is a witness" : fitness.problem(at: state.now, diskIsFull: state.diskIsFull)
@@ -475,8 +481,16 @@ package struct Replica: Sendable {
       // After a failure, waiting for clients would only prolong their outage.
       if isHealthy, !state.settings.isWitness { return handover.begin(to: nil, &state) }
     }
-    state.queue.inputs.append(.transfer(to: isFit ? state.settings.id : nil))
+    state.queue.inputs.append(.transfer(to: givesWay ? nil : state.settings.id))
     stepCore()
+  }
+
+  /// Certificates tend to expire on all nodes together. A leader with a further problem then still
+  /// gives way, because service addresses need its commits. One that clients can reach stays.
+  private func hasBetterSuccessor(canLead: Bool) -> Bool {
+    let servesNoClients = fitness.isCertificateInvalid || state.settings.isWitness
+    return state.core.hasFitSuccessor
+      || (!canLead && servesNoClients && state.core.hasFallbackSuccessor)
   }
 
   private mutating func reconcileHandover() {

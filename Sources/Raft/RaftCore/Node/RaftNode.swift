@@ -102,6 +102,8 @@ public struct RaftNode: Hashable, Sendable {
   /// stalled, or the node is drained or is a witness. An unfit node leads only if no other node is
   /// fit.
   public var isFit = true
+  /// Whether this node, although unfit, could keep the cluster working if no voter is fit.
+  package var isFallback = false
   /// Backpressure from the state machine: while set, committed entries are not delivered.
   package var holdsBackEntries = false
   /// Whether a leader waits for a transfer instead of removing itself (`successorBeforeRemoval`).

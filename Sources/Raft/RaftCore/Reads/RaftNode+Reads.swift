@@ -92,9 +92,10 @@ extension RaftNode {
     detectRollback(heartbeat)
     advanceCommit(to: min(heartbeat.commit, verified))
     if let agreed = heartbeat.agreed { compare(with: agreed) }
-    let reply = HeartbeatReply(
+    var reply = HeartbeatReply(
       round: heartbeat.round, mark: checksums.last, applied: applied, needsState: !stateIsSound,
       isFit: isFit, loyalty: makeVotePromise())
+    reply.isFallback = isFallback
     // The reply promises nothing about the disk, so it does not wait for the hard state, and a slow
     // sync costs the leader neither its quorum nor its lease. A crash may make this node forget the
     // term, but the majority that elected the leader has stored it, and rejects earlier leaders.
@@ -119,7 +120,7 @@ extension RaftNode {
       // follower's applied index can decrease when it restarts.
       progress.round = reply.round
       progress.applied = reply.applied
-      progress.isFit = reply.isFit
+      (progress.isFit, progress.isFallback) = (reply.isFit, reply.isFallback)
       progress.mark = reply.mark ?? progress.mark
       progress.setNeedsState(reply.needsState)
     }

@@ -89,6 +89,7 @@ public struct Progress: Hashable, Sendable {
   private(set) var isUnconfirmed = false
   /// Whether the follower reports that it is fit to lead.
   public internal(set) var isFit = true
+  var isFallback = false
 
   init(of member: Member, next: LogIndex) {
     incarnation = member.incarnation

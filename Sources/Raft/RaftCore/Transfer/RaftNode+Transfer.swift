@@ -47,28 +47,32 @@ extension RaftNode {
   }
 
   /// Whether a voter that is fit to lead could take over from this leader.
-  public var hasFitSuccessor: Bool {
+  public var hasFitSuccessor: Bool { availableSuccessor?.isFit == true }
+
+  /// Whether the best voter that could take over is only a fallback (`isFallback`).
+  package var hasFallbackSuccessor: Bool { availableSuccessor?.isFallback == true }
+
+  private var availableSuccessor: Progress? {
     guard case .leader(let leadership) = role, case .none = leadership.transfer,
       commit >= leadership.termStart, let best = bestSuccessor(leadership)
-    else { return false }
-    return leadership.progress[best]?.isFit == true
+    else { return nil }
+    return leadership.progress[best]
   }
 
   /// The voter that a transfer without a target would choose now.
   package var successor: NodeID? { role.leadership.flatMap(bestSuccessor) }
 
   /// Picks a successor among the recently active voters. It prefers voters that report being fit to
-  /// lead (`isFit`), then the longest log, then the lowest ID.
+  /// lead (`isFit`), then fallbacks, then the longest log, then the lowest ID.
   func bestSuccessor(_ leadership: CopyOnWriteBox<LeaderState>) -> NodeID? {
-    var best: (id: NodeID, isFit: Bool, match: LogIndex)?
+    var best: (id: NodeID, rank: Int, match: LogIndex)?
     for (peer, progress) in leadership.progress where membership?.isVoter(peer) == true {
       guard let contact = progress.contact, now < contact + settings.electionLeast else {
         continue
       }
-      if let best, best.isFit != progress.isFit ? best.isFit : best.match >= progress.match {
-        continue
-      }
-      best = (peer, progress.isFit, progress.match)
+      let rank = progress.isFit ? 2 : progress.isFallback ? 1 : 0
+      if let best, (best.rank, best.match) >= (rank, progress.match) { continue }
+      best = (peer, rank, progress.match)
     }
     return best?.id
   }

@@ -106,9 +106,9 @@ struct LeaderEligibilityTracker: Sendable {
 
   static let hangTimeout = TimeSpan.seconds(5)
 
-  func isFit(at now: Instant, diskIsFull: Bool) -> Bool {
+  /// Whether the node is fit, apart from its certificate.
+  func isOperable(at now: Instant, diskIsFull: Bool) -> Bool {
     !diskIsFull && addressProblem == nil && now >= unfitUntil && !isStalled(at: now)
-      && !isCertificateInvalid
   }
 
   /// Describes why this node is unfit to lead, for the log message about the leadership transfer.
