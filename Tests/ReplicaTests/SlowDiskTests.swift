@@ -171,6 +171,22 @@ struct SlowDiskTests {
     #expect(writes(at: followers[0], within: .seconds(2)) == true)
   }
 
+  @Test("an unfit leader with a working disk stays while its only follower catches up")
+  mutating func unfitLeaderDuringCatchUp() {
+    replicas.isolate(followers[1])
+    for number in 1...20 { _ = replicas.call(leader, .put("k\(number)", "v")) }
+    replicas.holdsSnapshots = true
+    replicas.heal()
+    replicas.kill(followers[0])
+    replicas.step(leader, .certificateInvalid(true))
+    slow([leader], to: 100)
+    for _ in 0..<160 {
+      _ = replicas.call(leader, .put("key", "value"))
+      replicas.advance(.milliseconds(50))
+    }
+    #expect(replicas.leader == leader)
+  }
+
   @Test("a follower that cannot save the term still upholds its leader's lease and reads")
   mutating func hungFollower() throws {
     replicas[followers[0]].storage.isStalled = true

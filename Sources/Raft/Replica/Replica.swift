@@ -464,6 +464,7 @@ package struct Replica: Sendable {
     let isHealthy = isOperable && !fitness.isCertificateInvalid
     let canLead = isOperable && !services.isDrained && !state.settings.isWitness
     let isFit = canLead && isHealthy
+    state.core.hasFailedDisk = state.diskIsHung || state.diskIsFull
     state.core.isFit = isFit && !state.isLeaving
     state.core.isFallback =
       canLead && !isFit && !state.isLeaving && state.store.level >= .fallbackLeaders

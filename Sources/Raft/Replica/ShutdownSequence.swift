@@ -26,6 +26,8 @@ struct ShutdownSequence: Sendable {
   /// No transfer begins after this time.
   private var transferDeadline = Instant.distantFuture
   private var succession: SuccessionMonitor?
+  /// Whether the node has led since the stop began. Leadership can move along with the services.
+  private var hasLed = false
   private var hasResigned = false
   private var lastLed: Instant?
 
@@ -72,6 +74,7 @@ struct ShutdownSequence: Sendable {
     _ services: ServiceAddressController, _ handover: inout LeaderHandover,
     _ node: inout ReplicaState
   ) {
+    if node.core.isLeader { hasLed = true }
     if case .movingServices = stage, node.now >= stageDeadline || services.hasHandedOver(node) {
       transferDeadline = node.now + node.settings.stopTimeout * UInt64(Self.transferAttempts)
       enter(.movingLeadership(attempts: 0), until: transferDeadline)
@@ -105,7 +108,7 @@ struct ShutdownSequence: Sendable {
     _ attempts: Int, _ handover: inout LeaderHandover, _ node: inout ReplicaState
   ) -> Bool {
     stageDeadline = leadershipDeadline
-    guard node.core.isLeader else { return attempts == 0 || hasAwaitedSuccessor(&node) }
+    guard node.core.isLeader else { return !hasLed || hasAwaitedSuccessor(&node) }
     if handover.isActive {
       enter(.movingLeadership(attempts: max(1, attempts)), until: leadershipDeadline)
       return node.now >= leadershipDeadline

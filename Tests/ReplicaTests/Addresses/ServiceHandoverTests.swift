@@ -85,6 +85,17 @@ struct ServiceHandoverTests {
     #expect(events.contains(.transfersLeadership(reason: "the node is stopping")))
   }
 
+  @Test("a leader that gives way along with its address stays until the others have committed")
+  func followsLeaderBesideSlowDisk() throws {
+    var scenario = try Scenario(leads: true) { $0.policy = .leader }
+    let leader = scenario.holder
+    let slow = leader == 3 ? 2 : 3
+    let term = scenario.cluster.replicas[leader].replica.core.term
+    scenario.cluster.replicas[slow].storage.syncTime = .milliseconds(500)
+    #expect(scenario.stops([leader], within: .seconds(5)) == true)
+    #expect(scenario.cluster.replicas[slow].storage.last.term > term)
+  }
+
   @Test("a drain or a requested move waits for no timer", arguments: [false, true], [false, true])
   func requested(leads: Bool, drains: Bool) throws {
     var scenario = try Scenario(leads: leads)

@@ -104,6 +104,8 @@ public struct RaftNode: Hashable, Sendable {
   public var isFit = true
   /// Whether this node, although unfit, could keep the cluster working if no voter is fit.
   package var isFallback = false
+  /// Whether this node's disk is hung or full.
+  package var hasFailedDisk = false
   /// Backpressure from the state machine: while set, committed entries are not delivered.
   package var holdsBackEntries = false
   /// Whether a leader waits for a transfer instead of removing itself (`successorBeforeRemoval`).

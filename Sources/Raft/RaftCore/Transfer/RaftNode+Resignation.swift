@@ -26,7 +26,7 @@ extension RaftNode {
     else { return nil }
     let waiting = max(commit.next, leadership.termStart)
     // A disk that has stored the waiting entry can still hang before followers have read it.
-    let isOwnDiskStuck = log.durable < waiting || (!isFit && log.durable < log.last.index)
+    let isOwnDiskStuck = log.durable < waiting || (hasFailedDisk && log.durable < log.last.index)
     func isResponsive(_ voter: NodeID) -> Bool {
       leadership.progress[voter]?.contact.map { now < $0 + settings.electionMost } ?? false
     }
