@@ -2,6 +2,7 @@ import ClientProtocol
 import Determinism
 import KeyValueStore
 import NetworkTypes
+import RaftCore
 import RaftTypes
 import Testing
 
