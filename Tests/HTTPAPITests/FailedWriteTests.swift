@@ -6,6 +6,7 @@ import NIOCore
 import NIOEmbedded
 import NIOPosix
 import RaftTypes
+import Synchronization
 import Testing
 
 @testable import HTTPAPI
@@ -99,8 +100,35 @@ struct FailedWriteTests {
 
   private final class Client: Sendable {
     let socket: LoopbackClient
+    /// For each read that NIO delivered from within another, the bytes that the server took.
+    let nestedReads = Mutex<[UInt64]>([])
 
     init(_ address: SocketAddress) throws { socket = try LoopbackClient(address) }
+  }
+
+  /// Resets the client once the server has read from it `reads` times. The next write then fails
+  /// while input remains in the socket.
+  private final class ResetDuringRead: ChannelInboundHandler {
+    typealias InboundIn = ByteBuffer
+    private let client: Client
+    private let server: HTTPServer
+    private var reads: Int
+    private var depth = 0
+
+    init(_ client: Client, _ server: HTTPServer, after reads: Int) {
+      (self.client, self.server, self.reads) = (client, server, reads)
+    }
+
+    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+      reads -= 1
+      if reads == 0 { client.socket.reset() }
+      let before = server.metrics.receivedBytes
+      depth += 1
+      context.fireChannelRead(data)
+      depth -= 1
+      let taken = server.metrics.receivedBytes - before
+      if depth > 0 { client.nestedReads.withLock { $0.append(taken) } }
+    }
   }
 
   @Test("pipelining clients that close at random points leave nothing behind", arguments: 1...4)
@@ -111,23 +139,21 @@ struct FailedWriteTests {
     (limits.inFlight, limits.rejectionRate) = (seed % 2 == 0 ? 8 : 0, 0)
     let server = try await LoopbackServer(limits)
     let address = try await server.listen()
+    var nestedReads: [UInt64] = []
     for _ in 0..<25 {
       let client = try Client(address)
       while try await server.connectionCount == 0 { await Task.yield() }
       let (input, repliesAtOnce) = (Self.input(&random), random.chance(1, in: 2))
       let (halfCloses, resetStep) = (random.chance(1, in: 3), Int(random.below(8)) - 3)
-      let resetCall = Int(random.below(20))
       // The client runs on the server's event loop, so that the seed decides what the server finds.
       var step = 0
       while try await server.collect({ [step] http in
         guard let node = http.port as? FakeNode else { return false }
         if step == 0 {
           node.response = repliesAtOnce ? Self.large : nil
-          // A reset during a read fails the next write, while input remains in the socket.
-          var calls = 0
-          node.onSubmit = {
-            if resetStep < 0, calls == resetCall { client.socket.reset() }
-            calls += 1
+          for connection in http.listeners.flatMap(\.connections.values) {
+            let handler = ResetDuringRead(client, http, after: -resetStep)
+            try? connection.context?.pipeline.syncOperations.addHandler(handler, position: .first)
           }
           client.socket.send(input)
           if halfCloses { client.socket.closeOutput() }
@@ -147,7 +173,11 @@ struct FailedWriteTests {
         ]
       }
       try #require(held == [[0, 0, 0, 0]])
+      nestedReads += client.nestedReads.withLock { $0 }
     }
+    #expect(nestedReads.allSatisfy { $0 == 0 })
+    // Rejections alone are too short to be sent from within a read.
+    #expect(limits.inFlight == 0 || !nestedReads.isEmpty)
     try await server.drain()
   }
 }

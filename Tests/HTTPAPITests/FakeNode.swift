@@ -47,7 +47,6 @@ final class FakeNode: ClientCallPort, HTTPNodeDelegate {
   var snapshot: [UInt8]?
   /// When set, every call gets this response immediately.
   var response: ClientReply.Body?
-  var onSubmit: (() -> Void)?
   var isAlive = true
   var cluster: ClusterID? = ClusterID(0xbeef, epoch: 1)
   var checks: [NodeHealth.Check] = []
@@ -100,7 +99,6 @@ final class FakeNode: ClientCallPort, HTTPNodeDelegate {
 
   func submit(_ call: ClientCall, from receiver: any ClientReplyReceiver, tag: UInt64) {
     pendingCalls.append(PendingCall(call: call, receiver: receiver, tag: tag))
-    onSubmit?()
     if let response { reply(response) }
   }
 
