@@ -178,6 +178,10 @@ struct CertificateDirectoryTests {
       #expect(throws: CertificateManagementError.self) { try options.checkFiles(at: now) }
       #expect(
         certificates.refresh(since: nil, at: now + 86_400).contains(.reloaded) == (offset > 0))
+      let truncated = String(try CACertificate(ca).text.prefix(200))
+      for file in [own, users] { try SecretFile.write(truncated, to: file, isSecret: true) }
+      let both = "\(certificates.refresh(since: nil, at: now + 86_400))"
+      #expect(both.contains(own) && both.contains("\(users) contains a truncated"))
     }
   }
 

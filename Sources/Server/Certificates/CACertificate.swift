@@ -36,8 +36,10 @@ package struct CACertificate: Equatable, Sendable {
     guard let text = try SecretFile.read(file, isSecret: false) else {
       throw CertificateManagementError("\(file) does not exist")
     }
-    let documents = ((try? PEMDocument.parseMultiple(pemString: text)) ?? [])
-      .filter { $0.discriminator == "CERTIFICATE" }
+    guard let parsed = try? PEMDocument.parseMultiple(pemString: text) else {
+      throw CertificateManagementError("\(file) contains a truncated or malformed PEM block")
+    }
+    let documents = parsed.filter { $0.discriminator == "CERTIFICATE" }
     guard !documents.isEmpty else {
       throw CertificateManagementError("\(file) contains no certificate")
     }

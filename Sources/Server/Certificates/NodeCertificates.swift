@@ -84,7 +84,9 @@ package final class NodeCertificates: Sendable {
         events.append(.renewed(until: expiry))
       }
       var problem: CertificateManagementError?
-      let contents = try LoadedCertificates(options, previous: (old.contents, now)) { problem = $0 }
+      let contents = try LoadedCertificates(options, previous: (old.contents, now)) { error in
+        problem = problem.map { CertificateManagementError("\($0); \(error)") } ?? error
+      }
       if contents != old.contents {
         try use(contents)
         if events.isEmpty { events = [.reloaded] }
