@@ -117,6 +117,16 @@ extension EndToEnd {
         let file = cluster.scratch.path + "/backup"
         let current = try await cluster.ctl("snapshot", "save", file, "--timeout", "2s")
         #expect(current.code == 4 && current.errors.contains("--stale"), "\(current)")
+        let waiting = try cluster.launch(
+          try #require(BinaryPaths.current).kvctl, ["snapshot", "save", file] + own)
+        _ = try await eventually("it waits for a leader") {
+          TestDirectory.text(waiting.outputPrefix + ".err").contains("--stale") ? true : nil
+        }
+        let interruptedAt = ContinuousClock.now
+        waiting.process.signal(SIGINT)
+        let interrupted = try await waiting.finish()
+        #expect(interrupted.errors.contains("interrupted"), "\(interrupted)")
+        #expect(.now - interruptedAt < .seconds(30) && access(file + ".partial", F_OK) != 0)
         let stale = try await cluster.ctl("snapshot", "save", file, "--stale")
         #expect(stale.code == 0, "\(stale)")
         let verified = try await cluster.kvctl(["snapshot", "verify", file])

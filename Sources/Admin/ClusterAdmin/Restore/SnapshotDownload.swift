@@ -89,11 +89,12 @@ package struct SnapshotDownload {
         cause = error.message
       }
     }
-    // Any state would have done, so the nodes have none.
+    // Without a leader, a node reports neither a denial nor its lack of state as such.
     let advice =
       index == .zero
-      ? "a node that has had no leader since it crashed has no state to send: stop it and copy its "
-        + "data directory" : reason
+      ? "check that you are logged in as a user with the role root. If so, the node may have had "
+        + "no leader since it crashed, and has no state to send: copy its data directory instead"
+      : reason
     throw CommandFailure("nothing was saved: \(cause); \(advice)", status: .unavailable)
   }
 

@@ -31,10 +31,18 @@ package enum SnapshotRequest: Equatable {
     if before.leader == nil {
       monitor.warn("waiting for a leader; kvctl snapshot save --stale FILE needs none")
     }
-    do throws(ClientError) {
-      let response = try await client.takeSnapshot(ifUnknown: .fail)
+    // The request is retried until there is a leader, or its task is canceled.
+    let request = Task { try await client.takeSnapshot(ifUnknown: .fail) }
+    let interruption = Task {
+      while !monitor.isInterrupted { try await Task.sleep(for: .milliseconds(100)) }
+      request.cancel()
+    }
+    defer { interruption.cancel() }
+    do {
+      let response = try await request.value
       return (.exactly(response.position), response.bytes)
-    } catch {
+    } catch let error as ClientError {
+      guard !monitor.isInterrupted else { throw CommandFailure("interrupted") }
       if error.code == .diskFull { return (.fromMemory(from: applied, reason: error.message), nil) }
       guard error.outcome == .unknown else { throw error }
     }
