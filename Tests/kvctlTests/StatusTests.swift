@@ -118,6 +118,14 @@ struct StatusTests {
     #expect(StatusScreen(status: status).lines[0].contains("2 needed, some are lagging"))
   }
 
+  @Test("only a cluster with a leader is said to be upgrading", arguments: [1, nil] as [UInt64?])
+  func upgrade(leader: UInt64?) {
+    var status = response(7381, term: 3, leader: leader, [node(1)]).status
+    status.level = FeatureLevel(5)
+    let isShown = StatusScreen(status: status).lines.contains { $0.hasPrefix("upgrade") }
+    #expect(isShown == (leader != nil))
+  }
+
   @Test("states that differ at one index are pointed out")
   func difference() {
     let status = response(7381, term: 3, leader: 1, [node(1, hash: 1), node(2, hash: 2)]).status

@@ -48,8 +48,8 @@ struct CompactCommand: AsyncParsableCommand {
         oldest = try await Self.compact(client, keeping: 1)
         if try await Self.staysAtMemoryLimit(client) {
           Terminal.printError(
-            "warning: the leader is still at its memory.limit; delete more keys, or raise the limit"
-          )
+            "warning: the leader is still at its memory.limit. Freed memory can take a while to "
+              + "be returned; if writes keep failing, delete more keys, or raise the limit")
         }
       } else {
         oldest = compacted

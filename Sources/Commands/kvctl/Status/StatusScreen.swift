@@ -151,9 +151,10 @@ struct StatusScreen {
     return learners.isEmpty ? [] : ["lag      " + learners.joined(separator: ", ")]
   }
 
-  /// The upgrade status. Empty if the cluster is at the newest feature level.
+  /// The upgrade status. Empty if the cluster is at the newest feature level, or has no leader: a
+  /// restarted node needs one before it can apply the latest raise.
   private var levelLines: [String] {
-    guard status.level < status.newestLevel else { return [] }
+    guard status.leader != nil, status.level < status.newestLevel else { return [] }
     let outdatedNodes = status.behindNewest.map { "\($0)" }.joined(separator: ", ")
     return [
       outdatedNodes.isEmpty
