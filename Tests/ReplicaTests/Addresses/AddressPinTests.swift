@@ -166,6 +166,32 @@ struct AddressPinTests {
     #expect(holders.isEmpty)
   }
 
+  @Test(
+    "a forced pin takes an address that the unapplied log has moved into its group",
+    arguments: [false, true])
+  mutating func movedAddress(isFormerGroupRemoved: Bool) throws {
+    let moved = ServiceAddressTestCluster.address(113)
+    var former = ServiceAddress(ServiceAddressTestCluster.address(102), name: "db", policy: .spread)
+    var service = ServiceAddressTestCluster.service(101)
+    (former.options.group, service.options.group) = ([moved], [moved])
+    cluster.change(.define(former))
+    _ = cluster.replicas.call(try #require(cluster.replicas.leader), .takeSnapshot)
+    cluster.advance(.seconds(1))
+    former.options.group = []
+    cluster.change(
+      isFormerGroupRemoved ? .remove(former.address) : .redefine(former, ifVersion: nil))
+    cluster.advance(.seconds(2))
+    cluster.change(.redefine(service, ifVersion: nil))
+    cluster.advance(.seconds(1))
+    let survivor = restartAlone()
+    let applied = cluster.replicas[survivor].replica.store.services.entries[former.address]
+    try #require(applied?.service.options.group == [moved])
+    _ = cluster.replicas.call(survivor, .services(.forcePin("web", true)))
+    cluster.replicas.advance(.milliseconds(100))
+    let hosted = try #require(cluster.replicas[survivor].serviceTable)
+    #expect(hosted == (isFormerGroupRemoved ? [service] : [service, former]))
+  }
+
   @Test("a forced pin needs root, even if only the unapplied log enables authentication")
   mutating func permissions() {
     let record = PasswordRecord(salt: [1], cost: 1, passes: 1, publicKey: [1])

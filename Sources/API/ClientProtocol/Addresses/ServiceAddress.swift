@@ -57,6 +57,13 @@ public struct ServiceAddress: Hashable, Sendable {
     [address] + options.group + (options.source.map { [$0] } ?? [])
   }
 
+  /// Whether `other` is another service that has one of the same addresses, or the same unit.
+  package func conflicts(with other: ServiceAddress) -> Bool {
+    let sharesUnit = options.unit != nil && other.options.unit?.name == options.unit?.name
+    return other.address != address
+      && (sharesUnit || other.addresses.contains(where: addresses.contains))
+  }
+
   /// Whether `nodes` lets the node hold the address.
   package func allows(_ node: NodeID) -> Bool { nodes.isEmpty || nodes.contains(node) }
 

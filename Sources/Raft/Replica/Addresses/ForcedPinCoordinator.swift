@@ -34,7 +34,14 @@ struct ForcedPinCoordinator: Sendable {
       (entry.service, entry.isLeaving) = (service, false)
       entries[address] = entry
     }
-    return entries.values
+    // An entry that still conflicts has been removed by the unapplied log.
+    return entries.values.map { entry in
+      var entry = entry
+      if definitions.contains(where: { $1.conflicts(with: entry.service) }) {
+        entry.isLeaving = true
+      }
+      return entry
+    }
   }
 
   /// - Returns: Whether `entries` has changed.
@@ -120,6 +127,11 @@ struct ForcedPinCoordinator: Sendable {
     }
     if node.isReplayingLog || node.store.services.entries[service.address] == nil {
       (definitions[service.address], definitionsIndex) = (service, preview.index)
+      // The host would reject an address that the applied state still has in another group.
+      for other in all {
+        let applied = node.store.services.entries[other.address]?.service
+        if applied?.conflicts(with: service) == true { definitions[other.address] = other }
+      }
     }
     return service.address
   }

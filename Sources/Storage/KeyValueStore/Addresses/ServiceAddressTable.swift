@@ -107,11 +107,7 @@ public struct ServiceAddressTable: Sendable {
     var entry = entries[service.address] ?? ServiceAddressEntry(service)
     // An address or unit that is shared or replaced could be active on two hosts at once.
     let (old, new) = (entry.service.options, service.options)
-    let hasConflict = entries.contains { address, other in
-      let sharesUnit = new.unit != nil && other.service.options.unit?.name == new.unit?.name
-      return address != service.address
-        && (sharesUnit || other.service.addresses.contains(where: service.addresses.contains))
-    }
+    let hasConflict = entries.contains { service.conflicts(with: $1.service) }
     guard !hasConflict, (old.unit ?? new.unit)?.name == new.unit?.name else {
       return .refused(.serviceConflict)
     }
