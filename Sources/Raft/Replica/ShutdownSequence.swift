@@ -108,7 +108,11 @@ struct ShutdownSequence: Sendable {
     _ attempts: Int, _ handover: inout LeaderHandover, _ node: inout ReplicaState
   ) -> Bool {
     stageDeadline = leadershipDeadline
-    guard node.core.isLeader else { return !hasLed || hasAwaitedSuccessor(&node) }
+    guard node.core.isLeader else {
+      // A leader that only lost its quorum is still in its own term, and has no successor.
+      let hasGivenWay = attempts > 0 || (hasLed && node.core.ballot.vote != node.settings.id)
+      return !hasGivenWay || hasAwaitedSuccessor(&node)
+    }
     if handover.isActive {
       enter(.movingLeadership(attempts: max(1, attempts)), until: leadershipDeadline)
       return node.now >= leadershipDeadline
