@@ -14,6 +14,8 @@ enum RequestRetryPolicy: Hashable, Sendable {
   case deduplicatedWrite(ifUnknown: UnknownOutcomePolicy)
 }
 
+// `perform` and `attempt` are not specialized: a copy for each response type would be half of this
+// module's code, and save nothing beside a network round trip.
 extension KeyValueClient {
   /// Sends `request` and retries until it succeeds, a retry would be unsafe, or the deadline
   /// passes.
@@ -24,6 +26,7 @@ extension KeyValueClient {
   ///   - callerKey: the idempotency key of a write that the caller retries itself.
   ///   - onKeyRejection: called before the write is sent without its idempotency key.
   ///   - retry: the request for each later attempt, if it changes over time.
+  @_semantics("optimize.sil.specialize.generic.never") @inline(never)
   func perform<Response>(
     _ request: HTTPRequest, _ retryPolicy: RequestRetryPolicy,
     idempotencyKey callerKey: String? = nil, onKeyRejection: (() -> Void)? = nil,
@@ -184,6 +187,7 @@ extension KeyValueClient {
   }
 
   /// Sends the request once to one endpoint, with connect and reply timeouts.
+  @_semantics("optimize.sil.specialize.generic.never") @inline(never)
   private func attempt<Response>(
     _ request: HTTPRequest, at endpoint: Endpoint, until deadline: ContinuousClock.Instant,
     _ decode: (HTTPReply) throws(ReplyDecodingError) -> Response
