@@ -36,6 +36,14 @@ let linking: [LinkerSetting] =
 let commit: [CSetting] =
   Context.environment["QUOIN_COMMIT"].map { [.define("QUOIN_COMMIT", to: "\"\($0)\"")] } ?? []
 
+// Without the second flag, a separate compiler run would type-check the module again.
+let unoptimized: [SwiftSetting] = [
+  .unsafeFlags(["-Onone", "-no-emit-module-separately-wmo"], .when(configuration: .release))
+]
+
+// These parse arguments and wait for servers. Work per key or per byte belongs in other modules.
+let coldModules = ["kvctl", "ClusterAdmin", "ClusterManifest"]
+
 // Other tests take longer to optimize than to run.
 let optimizedTests = [
   "SourceRulesTests", "RaftCoreTests", "WriteAheadLogTests", "KeyValueStoreTests",
@@ -75,9 +83,6 @@ let log: [Target.Dependency] = [.product(name: "Logging", package: "swift-log")]
 let system: [Target.Dependency] = [.product(name: "SystemPackage", package: "swift-system")]
 let arguments: [Target.Dependency] = [
   .product(name: "ArgumentParser", package: "swift-argument-parser")
-]
-let signals: [Target.Dependency] = [
-  .product(name: "UnixSignals", package: "swift-service-lifecycle")
 ]
 
 let base = ["RaftTypes", "Determinism", "BinaryCodec"]
@@ -137,22 +142,14 @@ let ioTargets: [Target] = [
   .target(name: "CHeap", path: "Sources/Base/CHeap", linkerSettings: [.linkedLibrary("jemalloc")]),
   library(
     "Sources/Storage/PosixStorage", base + ["DurableFiles", "WriteAheadLog"], external: system),
+  .target(name: "CWebFiles", path: "Sources/API/CWebFiles"),
   library(
     "Sources/API/HTTPAPI",
     base + [
       "AddressDefinition", "NetworkTypes", "ClientProtocol", "ClientServices", "JSONText",
       "LoopEnvironment",
     ],
-    external: nio,
-    resources: [
-      "page.html", "page.css", "page.js", "access.js", "addresses.js", "api.js", "backends.js",
-      "balancers.js", "banner.js", "changes.js", "chart.js", "coordination.js", "dialog.js",
-      "diff.js", "dom.js", "editor.js", "encoding.js", "events.js", "format.js", "graphs.js",
-      "health.js", "history.js", "keys.js", "leases.js", "list.js", "locks.js", "login.js",
-      "membership.js", "metrics.js", "navigation.js", "nodes.js", "permissions.js", "ranges.js",
-      "roles.js", "state.js", "stream.js", "summary.js", "throttle.js", "timeline.js", "tree.js",
-      "users.js", "websessions.js",
-    ].map { "Dashboard/\($0)" } + ["OpenAPI/schemas.json"]),
+    external: nio + ["CWebFiles"], exclude: ["Dashboard", "OpenAPI/schemas.json"]),
   library(
     "Sources/API/EtcdAPI",
     base + ["ClientProtocol", "ClientServices", "JSONText", "KeyValueStore", "LoopEnvironment"],
@@ -209,6 +206,9 @@ let ioTargets: [Target] = [
     ], external: nio + tls + concurrency + log + ["CProcess"]),
   library("Sources/Admin/AdminSupport", base + ["ClientProtocol"], external: system),
   library(
+    "Sources/Admin/CommandOutput",
+    base + ["AdminSupport", "ClientProtocol", "JSONText", "LineOutput"]),
+  library(
     "Sources/Admin/ClusterBootstrap",
     base + [
       "AdminSupport", "Backups", "Certificates", "ClientProtocol", "Credentials", "KeyValueStore",
@@ -242,14 +242,12 @@ let ioTargets: [Target] = [
   executable(
     "Sources/Commands/kvnode",
     base + ["HTTPAPI", "JSONText", "LineOutput", "NodeConfig", "QuoinServer"],
-    external: nio + concurrency + log + signals + [
-      "CBuildInfo", "CCrashReport", "CProcess", "CHeap",
-    ]),
+    external: nio + concurrency + log + ["CBuildInfo", "CCrashReport", "CProcess", "CHeap"]),
   executable(
     "Sources/Commands/kvctl",
     base + [
       "ClusterManifest", "AdminSupport", "Backups", "Certificates", "ChildProcesses",
-      "ClientProtocol", "Benchmark",
+      "ClientProtocol", "Benchmark", "CommandOutput",
       "ClusterAdmin", "ClusterBootstrap", "CommandSupervision", "DataTransfer", "JSONText",
       "KeyValueClient", "KeyValueStore", "LineOutput", "LinuxNetwork", "NetworkTypes", "NodeConfig",
       "PosixStorage", "WriteAheadLog",
@@ -382,7 +380,7 @@ let testTargets: [Target] = [
       "ClientProtocol", "EntryFormat", "WriteAheadLog", "KeyValueStore", "NetworkTypes",
       "PosixStorage", "KeyValueClient", "kvctl", "ServedStore", "ChildProcesses", "Certificates",
       "JSONText", "ClusterAdmin", "ClusterBootstrap", "DataTransfer", "NodeConfig", "Benchmark",
-      "CommandSupervision", "AdminSupport",
+      "CommandSupervision", "AdminSupport", "CommandOutput",
     ], external: arguments),
   tests(
     "Tests/NodeRuntimeTests",
@@ -420,7 +418,8 @@ let testTargets: [Target] = [
     dependencies: (base + [
       "ClientProtocol", "KeyValueStore", "KeyValueClient", "PosixStorage", "RaftCore",
       "ServedStore", "TestTraits", "WriteAheadLog",
-    ]).map { .target(name: $0) }, swiftSettings: [.unsafeFlags(["-suppress-warnings"])]),
+    ]).map { .target(name: $0) },
+    swiftSettings: unoptimized + [.unsafeFlags(["-suppress-warnings"])]),
   tests("Jepsen-style/Tests/HistoriesTests", ["Determinism", "Histories"]),
   tests(
     "Jepsen-style/Tests/LiveClusterTests",
@@ -485,7 +484,6 @@ let package = Package(
   ],
   dependencies: [
     .package(url: "https://github.com/apple/swift-nio", from: "2.101.0"),
-    .package(url: "https://github.com/apple/swift-nio-http2", from: "1.46.0"),
     .package(url: "https://github.com/apple/swift-nio-ssl", from: "2.37.0"),
     .package(url: "https://github.com/apple/swift-crypto", from: "4.5.0"),
     .package(url: "https://github.com/apple/swift-certificates", from: "1.21.0"),
@@ -493,7 +491,8 @@ let package = Package(
     .package(url: "https://github.com/apple/swift-log", from: "1.16.0"),
     .package(url: "https://github.com/apple/swift-system", from: "1.8.0"),
     .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.0"),
-    .package(url: "https://github.com/swift-server/swift-service-lifecycle", from: "2.13.0"),
+    // Must stay last: see QUOIN_WITHOUT_TEST_PACKAGES below.
+    .package(url: "https://github.com/apple/swift-nio-http2", from: "1.46.0"),
   ],
   targets: deterministicTargets + ioTargets + harnessTargets + testTargets
     + (testable.isEmpty ? [] : fuzzTargets)
@@ -528,29 +527,34 @@ if let executables = names(in: "QUOIN_EXECUTABLES") {
   package.products.removeAll { !executables.contains($0.name) }
 }
 
-// Only tests use swift-nio-http2. Without them SwiftPM warns that it is unused, and removing it
-// would rewrite Package.resolved. A dependency for another platform counts as a use and builds
-// nothing. MutantHost is built without any package.
-if !package.targets.contains(where: { $0.name == "EtcdAPITests" }) {
-  package.targets.first { $0.type == .executable && $0.name != "MutantHost" }?.dependencies.append(
-    .product(name: "NIOHTTP2", package: "swift-nio-http2", condition: .when(platforms: [.wasi])))
+// Only tests use swift-nio-http2, so the scripts do not fetch it before they first build tests.
+// Removing it later would rewrite Package.resolved, and SwiftPM would warn if it were unused. A
+// dependency for another platform counts as a use and builds nothing. MutantHost is also
+// built without any package.
+if Context.environment["QUOIN_WITHOUT_TEST_PACKAGES"] != nil {
+  package.targets.removeAll { $0.type == .test }
+  package.dependencies.removeLast()
+} else if !package.targets.contains(where: { $0.name == "EtcdAPITests" }) {
+  package.targets.first { $0.type == .executable && $0.name != "MutantHost" }?
+    .dependencies.append(
+      .product(name: "NIOHTTP2", package: "swift-nio-http2", condition: .when(platforms: [.wasi])))
 }
 
 // MARK: Helpers
 
 func library(
   _ path: String, _ modules: [String] = [], external: [Target.Dependency] = [],
-  resources: [String] = []
+  exclude: [String] = []
 ) -> Target {
   .target(
     name: moduleName(at: path), dependencies: modules.map { .target(name: $0) } + external,
-    path: path, resources: resources.map { .embedInCode($0) }, swiftSettings: settings)
+    path: path, exclude: exclude, swiftSettings: swiftSettings(at: path))
 }
 
 func executable(_ path: String, _ modules: [String], external: [Target.Dependency]) -> Target {
   .executableTarget(
     name: moduleName(at: path), dependencies: modules.map { .target(name: $0) } + external,
-    path: path, swiftSettings: settings, linkerSettings: linking)
+    path: path, swiftSettings: swiftSettings(at: path), linkerSettings: linking)
 }
 
 func tests(_ path: String, _ modules: [String] = [], external: [Target.Dependency] = []) -> Target {
@@ -558,7 +562,7 @@ func tests(_ path: String, _ modules: [String] = [], external: [Target.Dependenc
   return .testTarget(
     name: name, dependencies: (modules + ["TestTraits"]).map { .target(name: $0) } + external,
     path: path,
-    swiftSettings: settings + (optimizedTests.contains(name) ? [] : [.unsafeFlags(["-Onone"])]))
+    swiftSettings: settings + (optimizedTests.contains(name) ? [] : unoptimized))
 }
 
 /// A program of docs/guides/LIBRARIES.md, compiled without the project's settings, as a reader
@@ -567,6 +571,11 @@ func example(_ name: String, _ modules: [String]) -> Target {
   .executableTarget(
     name: "\(name)Example", dependencies: modules.map { .target(name: $0) },
     path: "Tests/Examples/Sources/\(name)")
+}
+
+/// A package that depends on this one gets no unsafe flags, and so optimizes every module.
+func swiftSettings(at path: String) -> [SwiftSetting] {
+  settings + (!testable.isEmpty && coldModules.contains(moduleName(at: path)) ? unoptimized : [])
 }
 
 func moduleName(at path: String) -> String { String(path.split(separator: "/").last ?? "") }

@@ -40,13 +40,13 @@ struct DashboardTests {
   @Test("every file that the page and its modules name is there, and no other")
   func files() throws {
     var named: Set<String> = ["page.html"]
-    for file in DashboardFile.allCases {
+    for file in DashboardFile.all {
       let text = String(decoding: file.bytes, as: UTF8.self)
       for match in text.matches(of: /(?:"dashboard\/|from "\.\/)([a-z.]+)"/) {
         named.insert(String(match.output.1))
       }
     }
-    #expect(named == Set(DashboardFile.allCases.map(\.rawValue)))
+    #expect(named == Set(DashboardFile.all.map(\.name)))
     #expect(
       try get("/dashboard/page.js").headers["content-type"] == "text/javascript; charset=utf-8")
     #expect(try get("/dashboard/page.css").headers["content-type"] == "text/css; charset=utf-8")
@@ -56,10 +56,10 @@ struct DashboardTests {
   @Test("every element that the modules look for is on the page")
   func elements() {
     let page = String(decoding: DashboardFile.page.bytes, as: UTF8.self)
-    for file in DashboardFile.allCases {
+    for file in DashboardFile.all {
       let text = String(decoding: file.bytes, as: UTF8.self)
       for match in text.matches(of: /(?:byId|setText)\("([a-z-]+)"/) {
-        #expect(page.contains("id=\"\(match.output.1)\""), "\(file.rawValue): \(match.output.1)")
+        #expect(page.contains("id=\"\(match.output.1)\""), "\(file.name): \(match.output.1)")
       }
     }
   }

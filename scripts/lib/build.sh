@@ -13,8 +13,7 @@ tsan_cxx_flags=(-O1 -fno-sanitize-thread-memory-access -fno-sanitize-thread-func
 select_build() {
   build_variant=$1
   programs=$root/.build/$build_variant
-  # The import check rejects a module that imports one it does not declare.
-  build_flags=(--explicit-target-dependency-import-check error)
+  build_flags=()
   local debug_info=${QUOIN_DEBUG_INFO:+dwarf}
   case $build_variant in
     release) build_flags+=(--configuration release -Xswiftc -enforce-exclusivity=unchecked) ;;
@@ -82,15 +81,21 @@ with_scratch() {
       commit=$(git -C "$root" describe --always --dirty=+ --exclude '*' 2>/dev/null); then
       export QUOIN_COMMIT=$commit
     fi
-    resolve
+    resolve "$1"
     "$@" {lock}>&-
   )
   exec {lock}>&-
 }
 
-# Fetches the dependencies, or checks out the versions that this checkout has resolved.
+# Fetches the dependencies that the function $1 needs, or checks out the versions that this checkout
+# has resolved.
 resolve() {
-  cmp --silent "$root/Package.resolved" "$scratch/last.resolved" && return
+  if [[ -e $scratch/checkouts/swift-nio-http2 ]]; then
+    cmp --silent "$root/Package.resolved" "$scratch/last.resolved" && return
+  elif [[ $1 == link_programs ]] && ! grep -qs swift-nio-http2 "$root/Package.resolved"; then
+    export QUOIN_WITHOUT_TEST_PACKAGES=1
+    cmp --silent "$root/Package.resolved" "$scratch/last.resolved" && return
+  fi
   swift package --package-path "$root" --scratch-path "$scratch" resolve >&2
   cp "$root/Package.resolved" "$scratch/last.resolved"
 }
@@ -129,15 +134,18 @@ swift_build() {
     local -x LD_PRELOAD=libjemalloc.so.2 MALLOC_CONF=thp:always
   fi
   swift build --package-path "$root" --scratch-path "$scratch" "${build_flags[@]}" "${more[@]}" \
-    "$@" >&2
+    "$@" 2>&1 | show_progress "$scratch/$(build_configuration).yaml" "$@" >&2
+}
+
+build_configuration() {
+  if [[ ${build_flags[*]} == *"--configuration debug"* ]]; then echo debug; else echo release; fi
 }
 
 # Copies products into the checkout. Uses a rename, because the old binaries may be running.
 copy_out() {
-  local file configuration=release
-  [[ ${build_flags[*]} != *"--configuration debug"* ]] || configuration=debug
+  local file
   for file in "$@"; do
-    cp --reflink=auto "$scratch/$configuration/$file" "$programs/.$file.new"
+    cp --reflink=auto "$scratch/$(build_configuration)/$file" "$programs/.$file.new"
     mv "$programs/.$file.new" "$programs/$file"
   done
 }
@@ -188,7 +196,9 @@ build_programs() {
 
 link_everything() {
   touch "$programs/.began-tests"
-  swift_build --build-tests
+  # The import check rejects a module that imports one it does not declare. It scans every module
+  # before the first compiler starts, so other builds do without it.
+  swift_build --build-tests --explicit-target-dependency-import-check error
   copy_out quoinPackageTests.xctest
   # The test bundle cannot have a static runtime, so the binaries are linked a second time.
   link_programs "$@"

@@ -154,5 +154,7 @@ become_cluster() {
 
 # shellcheck source=scripts/lib/build.sh
 source "$root/scripts/lib/build.sh"
+# shellcheck source=scripts/lib/progress.sh
+source "$root/scripts/lib/progress.sh"
 # shellcheck source=scripts/lib/go.sh
 source "$root/scripts/lib/go.sh"

@@ -18,7 +18,6 @@ notice_of_symbol=(
   '4X509=Rich Felker'
   '9SwiftASN1=The SwiftASN1 Project'
   '7Logging=The SwiftLog Project'
-  '11UnixSignals=swift-service-lifecycle'
   '14ArgumentParser=swift-argument-parser'
   '13SystemPackage=swift-system'
   '11DequeModule=swift-collections'

@@ -69,7 +69,6 @@ _XKCP = "Sources/CXKCP/FIPS202-opt64"
 VENDORED: dict[str, dict[str, Source]] = {
     "swift-argument-parser": {},
     "swift-asn1": {},
-    "swift-async-algorithms": {},
     "swift-atomics": {},
     "swift-certificates": {
         "musl": comment(
@@ -93,7 +92,6 @@ VENDORED: dict[str, dict[str, Source]] = {
         "BoringSSL": boringssl("Sources/CNIOBoringSSL"),
         "fiat-crypto": stored("fiat-crypto.txt"),
     },
-    "swift-service-lifecycle": {},
     "swift-system": {},
 }
 # Packages that only tests use, each with a symbol that a binary would have if it linked them.

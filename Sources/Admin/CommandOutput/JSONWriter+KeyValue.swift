@@ -1,16 +1,16 @@
 internal import BinaryCodec
-internal import ClientProtocol
-internal import JSONText
+package import ClientProtocol
+package import JSONText
 
 extension JSONWriter {
   /// Writes a key-value pair in the HTTP API's format, optionally without the value.
-  mutating func value(_ item: KeyValue, withValue: Bool = true) {
+  package mutating func value(_ item: KeyValue, withValue: Bool = true) {
     beginObject()
     members(of: item, withValue: withValue)
     endObject()
   }
 
-  mutating func members(of item: KeyValue, withValue: Bool = true) {
+  package mutating func members(of item: KeyValue, withValue: Bool = true) {
     member("key", data: item.key)
     if withValue { member("value", data: item.value) }
     member("create_revision", item.createRevision.number)

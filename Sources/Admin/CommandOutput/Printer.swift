@@ -5,51 +5,43 @@ internal import LineOutput
 /// A `String` is human-readable text, and its control characters are always escaped. Bytes are
 /// data, such as a value or a JSON document, and are written unchanged unless standard output is a
 /// terminal. Line feeds and tabs are kept in both.
-struct Printer {
+package struct Printer {
   /// The buffered bytes that have not been flushed yet.
   private(set) var pending: [UInt8] = []
   private let isTerminal: Bool
   private static let flushSize = 64 << 10
 
-  init(isTerminal: Bool = Terminal.Stream.output.isTerminal) { self.isTerminal = isTerminal }
+  package init(isTerminal: Bool = Terminal.Stream.output.isTerminal) {
+    self.isTerminal = isTerminal
+  }
 
   /// Prints a command's whole output.
-  static func print(_ lines: [String]) throws(OutputError) {
+  package static func print(_ lines: [String]) throws(OutputError) {
     var printer = Printer()
     for line in lines { try printer.line(line) }
     try printer.flush()
   }
 
-  static func print(_ line: String) throws(OutputError) { try print([line]) }
+  package static func print(_ line: String) throws(OutputError) { try print([line]) }
 
-  /// Prints a result as JSON or as human-readable lines, depending on `format`.
-  static func print(
-    as format: OutputFormat, json: @autoclosure () -> [UInt8], _ lines: @autoclosure () -> [String]
-  ) throws(OutputError) {
-    guard format == .json else { return try print(lines()) }
-    var printer = Printer()
-    try printer.line(json())
-    try printer.flush()
-  }
-
-  mutating func write(_ bytes: some Collection<UInt8>) throws(OutputError) {
+  package mutating func write(_ bytes: some Collection<UInt8>) throws(OutputError) {
     append(data: bytes)
     if pending.count >= Self.flushSize { try flush() }
   }
 
-  mutating func line(_ text: String) throws(OutputError) {
+  package mutating func line(_ text: String) throws(OutputError) {
     pending += Terminal.rendered(text)
     try endLine()
   }
 
-  mutating func line(_ bytes: some Collection<UInt8>) throws(OutputError) {
+  package mutating func line(_ bytes: some Collection<UInt8>) throws(OutputError) {
     append(data: bytes)
     try endLine()
   }
 
   /// Replaces the screen's contents with `lines`. If standard output is not a terminal, prints the
   /// lines followed by an empty line.
-  mutating func screen(_ lines: [String]) throws(OutputError) {
+  package mutating func screen(_ lines: [String]) throws(OutputError) {
     guard isTerminal else {
       for text in lines + [""] { try line(text) }
       return
@@ -61,7 +53,7 @@ struct Printer {
     pending += "\u{1b}[J".utf8
   }
 
-  mutating func flush() throws(OutputError) {
+  package mutating func flush() throws(OutputError) {
     defer { pending.removeAll(keepingCapacity: true) }
     if let code = Terminal.write(unescaped: pending, to: .output) { throw OutputError(code: code) }
   }
@@ -79,3 +71,6 @@ struct Printer {
     if pending.count >= Self.flushSize { try flush() }
   }
 }
+
+/// A failed write to standard output, with the errno of write(2).
+package struct OutputError: Error { package let code: CInt }

@@ -1,14 +1,15 @@
-internal import ClientProtocol
+internal import AdminSupport
+package import ClientProtocol
 
 extension Table {
   /// Creates an empty table with the columns for a key listing.
-  static func ofKeys(withValues: Bool) -> Table {
+  package static func ofKeys(withValues: Bool) -> Table {
     Table(
       [("KEY", .left), ("MODIFIED", .right), ("VERSION", .right), ("LEASE", .right)]
         + (withValues ? [("VALUE", .left)] : []))
   }
 
-  mutating func add(_ item: KeyValue, withValue: Bool) {
+  package mutating func add(_ item: KeyValue, withValue: Bool) {
     let lease = item.lease.map { "\($0.number)" } ?? "-"
     add(
       [

@@ -4,8 +4,8 @@ internal import LineOutput
 ///
 /// Commands choose columns that fit 80 characters with typical data. If longer cells make a table
 /// wider than the terminal, it is rearranged. A pipe always gets one line per row.
-struct Table {
-  enum Alignment { case left, right }
+package struct Table {
+  package enum Alignment { case left, right }
 
   /// Text columns up to this width are never wrapped or moved below their row. The width is enough
   /// for an IPv4 address and port.
@@ -16,19 +16,19 @@ struct Table {
   private var rows: [[String]]
 
   /// - Precondition: as many alignments as headings, and as many cells in each row.
-  init(_ columns: [(heading: String, alignment: Alignment)]) {
+  package init(_ columns: [(heading: String, alignment: Alignment)]) {
     alignments = columns.map(\.alignment)
     rows = [columns.map(\.heading)]
   }
 
-  mutating func add(_ cells: [String]) {
+  package mutating func add(_ cells: [String]) {
     precondition(
       cells.count == alignments.count, "Table: \(cells.count) cells, \(alignments.count) columns")
     rows.append(cells.map { ControlCharacterEscaper.escape($0) })
   }
 
   /// The table without the columns that have these headings.
-  func omitting(_ headings: [String]) -> Table {
+  package func omitting(_ headings: [String]) -> Table {
     var table = self
     for column in alignments.indices.reversed() where headings.contains(rows[0][column]) {
       table.remove(column)
@@ -37,7 +37,7 @@ struct Table {
   }
 
   /// The headings and the rows, without line ends, fitted to the terminal if there is one.
-  var lines: [String] {
+  package var lines: [String] {
     // Leave the terminal's last column free: `kvctl top` erases to the end of each line, which
     // would delete a character in that column.
     lines(width: Terminal.columns(of: .output).map { $0 - 1 })
@@ -45,7 +45,7 @@ struct Table {
 
   /// Fits the table to `width` in three steps: wrap the last column, move long text columns below
   /// their rows, and give long first-column cells their own line.
-  func lines(width: Int?) -> [String] {
+  package func lines(width: Int?) -> [String] {
     guard let width else { return aligned }
     var table = self
     var below = rows.map { _ in [String]() }
@@ -67,7 +67,7 @@ struct Table {
   }
 
   /// Wraps text at spaces into lines of at most `maxWidth` columns. A longer word is truncated.
-  static func fold(_ text: String, _ maxWidth: Int) -> [String] {
+  package static func fold(_ text: String, _ maxWidth: Int) -> [String] {
     var parts: [String] = []
     for word in text.split(separator: " ", omittingEmptySubsequences: false) {
       if let part = parts.last, part.count + 1 + word.count <= maxWidth {

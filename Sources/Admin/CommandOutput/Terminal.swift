@@ -1,21 +1,22 @@
+package import AdminSupport
 internal import Glibc
 internal import LineOutput
 
 /// Standard output and standard error, and what they are connected to.
 ///
 /// Text may come from users and servers, so its control characters are escaped when it is written.
-enum Terminal {
-  enum Stream: Int32 {
+package enum Terminal {
+  package enum Stream: Int32 {
     case output = 1
     case error = 2
 
-    var isTerminal: Bool { isatty(rawValue) == 1 }
+    package var isTerminal: Bool { isatty(rawValue) == 1 }
   }
 
   /// Color is used only on a terminal, and only if `NO_COLOR` is unset (no-color.org).
-  static let hasColor = Stream.output.isTerminal && getenv("NO_COLOR") == nil
+  package static let hasColor = Stream.output.isTerminal && getenv("NO_COLOR") == nil
 
-  enum Style: String {
+  package enum Style: String {
     case bold = "1"
     case dim = "2"
     case red = "31"
@@ -30,14 +31,14 @@ enum Terminal {
 
   /// Escapes `text` and marks it with an ANSI style that is applied when it is printed. Styles do
   /// not nest.
-  static func styled(_ text: String, _ style: Style, hasColor: Bool = hasColor) -> String {
+  package static func styled(_ text: String, _ style: Style, hasColor: Bool = hasColor) -> String {
     let line = ControlCharacterEscaper.escape(text)
     return hasColor ? "\(styleMarker)[\(style.rawValue)m\(line)\(styleMarker)[0m" : line
   }
 
   /// Returns `text` with control characters escaped, except for line feeds, tabs and the ANSI
   /// sequences added by `styled`.
-  static func rendered(_ text: String) -> [UInt8] {
+  package static func rendered(_ text: String) -> [UInt8] {
     let escape: UInt8 = 0x1b
     guard text.utf8.contains(escape) else {
       return ControlCharacterEscaper.escape(text.utf8, keepingLayout: true)
@@ -53,7 +54,7 @@ enum Terminal {
   /// Writes all of `bytes`, and returns the errno on failure. The caller is responsible for
   /// escaping control characters.
   @discardableResult
-  static func write(unescaped bytes: [UInt8], to stream: Stream) -> CInt? {
+  package static func write(unescaped bytes: [UInt8], to stream: Stream) -> CInt? {
     var rest = bytes[...]
     while !rest.isEmpty {
       let written = rest.withUnsafeBytes { Glibc.write(stream.rawValue, $0.baseAddress, $0.count) }
@@ -67,26 +68,28 @@ enum Terminal {
   }
 
   @discardableResult
-  static func write(_ text: String, to stream: Stream) -> CInt? {
+  package static func write(_ text: String, to stream: Stream) -> CInt? {
     write(unescaped: rendered(text), to: stream)
   }
 
   /// Overwrites the terminal's current line with `text`.
-  static func replaceLine(with text: String, on stream: Stream) {
+  package static func replaceLine(with text: String, on stream: Stream) {
     write(unescaped: Array("\r\u{1b}[K\(ControlCharacterEscaper.escape(text))".utf8), to: stream)
   }
 
   /// Prints one line to standard error. Newlines in the message become spaces.
-  static func printError(_ message: String) {
+  package static func printError(_ message: String) {
     let line = String(message.map { $0.isNewline ? " " : $0 })
     write("kvctl: \(ControlCharacterEscaper.escape(line))\n", to: .error)
   }
 
   /// Whether standard input is a terminal, so that the user can be prompted.
-  static var isInteractive: Bool { isatty(STDIN_FILENO) == 1 }
+  package static var isInteractive: Bool { isatty(STDIN_FILENO) == 1 }
 
   /// Prompts the user, and throws unless they type `word`.
-  static func requireConfirmation(_ prompt: String, toType word: String) throws(CommandFailure) {
+  package static func requireConfirmation(_ prompt: String, toType word: String)
+    throws(CommandFailure)
+  {
     write("\(prompt) Type \(word) to continue: ", to: .error)
     guard readLine()?.filter({ $0 != " " }) == word else {
       throw CommandFailure("nothing was changed")
@@ -94,7 +97,7 @@ enum Terminal {
   }
 
   /// The terminal's width in columns, or nil if the stream is not a terminal.
-  static func columns(of stream: Stream) -> Int? {
+  package static func columns(of stream: Stream) -> Int? {
     var size = winsize()
     guard ioctl(stream.rawValue, UInt(TIOCGWINSZ), &size) == 0, size.ws_col > 0 else { return nil }
     return Int(size.ws_col)

@@ -1,2 +1,3 @@
-// Re-exported because nearly every file of kvctl uses `CommandFailure` or `NumberFormat`.
+// Re-exported because nearly every file of kvctl uses `CommandFailure` or `Printer`.
 @_exported public import AdminSupport
+@_exported public import CommandOutput

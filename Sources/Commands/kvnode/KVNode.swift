@@ -7,7 +7,6 @@ import LineOutput
 import Logging
 import NodeConfig
 import QuoinServer
-import UnixSignals
 
 /// `kvnode`: runs one node of a cluster. Exits with 0 after a clean stop, 2 for an invalid
 /// configuration, and 1 if it cannot start or continue. The last line on standard error gives the
@@ -79,15 +78,14 @@ enum KVNode {
     LoggingSystem.bootstrap { NodeLogHandler(label: $0, format: format, stream: logWriter) }
     // Trap the signals before starting the server, so that a signal during startup causes a clean
     // shutdown afterwards.
-    let signals = await UnixSignalsSequence(trapping: .sigterm, .sigint)
+    let signals = await ShutdownSignals()
     // Keep the signals trapped until this function returns, so that a second signal cannot
     // interrupt the shutdown.
     defer { withExtendedLifetime(signals) {} }
     let server = try await Server(configuration, logger: nil, ownsProcess: true)
     SystemdNotifier.notifyReady(on: server.eventLoops)
     Task {
-      var iterator = signals.makeAsyncIterator()
-      guard await iterator.next() != nil else { return }
+      await signals.wait()
       SystemdNotifier.notifyStopping()
       server.requestStop()
     }

@@ -1,3 +1,4 @@
+internal import CWebFiles
 internal import ClientServices
 internal import JSONText
 
@@ -18,12 +19,13 @@ struct OpenAPIDocument {
     Array((try OpenAPIDocument().generate(for: Routes.table).formatted() + "\n").utf8)
   }
 
+  private static var schemas: [UInt8] { Array(String(cString: web_openapi_schemas()).utf8) }
   private static let commonHeaders = ["X-Raft-Term", "X-Raft-Index", "X-Revision", "X-Node"]
 
   private let source: JSONTree
   private let notation: SchemaShorthandExpander
 
-  init(source text: [UInt8] = PackageResources.schemas_json) throws(OpenAPIError) {
+  init(source text: [UInt8] = Self.schemas) throws(OpenAPIError) {
     do { source = try JSONTree(parsing: text) } catch { throw OpenAPIError("\(error)") }
     notation = SchemaShorthandExpander(
       requests: .object(try source.require("requests").members + AddressSchemas.all),

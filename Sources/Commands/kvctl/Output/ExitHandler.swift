@@ -76,6 +76,3 @@ enum ExitHandler {
     exit(Status.usage.rawValue)
   }
 }
-
-/// A failed write to standard output, with the errno of write(2).
-struct OutputError: Error { let code: CInt }
