@@ -5,11 +5,11 @@ import json
 import pathlib
 import re
 import resource
-import shutil
 import signal
 import subprocess
 import time
-import urllib.request
+
+from testbed.cluster import QuoinCluster, own_session
 
 # Everything that a node calls on the way of a request; the rest is the difference to all.
 CALLS = [
@@ -35,9 +35,9 @@ class Thread:
         )
 
 
-def threads(process):
+def threads(node):
     found = {}
-    for path in pathlib.Path(f"/proc/{process}/task").iterdir():
+    for path in node.threads():
         try:
             thread = Thread(path)
         except FileNotFoundError:
@@ -46,60 +46,20 @@ def threads(process):
     return found
 
 
-class Node:
-    def __init__(self, number, process, port):
-        self.number, self.process, self.port = number, process, port
-        self.role = "follower"
-        self.before, self.after = {}, {}
-
-    def ask(self, path, body=None, method=None):
-        request = urllib.request.Request(
-            f"http://127.0.0.1:{self.port}{path}", data=body, method=method
-        )
-        with urllib.request.urlopen(request, timeout=10) as answer:
-            return json.loads(answer.read())
-
-
-class Cluster:
+class Cluster(QuoinCluster):
     def __init__(self, options):
-        self.options = options
-        self.kvctl = str(options.programs / "kvctl")
         # What else lies in the directory that was named is not ours to remove.
-        self.data = options.data.resolve() / "budget-cluster"
-        self.nodes = []
-
-    def __enter__(self):
-        shutil.rmtree(self.data, ignore_errors=True)
-        up = [
-            self.kvctl, "cluster", "up", "--detach", "--data", str(self.data), "--vip", "none",
-            "--client-base", str(self.options.ports), "--peer-base", str(self.options.ports + 10),
-        ]  # fmt: skip
-        subprocess.run(up, check=True, stdout=subprocess.DEVNULL)
-        for number in (1, 2, 3):
-            process = self._process(str(self.data / f"n{number}"))
-            self.nodes.append(Node(number, process, self.options.ports + number - 1))
-        return self
-
-    def __exit__(self, *_):
-        down = [self.kvctl, "cluster", "down", "--data", str(self.data)]
-        subprocess.run(down, check=False, stdout=subprocess.DEVNULL)
-        shutil.rmtree(self.data, ignore_errors=True)
-
-    def _process(self, directory):
-        for path in pathlib.Path("/proc").glob("[0-9]*/cmdline"):
-            try:
-                words = path.read_bytes().split(b"\0")
-            except OSError:
-                continue
-            if words[0].endswith(b"kvnode") and any(directory.encode() in w for w in words):
-                return int(path.parent.name)
-        raise RuntimeError(f"no kvnode runs in {directory}")
+        data = options.data / "budget-cluster"
+        super().__init__(options.programs, data, ports=options.ports, prefix=own_session)
+        self.options = options
+        # Each node's role, with the leader first, and its threads before and after the last load.
+        self.roles, self.before, self.after = {}, {}, {}
 
     def find_leader(self):
-        for node in self.nodes:
-            node.role = node.ask("/v1/status")["node"]["role"]
-        self.nodes.sort(key=lambda node: node.role != "leader")
-        return self.nodes[0]
+        leader = self.leader_node()
+        followers = {node: "follower" for node in self.nodes if node is not leader}
+        self.roles = {leader: "leader"} | followers
+        return leader
 
     def fill(self):
         leader = self.find_leader()
@@ -108,7 +68,7 @@ class Cluster:
                 {"put": {"key": f"key-{number:08d}", "value": "v" * 256}}
                 for number in range(first, first + 100)
             ]
-            leader.ask("/v1/txn", json.dumps({"success": puts}).encode(), "POST")
+            self.call(leader.number, "POST", "/v1/txn", {"success": puts})
 
 
 def drive(cluster, work, connections, seconds):
@@ -132,11 +92,9 @@ def drive(cluster, work, connections, seconds):
 
 
 def times(cluster, work, connections, seconds):
-    for node in cluster.nodes:
-        node.before = threads(node.process)
+    cluster.before = {node: threads(node) for node in cluster.nodes}
     result = drive(cluster, work, connections, seconds)
-    for node in cluster.nodes:
-        node.after = threads(node.process)
+    cluster.after = {node: threads(node) for node in cluster.nodes}
     return result
 
 
@@ -156,11 +114,11 @@ def system_calls(cluster, work, connections, seconds):
     events = ["raw_syscalls:sys_enter"] + [f"syscalls:sys_enter_{call}" for call in CALLS]
     counting = [
         subprocess.Popen(
-            ["perf", "stat", "-x", ",", "-e", ",".join(events), "-p", str(node.process)],
+            ["perf", "stat", "-x", ",", "-e", ",".join(events), "-p", str(node.pid)],
             stderr=subprocess.PIPE,
             text=True,
         )
-        for node in cluster.nodes
+        for node in cluster.roles
     ]
     time.sleep(0.5)
     result = drive(cluster, work, connections, seconds)
@@ -186,11 +144,11 @@ def print_times(cluster, work, connections, result):
     total = result["client"] * 1e6 / requests
     share = result["client_system"] * 1e6 / requests
     print(f"| wrk | {total:.2f} | {share:.2f} | | |")
-    for node in cluster.nodes:
+    for node, role in cluster.roles.items():
         rows = []
-        for number, thread in sorted(node.after.items()):
+        for number, thread in sorted(cluster.after[node].items()):
             # A thread of this load has no account of the time before it: it began at zero.
-            old = node.before.get(number)
+            old = cluster.before[node].get(number)
             spent = thread.nanoseconds - (old.nanoseconds if old else 0)
             waits = thread.waits - (old.waits if old else 0)
             taken = thread.taken - (old.taken if old else 0)
@@ -204,7 +162,7 @@ def print_times(cluster, work, connections, result):
             if spent / requests < 50:
                 continue
             print(
-                f"| {node.role} {node.number}: {name} | {spent / requests / 1000:.2f} "
+                f"| {role} {node.number}: {name} | {spent / requests / 1000:.2f} "
                 f"| {kernel / requests / 1000:.2f} | {waits / requests:.3f} "
                 f"| {taken / requests:.3f} |"
             )
@@ -215,7 +173,7 @@ def print_times(cluster, work, connections, result):
 def print_calls(cluster, counts, result):
     requests = result["requests"]
     rate = requests / result["seconds"]
-    roles = [f"{node.role} {node.number}" for node in cluster.nodes]
+    roles = [f"{role} {node.number}" for node, role in cluster.roles.items()]
     print(f"\nSystem calls, at {rate:,.0f}/s while they were counted:\n")
     print(f"| each request | {' | '.join(roles)} |")
     print("|---|" + "---:|" * len(roles))

@@ -8,7 +8,6 @@ import argparse
 import base64
 import contextlib
 import json
-import os
 import pathlib
 import re
 import resource
@@ -18,97 +17,25 @@ import signal
 import socket
 import subprocess
 import sys
-import tempfile
 import threading
 import time
-import urllib.request
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
+
+from testbed.cluster import EtcdCluster, Node, QuoinCluster, own_session
 
 _PATIENCE_SECONDS = 120
 # Stands in each value that is watched, and nowhere else.
 _MARK = b"~event~"
 
 
-class Server:
-    """A process that serves clients at a port."""
-
-    def __init__(self, process: int, port: int) -> None:
-        self.process, self.port = process, port
-
-    @property
-    def processor_seconds(self) -> float:
-        """Of all threads, to the nanosecond (proc(5): schedstat)."""
-        threads = pathlib.Path(f"/proc/{self.process}/task").glob("*/schedstat")
-        return sum(int(thread.read_text().split()[0]) for thread in threads) / 1e9
-
-    @property
-    def memory(self) -> int:
-        status = pathlib.Path(f"/proc/{self.process}/status").read_text()
-        found = re.search(r"VmRSS:\s+(\d+)", status)
-        return int(found[1]) * 1024 if found else 0
-
-    def ask(self, method: str, path: str, body: object = None) -> dict[str, object]:
-        data = None if body is None else json.dumps(body).encode()
-        request = urllib.request.Request(
-            f"http://127.0.0.1:{self.port}{path}", data=data, method=method
-        )
-        with urllib.request.urlopen(request, timeout=_PATIENCE_SECONDS) as answer:
-            found: dict[str, object] = json.load(answer)
-            return found
-
-
-@contextlib.contextmanager
-def quoin(programs: pathlib.Path, count: int, port: int = 25100) -> Iterator[list[Server]]:
-    """The leader comes first."""
-    data = tempfile.mkdtemp(prefix="coordination-", dir=os.environ.get("TMPDIR", "/tmp"))
-    command = [
-        str(programs / "kvctl"), "cluster", "up", "--detach", "--data", data + "/c", "--vip",
-        "none", "--nodes", str(count), "--client-base", str(port), "--peer-base", str(port + 10),
-        "--kvnode", str(programs / "kvnode"),
-    ]  # fmt: skip
-    try:
-        subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
-        status = Server(0, port).ask("GET", "/v1/cluster")
-        nodes = status["nodes"]
-        assert isinstance(nodes, list)
-        servers = [Server(int(node["pid"]), port + int(node["id"]) - 1) for node in nodes]
-        yield sorted(servers, key=lambda server: server.port - port + 1 != status["leader"])
-    finally:
-        down = [str(programs / "kvctl"), "cluster", "down", "--data", data + "/c"]
-        subprocess.run(down, check=False, stdout=subprocess.DEVNULL)
-        shutil.rmtree(data, ignore_errors=True)
-
-
-@contextlib.contextmanager
-def etcd(program: str, port: int = 25200) -> Iterator[Server]:
-    data = tempfile.mkdtemp(prefix="coordination-", dir=os.environ.get("TMPDIR", "/tmp"))
-    client, peer = (f"http://127.0.0.1:{number}" for number in (port, port + 1))
-    command = [
-        program, "--data-dir", data, "--listen-client-urls", client, "--advertise-client-urls",
-        client, "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
-        "--initial-cluster", f"default={peer}", "--log-level", "error",
-    ]  # fmt: skip
-    with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
-        server = Server(process.pid, port)
-        try:
-            end = time.monotonic() + _PATIENCE_SECONDS
-            while True:
-                with contextlib.suppress(OSError):
-                    server.ask("POST", "/v3/kv/put", {"key": "YQ==", "value": "YQ=="})
-                    break
-                if time.monotonic() > end:
-                    raise TimeoutError("etcd does not serve")
-                time.sleep(0.1)
-            yield server
-        finally:
-            process.kill()
-            shutil.rmtree(data, ignore_errors=True)
+def quoin(programs: pathlib.Path, count: int) -> QuoinCluster:
+    return QuoinCluster(programs, size=count, ports=25100, prefix=own_session)
 
 
 class Watchers:
     """Connections that watch, and how many events they were told."""
 
-    def __init__(self, server: Server, count: int, hello: Callable[[int], bytes]) -> None:
+    def __init__(self, server: Node, count: int, hello: Callable[[int], bytes]) -> None:
         self._selector = selectors.DefaultSelector()
         self._tails: dict[socket.socket, bytes] = {}
         self.events = 0
@@ -175,7 +102,7 @@ def grpc_watch(key: bytes) -> bytes:
     )
 
 
-def repeat(server: Server, request: bytes, count: int) -> bytes:
+def repeat(server: Node, request: bytes, count: int) -> bytes:
     """Sends a request so often, 100 at a time, and returns the answers."""
     answers = b""
     with socket.create_connection(("127.0.0.1", server.port), _PATIENCE_SECONDS) as connection:
@@ -199,18 +126,18 @@ def post(method: str, path: str, body: bytes) -> bytes:
     return head.encode() + body
 
 
-def write(server: Server, key: str, count: int) -> None:
+def write(server: Node, key: str, count: int) -> None:
     repeat(server, post("PUT", f"/v1/kv/{key}", _MARK), count)
 
 
-def write_to_etcd(server: Server, count: int) -> None:
+def write_to_etcd(server: Node, count: int) -> None:
     pair = {"key": base64.b64encode(b"hot").decode(), "value": base64.b64encode(_MARK).decode()}
     repeat(server, post("POST", "/v3/kv/put", json.dumps(pair).encode()), count)
 
 
 def idle_watches(programs: pathlib.Path, count: int = 10_000, puts: int = 40_000) -> None:
-    with quoin(programs, 3) as servers:
-        leader = servers[0]
+    with quoin(programs, 3) as cluster:
+        leader, servers = cluster.leader_node(), cluster.nodes
         bench = [
             str(programs / "kvctl"), "bench", "put", "--count", str(puts), "--endpoints",
             f"127.0.0.1:{leader.port}",
@@ -220,22 +147,22 @@ def idle_watches(programs: pathlib.Path, count: int = 10_000, puts: int = 40_000
             """The least of some trials: others on this machine only add to it."""
             costs = []
             for _ in range(3):
-                before = sum(server.processor_seconds for server in servers)
+                before = sum(server.cpu_seconds() for server in servers)
                 subprocess.run(bench, check=True, stdout=subprocess.DEVNULL)
-                after = sum(server.processor_seconds for server in servers)
+                after = sum(server.cpu_seconds() for server in servers)
                 costs.append((after - before) / puts * 1e6)
             return min(costs)
 
-        before = leader.memory
+        before = leader.memory()
         question = b"GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n"
         quiet = Watchers(leader, count, lambda _: question)
         quiet.settle(3)
-        connection = (leader.memory - before) / count
+        connection = (leader.memory() - before) / count
         quiet.close()
         time.sleep(3)
         watchers = Watchers(leader, count, lambda number: watch_request(f"key=idle/{number}"))
         watchers.settle(3)
-        each = (leader.memory - before) / count
+        each = (leader.memory() - before) / count
         watchers.close()
         # In turns, since the store grows and the machine's speed drifts.
         pairs = []
@@ -255,16 +182,16 @@ def idle_watches(programs: pathlib.Path, count: int = 10_000, puts: int = 40_000
 
 
 def deliver(
-    name: str, server: Server, hello: bytes, put: Callable[[Server, int], None], puts: int
+    name: str, server: Node, hello: bytes, put: Callable[[Node, int], None], puts: int
 ) -> None:
     count = 1000
     watchers = Watchers(server, count, lambda _: hello)
     watchers.settle(2)
-    before, start = server.processor_seconds, time.monotonic()
+    before, start = server.cpu_seconds(), time.monotonic()
     writer = threading.Thread(target=put, args=(server, puts))
     writer.start()
     watchers.count_to(puts * count)
-    seconds, used = time.monotonic() - start, server.processor_seconds - before
+    seconds, used = time.monotonic() - start, server.cpu_seconds() - before
     writer.join()
     print(
         f"{name}: {watchers.events / seconds:,.0f} events a second; "
@@ -276,7 +203,8 @@ def deliver(
 def hot_key(programs: pathlib.Path, puts: int = 1000) -> None:
     program = shutil.which("etcd")
     print("one key, 1,000 watchers:")
-    with quoin(programs, 1) as (server,):
+    with quoin(programs, 1) as cluster:
+        (server,) = cluster.nodes
         deliver(
             "  /v1/watch", server, watch_request("key=hot"),
             lambda node, count: write(node, "hot", count), puts,
@@ -288,23 +216,24 @@ def hot_key(programs: pathlib.Path, puts: int = 1000) -> None:
     if program is None:
         print("  no etcd on PATH: nothing to compare with")
         return
-    with etcd(program) as server:
-        deliver("  etcd", server, grpc_watch(b"hot"), write_to_etcd, puts)
+    with EtcdCluster(pathlib.Path(program), size=1, ports=25200) as etcd:
+        deliver("  etcd", etcd.nodes[0], grpc_watch(b"hot"), write_to_etcd, puts)
 
 
 def since_revision(programs: pathlib.Path, keys: int = 1_000_000) -> None:
-    with quoin(programs, 1) as (server,):
+    with quoin(programs, 1) as cluster:
+        (server,) = cluster.nodes
         for first in range(0, keys, 100):
             numbers = range(first, first + 100)
             puts = [{"put": {"key": f"key-{number:08d}", "value": "v"}} for number in numbers]
-            server.ask("POST", "/v1/txn", {"success": puts})
-        revision = server.ask("PUT", "/v1/kv/start", "x")["revision"]
+            cluster.call(1, "POST", "/v1/txn", {"success": puts})
+        revision = cluster.call(1, "PUT", "/v1/kv/start", "x")["revision"]
         assert isinstance(revision, int)
         # All over the store.
         for number in range(0, keys, keys // 1000):
             write(server, f"key-{number:08d}", 1)
         times = []
-        before = server.processor_seconds
+        before = server.cpu_seconds()
         for _ in range(11):
             start = time.monotonic()
             watchers = Watchers(
@@ -313,7 +242,7 @@ def since_revision(programs: pathlib.Path, keys: int = 1_000_000) -> None:
             watchers.count_to(1000)
             times.append((time.monotonic() - start) * 1000)
             watchers.close()
-        used = (server.processor_seconds - before) / len(times) * 1000
+        used = (server.cpu_seconds() - before) / len(times) * 1000
         times.sort()
         print(
             f"1,000 changes since a revision, among {keys:,} keys: all there after "
@@ -322,18 +251,20 @@ def since_revision(programs: pathlib.Path, keys: int = 1_000_000) -> None:
 
 
 def leases(programs: pathlib.Path, count: int = 100_000, seconds: int = 20) -> None:
-    with quoin(programs, 3) as servers:
-        leader = servers[0]
+    with quoin(programs, 3) as cluster:
+        leader = cluster.leader_node()
+        servers = sorted(cluster.nodes, key=lambda node: node is not leader)
         lists: list[list[int]] = []
 
-        def keep_alive(node: Server, span: float) -> int:
+        def keep_alive(node: Node, span: float) -> int:
             """Renews all of them, a third of their time apart; how many live in the end."""
             end = time.monotonic() + span
             while True:
                 start = time.monotonic()
                 alive = 0
                 for part in lists:
-                    times = node.ask("POST", "/v1/leases/renew", {"leases": part})["ttl_ms"]
+                    request = {"leases": part}
+                    times = cluster.call(node.number, "POST", "/v1/leases/renew", request)["ttl_ms"]
                     assert isinstance(times, list)
                     alive += sum(1 for left in times if left > 0)
                 if time.monotonic() > end:
@@ -344,12 +275,12 @@ def leases(programs: pathlib.Path, count: int = 100_000, seconds: int = 20) -> N
             answers = repeat(leader, post("POST", "/v1/leases", b'{"ttl":"10s"}'), 10_000)
             lists.append([int(found) for found in re.findall(rb'"lease":(\d+)', answers)])
             keep_alive(leader, 0)
-        before = [server.processor_seconds for server in servers]
+        before = [server.cpu_seconds() for server in servers]
         start = time.monotonic()
         alive = keep_alive(leader, seconds)
         span = time.monotonic() - start
         shares = [
-            (server.processor_seconds - used) / span * 100
+            (server.cpu_seconds() - used) / span * 100
             for server, used in zip(servers, before, strict=True)
         ]
         print(
@@ -357,7 +288,7 @@ def leases(programs: pathlib.Path, count: int = 100_000, seconds: int = 20) -> N
             + ", ".join(f"{share:.1f} %" for share in shares)
             + " of a core for the leader and its followers"
         )
-        os.kill(leader.process, signal.SIGKILL)
+        leader.kill()
         for _ in range(100):
             with contextlib.suppress(OSError):
                 alive = keep_alive(servers[1], 0)

@@ -4,7 +4,6 @@ import base64
 import http.client
 import itertools
 import os
-import re
 import subprocess
 import sys
 import threading
@@ -14,6 +13,9 @@ from contextlib import closing, suppress
 from pathlib import Path
 
 from dashboard_visitor import Visitor
+from testbed import network
+from testbed.cluster import QuoinCluster
+from testbed.process import Process
 
 NETWORK = "10.0.0.0/24"
 NODES = {"n1": "10.0.0.1", "n2": "10.0.0.2", "n3": "10.0.0.3"}
@@ -32,77 +34,40 @@ def run(command: str) -> str:
     return subprocess.run(command.split(), check=True, stdout=subprocess.PIPE, text=True).stdout
 
 
-def start(host: str, command: str, settings: dict[str, str] | None = None) -> None:
-    """Starts a daemon in the host's network, and with its host name."""
-    named = ["unshare", "--uts", "sh", "-c", f'hostname {host} && exec "$@"', "sh"]
-    subprocess.Popen(
-        ["ip", "netns", "exec", host, *named, *command.split()],
-        env=os.environ | (settings or {}),
-        stdout=subprocess.DEVNULL,
-        stderr=subprocess.DEVNULL,
+def create_host(name: str, address: str) -> list[str]:
+    """Returns the prefix that runs a command in the host's network, and with its host name."""
+    host = network.Namespace(name, address)
+    host.create("lan")
+    return [*host.prefix, "unshare", "--uts", "sh", "-c", f'hostname {name} && exec "$@"', "sh"]
+
+
+def start_cluster(programs: Path) -> None:
+    prefixes = [create_host(*node) for node in NODES.items()]
+    cluster = QuoinCluster(
+        programs, Path("cluster"), machines=list(NODES.values()), prefix=lambda n: prefixes[n - 1]
     )
-
-
-def create_network() -> None:
-    # `ip netns` keeps its names under /run, which must not be the machine's.
-    run("mount -t tmpfs tmpfs /run")
-    run("ip link set lo up")
-    run("ip link add lan up type bridge")
-    run(f"ip address add {CLIENT}/24 dev lan")
-    for host, address in (NODES | BACKENDS).items():
-        run(f"ip netns add {host}")
-        run(f"ip link add {host} up master lan type veth peer name eth0 netns {host}")
-        run(f"ip -n {host} address add {address}/24 dev eth0")
-        run(f"ip -n {host} link set eth0 up")
-        run(f"ip -n {host} link set lo up")
-
-
-def start_node(host: str, command: str) -> None:
-    guard = f"/run/{host}.sock"
-    start(host, f"vipguard --socket {guard} --networks {NETWORK} --forwarding ipv4")
-    settings = {
-        "QUOIN_VIP_MODE": "interface",
-        "QUOIN_VIP_ADDRESS": f"{VIP}/32",
-        "QUOIN_VIP_INTERFACE": "eth0",
-        "QUOIN_VIP_GUARD": guard,
-        "QUOIN_ADDRESSES_NETWORKS": NETWORK,
-        "QUOIN_BACKUP_TO": str(Path(f"backups-{host}").resolve()),
-    }
-    start(host, command, settings)
-
-
-def wait_for_status(text: str) -> None:
-    deadline = time.monotonic() + 60
-    while True:
-        status = subprocess.run(["kvctl", "status"], check=False, capture_output=True, text=True)
-        if text in status.stdout:
-            return
-        if time.monotonic() > deadline:
-            raise SystemExit(f"kvctl status lacks '{text}':\n{status.stdout}{status.stderr}")
-        time.sleep(0.5)
-
-
-def start_cluster() -> None:
-    created = run(f"ip netns exec n1 kvctl cluster init --machine {NODES['n1']} --data n1")
+    cluster.add_guards(NETWORK, "--forwarding", "ipv4")
+    for node in cluster.nodes:
+        node.command += ["--vip-mode=interface", f"--vip-address={VIP}/32", "--vip-interface=eth0"]
+        node.command += ["--backup-to", cluster.directory / f"backups-{node.number}"]
+    cluster.start()
     os.environ |= {
         "QUOIN_ENDPOINTS": f"https://{VIP}:7379",
-        "QUOIN_CACERT": "n1/n1/tls/authority.pem",
+        "QUOIN_CACERT": str(cluster.ca_file),
         "QUOIN_USER": "root",
-        "QUOIN_PASSWORD_FILE": "n1/root-password",
+        "QUOIN_PASSWORD_FILE": "cluster/root-password",
     }
-    start_node("n1", "kvnode --config n1/n1/node.yaml")
-    wait_for_status("leader")
-    for host, join in zip(("n2", "n3"), re.findall(r"kvnode join \S+", created), strict=True):
-        start_node(host, f"{join} --data {host}")
-        wait_for_status(NODES[host])
-    wait_for_status("can lose 1 more")
+    cluster.wait_until(
+        "three voters", lambda: "can lose 1 more" in subprocess.getoutput("kvctl status")
+    )
 
 
 def start_balancer() -> None:
     Path("site").mkdir()
     Path("site/index.html").write_text("shop\n" * 4000)
-    for host in BACKENDS:
-        start(host, "python3 -m http.server 8080 --directory site --protocol HTTP/1.1")
+    server = ["python3", "-m", "http.server", "8080", "--directory=site", "--protocol=HTTP/1.1"]
+    for host, address in BACKENDS.items():
+        Process([*create_host(host, address), *server], Path(f"{host}.log")).start()
     backends = ",".join(f"{address}:8080" for address in BACKENDS.values())
     run(f"kvctl balancer add shop {BALANCER}:80 --backends {backends}=2 --backend-check /")
 
@@ -143,17 +108,18 @@ class Photographer(Visitor):
         file.write_bytes(base64.b64decode(picture["data"]))
 
 
-def main(work: Path, picture: Path) -> None:
+def main(programs: Path, work: Path, picture: Path) -> None:
     os.chdir(work)
-    create_network()
-    start_cluster()
+    network.isolate()
+    network.add_bridge("lan", CLIENT)
+    start_cluster(programs)
     start_balancer()
     run("kvctl bench get -c 16 --keys 20000 --fill --count 1")
     in_background(load_store)
     for _ in range(BALANCED_CONNECTIONS):
         in_background(load_balancer)
     with Photographer("chromium", 1280, None) as browser:
-        password = Path("n1/root-password").read_text().strip()
+        password = Path("cluster/root-password").read_text().strip()
         browser.visit(f"https://{VIP}:7379/", "root", password)
         browser.watch(GRAPH_SECONDS)
         browser.see("#banner-title", "Healthy")
@@ -162,4 +128,4 @@ def main(work: Path, picture: Path) -> None:
 
 
 if __name__ == "__main__":
-    main(Path(sys.argv[1]), Path(sys.argv[2]))
+    main(*map(Path, sys.argv[1:]))

@@ -133,7 +133,7 @@ lint() {
       cd "$root/scripts"
       ruff check --no-cache --quiet .
       mypy --cache-dir "$root/.build/mypy" --no-error-summary \
-        {bench,demos,packaging,trials}/*.py {bench,demos,trials}/*/*.py
+        {bench,demos,packaging,trials}/*.py {bench,demos,lib,trials}/*/*.py
     )
   else
     say "no ruff or no mypy on PATH: the Python scripts were not checked"

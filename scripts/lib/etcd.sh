@@ -68,5 +68,5 @@ run_with_etcd() {
     build_programs kvctl kvnode
     set -- --programs "${programs:?source common.sh first}" "$@"
   fi
-  exec python3 -B "$script" "$@"
+  PYTHONPATH=$root/scripts/lib${PYTHONPATH:+:$PYTHONPATH} exec python3 -B "$script" "$@"
 }

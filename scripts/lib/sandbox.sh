@@ -1,5 +1,20 @@
 # shellcheck shell=bash
-# A throwaway cluster with TLS and authentication. Sourced after common.sh, never run.
+# Isolation for trials, and a throwaway cluster with TLS and authentication. Sourced after common.sh,
+# never run.
+
+unshared=(unshare --net --pid --fork --kill-child --mount-proc)
+((EUID == 0)) || unshared+=(--map-root-user)
+# A command prefix. The network namespace has only a loopback interface, so no other host can be
+# reached. The command is the first process of a PID namespace: when it exits, the kernel kills what
+# it has left running.
+isolate=("${unshared[@]}" sh -c 'ip link set lo up && exec "$@"' isolate)
+
+skip_without_namespaces() {
+  "${unshared[@]}" true || {
+    say "skipped: cannot create namespaces"
+    exit
+  }
+}
 
 # Installs the PyPI packages $2… into the virtual environment $1, unless they are there already.
 prepare_python() {
@@ -11,13 +26,10 @@ prepare_python() {
 
 # Runs the command $2… in a temporary directory, beside a cluster of the binaries in $1.
 # kvctl is on its PATH, the QUOIN_ variables name node 1 and root, and the data is in ./quoin-data.
-# The network namespace has only a loopback interface, so no other host can be reached, and the
-# kernel kills the nodes when the command, the first process of the PID namespace, exits.
 with_secure_cluster() (
-  local binaries work isolate=(unshare --net --pid --fork --kill-child --mount-proc)
+  local binaries work
   binaries=$(realpath -- "$1")
   shift
-  ((EUID == 0)) || isolate+=(--map-root-user)
   work=$(mktemp -d)
   # shellcheck disable=SC2064 # The local variable may be gone when the trap runs.
   trap "rm -rf '$work'" EXIT
@@ -25,7 +37,6 @@ with_secure_cluster() (
   # shellcheck disable=SC2016 # The inner shell expands these.
   env -i HOME="$work" PATH="$binaries:$PATH" PYTHONDONTWRITEBYTECODE=1 LANG=C.UTF-8 \
     timeout --foreground --signal=KILL 600 "${isolate[@]}" bash -euc '
-      ip link set lo up
       kvctl cluster up --secure --detach >/dev/null
       export QUOIN_ENDPOINTS=https://127.0.0.1:7381 QUOIN_USER=root
       export QUOIN_CACERT=$PWD/quoin-data/n1/tls/authority.pem

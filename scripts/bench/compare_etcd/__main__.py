@@ -170,7 +170,7 @@ class Comparison:
             # The logs are deleted with the data.
             for node in cluster.nodes:
                 if node.process:
-                    say(f"end of the log of {system}'s node {node.number}:\n{node.last_words()}")
+                    say(f"end of the log of {system}'s node {node.number}:\n{node.log_tail()}")
             raise
         finally:
             cluster.remove()

@@ -4,7 +4,7 @@ import base64
 import json
 import secrets
 
-from http_client import HTTPClient
+from testbed.http_client import HTTPClient
 
 ROOT = "root"
 # The restricted user that sends the loads, and the name of its role.

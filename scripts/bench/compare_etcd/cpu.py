@@ -2,9 +2,21 @@
 
 import contextlib
 import os
+import pathlib
 from collections.abc import Iterator
 
 from cluster import Cluster
+from testbed.cluster import Node
+
+
+def _replica_thread(node: Node) -> pathlib.Path | None:
+    """In a release without I/O threads, the event loop. None for etcd."""
+    for name in ("replica\n", "NIO-ELT-"):
+        for thread in node.threads():
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+                if (thread / "comm").read_text().startswith(name):
+                    return thread
+    return None
 
 
 class CPUMeter:
@@ -17,7 +29,7 @@ class CPUMeter:
 
     def _seconds(self) -> dict[str, float]:
         found = {"nodes": self._cluster.cpu_seconds(), "leader": self._leader.cpu_seconds()}
-        if thread := self._leader.replica_thread():
+        if thread := _replica_thread(self._leader):
             found["replica"] = int((thread / "schedstat").read_text().split()[0]) / 1e9
         return found
 
@@ -40,7 +52,7 @@ def replica_pinned(cluster: Cluster) -> Iterator[None]:
     """Reserves one core for the leader's replica thread. The nodes' other threads, this process
     and its new children share the rest."""
     cores = os.sched_getaffinity(0)
-    thread = cluster.leader_node().replica_thread()
+    thread = _replica_thread(cluster.leader_node())
     if len(cores) < 2 or thread is None:
         raise RuntimeError("pinning needs two cores and a replica thread")
     reserved = {max(cores)}

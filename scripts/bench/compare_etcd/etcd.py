@@ -3,10 +3,10 @@
 import base64
 import json
 import shutil
-import time
 
 import certificates
-from cluster import START_SECONDS, Cluster, Node
+from cluster import Cluster
+from testbed.cluster import EtcdCluster
 
 
 def _text(text):
@@ -14,36 +14,21 @@ def _text(text):
     return base64.b64encode(text.encode()).decode()
 
 
-class Etcd(Cluster):
-    name = "etcd"
+class Etcd(Cluster, EtcdCluster):
     # The gateway of etcd answers both on the client port: JSON by HTTP/1.1, gRPC by HTTP/2.
 
     def __init__(self, directory, size, ports, program, tls=False):
-        super().__init__(directory, size)
-        self._ports = ports
-        self._scheme = "https" if tls else "http"
+        # Only a limit: by default etcd refuses writes from 2 GB of history on.
+        quota = ["--quota-backend-bytes", str(8 << 30)]
+        super().__init__(program, directory, size, ports, tls=tls, flags=quota)
         security = self._secure() if tls else []
-        members = ",".join(f"n{n}={self._peer_url(n)}" for n in self._numbers())
-        for number in self._numbers():
-            home = self.directory / f"n{number}"
-            home.mkdir()
-            client = f"{self._scheme}://127.0.0.1:{self.client_port(number)}"
-            peer = self._peer_url(number)
-            command = [
-                str(program), "--name", f"n{number}", "--data-dir", str(home / "data"),
-                "--listen-client-urls", client, "--advertise-client-urls", client,
-                "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
-                "--initial-cluster", members, "--initial-cluster-state", "new",
-                "--log-level", "error", *security,
-                # Only a limit: by default etcd refuses writes from 2 GB of history on.
-                "--quota-backend-bytes", str(8 << 30),
-            ]  # fmt: skip
-            self.nodes.append(Node(number, command, home))
+        for node in self.nodes:
+            node.command += security
 
     def _secure(self) -> list[str]:
         """Issues certificates, and returns the flags for TLS, which is mutual between peers."""
         authority = certificates.create_authority(self.directory)
-        self._use_tls(authority.certificate)
+        self.use_tls(authority.certificate)
         node = certificates.issue(authority, self.directory, "node")
         return [
             f"--cert-file={node.certificate}", f"--key-file={node.key}",
@@ -53,31 +38,11 @@ class Etcd(Cluster):
             "--auth-token-ttl=43200",
         ]  # fmt: skip
 
-    def _peer_url(self, number: int) -> str:
-        return f"{self._scheme}://127.0.0.1:{self._ports + 10 + number}"
-
-    def _numbers(self):
-        return range(1, self.size + 1)
-
-    def client_port(self, number):
-        return self._ports + number
-
-    def _status(self, number):
-        answer = self.ask(number, "POST", "/v3/maintenance/status", "{}")
-        return json.loads(answer) if answer else None
-
-    def leader(self):
-        for number in self._numbers():
-            status = self._status(number) if self.nodes[number - 1].runs else None
-            if status and status.get("leader") == status["header"]["member_id"]:
-                return number
-        return None
-
     def term(self):
-        return int(self._status(self.leader())["raftTerm"])
+        return int(self.status(self.leader())["raftTerm"])
 
     def term_at(self, number: int) -> int:
-        status = self._status(number)
+        status = self.status(number)
         return int(status["raftTerm"]) if status else 0
 
     def empty(self, number: int) -> None:
@@ -88,19 +53,14 @@ class Etcd(Cluster):
         member = next(member["ID"] for member in members if member.get("name") == f"n{number}")
         node.stop()
         self._change_members(other, "remove", {"ID": member})
-        shutil.rmtree(node.directory / "data")
-        self._change_members(other, "add", {"peerURLs": [self._peer_url(number)]})
+        shutil.rmtree(node.directory)
+        self._change_members(other, "add", {"peerURLs": [self.peer_url(number)]})
         node.command[node.command.index("--initial-cluster-state") + 1] = "existing"
 
     def _change_members(self, number: int, verb: str, request: dict[str, object]) -> dict:
         """Retries, because etcd rejects a change until its peers have been connected for 5 s."""
-        deadline = time.monotonic() + START_SECONDS
-        while time.monotonic() < deadline:
-            response = self.ask(number, "POST", f"/v3/cluster/member/{verb}", json.dumps(request))
-            if response:
-                return json.loads(response)
-            time.sleep(0.2)
-        raise RuntimeError(f"etcd rejected member {verb} for {START_SECONDS} s")
+        path = f"/v3/cluster/member/{verb}"
+        return self.wait_until(path, lambda: self.call(number, "POST", path, request))
 
     def gauges(self, number: int) -> dict[str, float]:
         return {}
@@ -109,7 +69,7 @@ class Etcd(Cluster):
         return "127.0.0.1", self.client_port(self.leader_node().number)
 
     def addresses_without(self, number):
-        return [("127.0.0.1", self.client_port(n)) for n in self._numbers() if n != number]
+        return [(node.host, node.port) for node in self.nodes if node.number != number]
 
     def put(self, client, key, value):
         body = json.dumps({"key": _text(key), "value": _text(value)})
@@ -121,7 +81,7 @@ class Etcd(Cluster):
         return base64.b64decode(pairs[0]["value"]).decode() if pairs else None
 
     def revision_at(self, number):
-        status = self._status(number)
+        status = self.status(number)
         return status and int(status["header"]["revision"])
 
     def compact(self, number, revision):

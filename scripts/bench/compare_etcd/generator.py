@@ -24,8 +24,8 @@ def started(
     addresses = [("127.0.0.1", cluster.client_port(number)) for number in nodes]
     urls = [cluster.url(*address) for address in addresses or [cluster.serving_address()]]
     flags = {"endpoints": ",".join(urls), **flags}
-    if cluster.authority:
-        flags |= {"cacert": cluster.authority, "token": cluster.tokens[user]}
+    if cluster.ca_file:
+        flags |= {"cacert": cluster.ca_file, "token": cluster.tokens[user]}
     command = [str(program), *(f"-{name}={value}" for name, value in flags.items()), workload]
     with subprocess.Popen(
         command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True

@@ -43,7 +43,8 @@ class _Peaks:
 
     def sample(self) -> None:
         for node in self._cluster.nodes:
-            gauges = {f"rss_{node.number}": node.peak_memory(), **self._cluster.gauges(node.number)}
+            peak = node.memory("VmHWM")
+            gauges = {f"rss_{node.number}": peak, **self._cluster.gauges(node.number)}
             with self._lock:
                 for name, value in gauges.items():
                     self._peaks[name] = max(value, self._peaks.get(name, 0))

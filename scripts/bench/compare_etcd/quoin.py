@@ -5,54 +5,26 @@ import re
 import shutil
 import subprocess
 
-from cluster import Cluster, Node
+from cluster import Cluster
+from testbed.cluster import QuoinCluster
 
 _VIRTUAL_HOST = "127.0.0.100"
 
 
-class Quoin(Cluster):
-    name = "quoin"
+class Quoin(Cluster, QuoinCluster):
     token_prefix = "Bearer "
 
     def __init__(self, directory, size, ports, programs, preload=None, environment=None, tls=False):
-        super().__init__(directory, size)
-        self._ports = ports
-        self._programs = programs
-        self._virtual = (_VIRTUAL_HOST, ports)
-        init = [
-            str(programs / "kvctl"), "cluster", "init", "--data", str(self.directory),
-            "--nodes", str(size), "--client-base", str(ports + 1),
-            "--peer-base", str(ports + 11), "--vip", f"{_VIRTUAL_HOST}:{ports}",
-        ]  # fmt: skip
-        if tls:
-            init.append("--secure")
-        subprocess.run(init, check=True, stdout=subprocess.DEVNULL)
-        if tls:
-            self._use_tls(self.directory / "n1" / "tls" / "authority.pem")
-        environment = dict(environment or {})
+        settings = dict(environment or {})
         if preload:
-            environment["LD_PRELOAD"] = str(preload)
-        for number in self._numbers():
-            home = self.directory / f"n{number}"
-            command = [str(programs / "kvnode"), "--config", str(home / "node.yaml")]
-            self.nodes.append(Node(number, command, home, environment))
-
-    def _numbers(self):
-        return range(1, self.size + 1)
-
-    def client_port(self, number):
-        return self._ports + number
+            settings["LD_PRELOAD"] = str(preload)
+        self._virtual = (_VIRTUAL_HOST, ports)
+        vip = f"{_VIRTUAL_HOST}:{ports}"
+        super().__init__(programs, directory, size, ports, settings, vip=vip, tls=tls)
 
     def _status(self, number):
-        answer = self.ask(number, "GET", "/v1/status")
-        return json.loads(answer)["node"] if answer else None
-
-    def leader(self):
-        for number in self._numbers():
-            status = self._status(number) if self.nodes[number - 1].runs else None
-            if status and status["role"] == "leader":
-                return number
-        return None
+        status = self.status(number)
+        return status and status["node"]
 
     def term(self):
         return self._status(self.leader())["term"]
@@ -65,7 +37,7 @@ class Quoin(Cluster):
         node = self.nodes[number - 1]
         node.stop()
         for path in node.directory.iterdir():
-            if path.name in ("node.yaml", "tls", "output.log"):
+            if path.name in ("node.yaml", "tls"):
                 continue
             if path.is_dir():
                 shutil.rmtree(path)
@@ -119,7 +91,7 @@ class Quoin(Cluster):
     def log_size(self):
         """Of the first node, which must be stopped: how many commands its log holds, and the bytes
         from the first of them to the last."""
-        command = [str(self._programs / "kvctl"), "wal", "dump", "-o", "json"]
+        command = [str(self.programs / "kvctl"), "wal", "dump", "-o", "json"]
         command.append(str(self.directory / "n1"))
         dump = subprocess.run(command, check=True, capture_output=True, text=True).stdout
         count, segments = 0, {}

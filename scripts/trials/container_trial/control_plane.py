@@ -6,10 +6,11 @@ import os
 import pathlib
 import secrets
 import ssl
-import subprocess
 
 from nspawn import wait_until
 from oci_runtime import Json, run
+from testbed.cluster import QuoinCluster
+from testbed.process import Process
 
 NAMESPACE = "shop"
 _CONTROLLERS = (
@@ -45,20 +46,13 @@ class ControlPlane:
     def __init__(self, work: pathlib.Path) -> None:
         self._work = work
         self._token = secrets.token_hex()
-        self._processes: list[subprocess.Popen[bytes]] = []
+        self._processes: list[Process] = []
 
     def start(self, programs: pathlib.Path) -> None:
         work = self._work
-        run(
-            programs / "kvctl",
-            "cluster",
-            "init",
-            "--data",
-            work / "store",
-            "--nodes=1",
-            "--vip=none",
-        )
-        self._spawn(programs / "kvnode", "--config", work / "store/n1/node.yaml")
+        store = QuoinCluster(programs, work / "store", size=1)
+        self._processes += store.nodes
+        store.start()
         run("openssl", "genrsa", "-out", work / "accounts.key")
         (work / "tokens").write_text(f"{self._token},admin,admin,system:masters\n")
         self._spawn(
@@ -87,9 +81,9 @@ class ControlPlane:
         self.call("POST /api/v1/namespaces", {"metadata": {"name": NAMESPACE, "labels": labels}})
         self.call("POST /api/v1/nodes", {"metadata": {"name": "trial"}})
 
-    def _spawn(self, program: str | pathlib.Path, *arguments: str | pathlib.Path) -> None:
-        with (self._work / f"{pathlib.Path(program).name}.log").open("w") as log:
-            self._processes.append(subprocess.Popen([program, *arguments], stdout=log, stderr=log))
+    def _spawn(self, program: str, *arguments: str) -> None:
+        self._processes.append(Process([program, *arguments], self._work / f"{program}.log"))
+        self._processes[-1].start()
 
     def call(self, line: str, body: Json | None = None) -> tuple[int, bytes]:
         kind = "merge-patch+json" if line.startswith("PATCH") else "json"
@@ -103,4 +97,3 @@ class ControlPlane:
     def close(self) -> None:
         for process in self._processes:
             process.kill()
-            process.wait()

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from nspawn import Failed
+from testbed import network
 
 Json = dict[str, Any]
 
@@ -40,7 +41,7 @@ class Options:
 
 
 class Runtime:
-    """The caller has mount and network namespaces of its own."""
+    """Moves this process into mount and network namespaces of its own."""
 
     def __init__(self, archive: pathlib.Path, work: pathlib.Path) -> None:
         self.work = work
@@ -56,11 +57,8 @@ class Runtime:
         (self.image,) = run("umoci", "list", "--layout", work / "layout").split()
         run("umoci", "unpack", "--image", f"{work}/layout:{self.image}", work / "image")
         self.root = work / "image/rootfs"
-        run("mount", "-t", "tmpfs", "run", "/run")
-        run("ip", "link", "set", "lo", "up")
-        # A bridge without an address of its own changes it as containers come and go.
-        run("ip", "link", "add", _BRIDGE, "address", "02:00:00:00:00:01", "up", "type", "bridge")
-        run("ip", "address", "add", "10.0.0.1/24", "dev", _BRIDGE)
+        network.isolate()
+        network.add_bridge(_BRIDGE, "10.0.0.1")
 
     def publish(self, names: dict[str, list[str]]) -> None:
         """Stands in for DNS."""
@@ -86,12 +84,8 @@ class Container:
         bundle = runtime.work / f"{number}-{options.hostname}"
         bundle.mkdir()
         self.log = bundle / "log"
-        self._link = f"pod{number}"
-        run("ip", "netns", "add", self._id)
-        run("ip", "link", "add", self._link, "up", "master", _BRIDGE, "type", "veth",
-            "peer", "eth0", "netns", self._id)  # fmt: skip
-        setup = f"address add {self.address}/24 dev eth0\nlink set lo up\nlink set eth0 up\n"
-        run("ip", "-n", self._id, "-batch", "-", typed=setup)
+        self._network = network.Namespace(f"pod{number}", self.address)
+        self._network.create(_BRIDGE)
         (bundle / "config.json").write_text(json.dumps(self._configuration(runtime, options)))
         with self.log.open("w") as log:
             self._runc = subprocess.Popen(
@@ -124,7 +118,7 @@ class Container:
             )
         for namespace in linux["namespaces"]:
             if namespace["type"] == "network":
-                namespace["path"] = f"/run/netns/{self._id}"
+                namespace["path"] = self._network.path
         if options.memory_limit:
             linux["resources"]["memory"] = {"limit": options.memory_limit}
         rules = json.loads(_SECCOMP.read_text())["syscalls"]
@@ -162,8 +156,8 @@ class Container:
             return
         self._is_removed = True
         # First, so that the others see silence and no closed connections.
-        run("ip", "link", "delete", self._link)
+        self._network.unplug()
         while self.exit_status is None and not self.signal("KILL"):
             pass
         self._runc.wait()
-        run("ip", "netns", "delete", self._id)
+        self._network.delete()

@@ -295,7 +295,7 @@ def balance_connections(visitor: Visitor, cluster: Cluster) -> None:
 
 
 def drain_and_transfer(visitor: Visitor, cluster: Cluster) -> None:
-    leader = cluster.leader()
+    leader = cluster.leader_node().number
     visitor.act(f"Drain node {leader}")
     visitor.confirm()
     visitor.see_match(_LEADER, f"^node (?!{leader}$)")
@@ -310,11 +310,11 @@ def drain_and_transfer(visitor: Visitor, cluster: Cluster) -> None:
 
 
 def add_and_remove_node(visitor: Visitor, cluster: Cluster) -> None:
-    cluster.run("up", "--node", "4", "--empty")
+    disk = cluster.start_empty_node()
     visitor.use("#add-node")
     visitor.fill("[name=peer]", "no port")
     visitor.fill("[name=client]", "127.0.0.1:7384")
-    visitor.fill("[name=disk]", cluster.request("v1/status", node=4)["disk"])
+    visitor.fill("[name=disk]", disk)
     visitor.use("[name=learner]", " ")
     visitor.use("#confirm")
     visitor.see("#dialog-error", "host:port")
@@ -328,16 +328,17 @@ def add_and_remove_node(visitor: Visitor, cluster: Cluster) -> None:
 
 
 def show_witness(visitor: Visitor, cluster: Cluster) -> None:
-    with cluster.witness(5) as disk:
-        member = {"id": 5, "peer": "127.0.0.1:7395", "client": "127.0.0.1:7385", "disk": disk}
-        cluster.post("v1/cluster/members", **member)
-        visitor.see(row("nodes", 5), "Witness")
-        visitor.see(_HEALTHY, "4 of 4 voters")
-        visitor.miss('[aria-label="Make leader: node 5"], [aria-label="Drain node 5"]')
-        visitor.inspect("witness")
-        visitor.act(f"Move {_BALANCER}")
-        visitor.see_match("#dialog select", r"^(?![^]*node 5)node")
-        visitor.confirm("#dismiss")
+    disk = cluster.start_empty_node(is_witness=True)
+    member = {"id": 5, "peer": "127.0.0.1:7395", "client": "127.0.0.1:7385", "disk": disk}
+    cluster.post("v1/cluster/members", **member)
+    visitor.see(row("nodes", 5), "Witness")
+    visitor.see(_HEALTHY, "4 of 4 voters")
+    visitor.miss('[aria-label="Make leader: node 5"], [aria-label="Drain node 5"]')
+    visitor.inspect("witness")
+    visitor.act(f"Move {_BALANCER}")
+    visitor.see_match("#dialog select", r"^(?![^]*node 5)node")
+    visitor.confirm("#dismiss")
+    cluster.kill(5)
     visitor.see_match(row("nodes", 5), r"Unreachable\s*Witness")
     visitor.act("Remove node 5")
     visitor.confirm()
@@ -409,8 +410,7 @@ def lose_quorum(visitor: Visitor, cluster: Cluster) -> None:
     visitor.inspect("no-quorum")
     visitor.reload()
     visitor.see("#banner", "No quorum")
-    for node in others:
-        cluster.run("up", "--node", str(node))
+    cluster.start_nodes(*(cluster.nodes[node - 1] for node in others))
     visitor.see(_HEALTHY, "Healthy")
     visitor.see("#add-node", "Add node")
     visitor.miss("#stale")
@@ -420,9 +420,9 @@ def lose_quorum(visitor: Visitor, cluster: Cluster) -> None:
 
 
 def try_secure_cluster(visitor: Visitor, cluster: Cluster) -> str:
-    leader = cluster.leader()
+    leader = cluster.leader_node().number
     cluster.node = next(node for node in NODES if node != leader)
-    visitor.visit(cluster.url(cluster.node), "root", cluster.root_password)
+    visitor.visit(cluster.page(cluster.node), "root", cluster.root_password)
     for step in (
         log_out_and_in,
         show_node_details,
@@ -443,7 +443,7 @@ def try_secure_cluster(visitor: Visitor, cluster: Cluster) -> str:
     ):
         step(visitor, cluster)
         print(f"    passed: {step.__name__.replace('_', ' ')}", flush=True)
-    return cluster.url(cluster.node)
+    return cluster.page(cluster.node)
 
 
 def try_failover(visitor: Visitor, cluster: Cluster) -> str:
@@ -451,7 +451,7 @@ def try_failover(visitor: Visitor, cluster: Cluster) -> str:
     visitor.visit(_VIP)
     visitor.miss("#log-out")
     drain_and_transfer(visitor, cluster)
-    leader = cluster.leader()
+    leader = cluster.leader_node().number
     start = time.monotonic()
     cluster.kill(leader)
     visitor.see_match(_LEADER, f"^node (?!{leader}$)")
@@ -489,7 +489,8 @@ def main() -> None:
             with ExitStack() as stack:
                 for port in _BACKEND_PORTS:
                     stack.enter_context(listen(port))
-                stack.enter_context(cluster.running())
+                stack.callback(cluster.close)
+                cluster.start()
                 visitor = stack.enter_context(Visitor(options.chromium, width, options.pictures))
                 check_requests(visitor, scenario(visitor, cluster))
 

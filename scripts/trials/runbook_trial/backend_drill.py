@@ -52,7 +52,7 @@ class BackendDrill:
         for number in _CHANGES["add"]:
             backend = NetworkHost(f"backend{number}", f"10.0.0.{number}")
             backend.connect(mac=f"02:00:00:00:00:{number}")
-            stack.callback(backend.disconnect)
+            stack.callback(backend.delete)
             if direct:
                 backend.accept_direct(direct)
             stack.enter_context(self._cluster.traffic(backend, "serve", f"80={number}"))

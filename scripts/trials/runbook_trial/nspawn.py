@@ -10,6 +10,8 @@ import time
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 
+from testbed import network
+
 # One bridge for each: 10.0.0.0/24 and 10.0.1.0/24.
 SITES = ("site0", "site1")
 _PATH = "/usr/sbin:/usr/bin:/sbin:/bin"
@@ -39,10 +41,9 @@ def _host(*words: object) -> None:
 
 
 def prepare_network() -> None:
-    """The caller has mount and network namespaces of its own."""
-    _host("mount", "-t", "tmpfs", "run", "/run")
+    network.isolate()
     for site in SITES:
-        _host("ip", "link", "add", site, "up", "type", "bridge")
+        network.add_bridge(site)
 
 
 @contextlib.contextmanager
@@ -63,38 +64,20 @@ def isolation(one: "Machine", of: Iterable["Machine"]) -> contextlib.AbstractCon
     return partition(*((one, other) for other in others), *((other, one) for other in others))
 
 
-class NetworkHost:
+class NetworkHost(network.Namespace):
     """A network namespace on a bridge. It has no disk, and runs programs of the real host."""
 
-    def __init__(self, name: str, address: str) -> None:
-        self.name = name
-        self.address = address
-        self._ports: list[str] = []
-
     def connect(self, mac: str | None = None) -> None:
-        _host("ip", "netns", "add", self.name)
+        self.create(SITES[int(self.address.split(".")[2])], mac)
         # A new namespace inherits the real host's IPv4 settings.
-        self.network_shell("ip link set lo up; echo 0 >/proc/sys/net/ipv4/ip_forward")
-        self._add_link(self.name, "eth0", self.address, *(("address", mac) if mac else ()))
+        self.network_shell("echo 0 >/proc/sys/net/ipv4/ip_forward")
         self.network_shell("ip route add 10.0.0.0/16 dev eth0")
-
-    def _add_link(self, port: str, link: str, address: str, *options: str) -> None:
-        site = SITES[int(address.split(".")[2])]
-        _host("ip", "link", "add", port, "up", "master", site, "type", "veth",
-              "peer", link, *options, "netns", self.name)  # fmt: skip
-        self._ports.append(port)
-        self.network_shell(f"ip address add {address}/24 dev {link}; ip link set {link} up")
-
-    def disconnect(self) -> None:
-        while self._ports:
-            _host("ip", "link", "delete", self._ports.pop())
-        _host("ip", "netns", "delete", self.name)
 
     @contextlib.contextmanager
     def in_network(self, *words: object) -> Iterator["subprocess.Popen[str]"]:
         """Runs a program of the real host in this machine's network namespace."""
         with subprocess.Popen(
-            ["nsenter", f"--net=/run/netns/{self.name}", *map(str, words)],
+            [*self.prefix, *map(str, words)],
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             text=True,
@@ -149,7 +132,7 @@ class Machine(NetworkHost):
             "systemd-nspawn", "--quiet", "--boot", "--register=no", "--keep-unit",
             "--console=passive", "--resolv-conf=off", "--capability=CAP_NET_ADMIN",
             f"--machine={self.name}", f"--directory={self.root}",
-            f"--network-namespace-path=/run/netns/{self.name}",
+            f"--network-namespace-path={self.path}",
             f"--bind={self._shared}:/mnt/offsite",
         ]  # fmt: skip
         enter = f'echo $$ >{self.cgroup}/cgroup.procs && exec "$@" >{self._home}/console 2>&1'
@@ -194,7 +177,7 @@ class Machine(NetworkHost):
     def add_inside_link(self) -> None:
         """Connects eth1 to the second bridge, until the machine is destroyed."""
         self._has_inside_link = True
-        self._add_link(f"{self.name}-inside", "eth1", self.inside_address)
+        self.add_link(SITES[1], f"{self.name}-inside", "eth1", self.inside_address)
 
     def start(self, command: str) -> "subprocess.Popen[str]":
         """Runs a shell command as root, in root's home."""
@@ -267,7 +250,7 @@ class Machine(NetworkHost):
         with contextlib.suppress(FileNotFoundError):
             self._set_frozen(True)
         # Before the kill, so that the others see silence and no closed connections.
-        self.disconnect()
+        self.delete()
         if self._nspawn.poll() is None:
             os.kill(self._init or self._nspawn.pid, signal.SIGKILL)
         self._nspawn.wait()

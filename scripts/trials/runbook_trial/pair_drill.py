@@ -28,7 +28,7 @@ class PairDrill:
         with contextlib.ExitStack() as stack:
             for backend in self._backends:
                 backend.connect()
-                stack.callback(backend.disconnect)
+                stack.callback(backend.delete)
                 ports = (f"{port}={backend.address}:{port}" for port in (80, 443))
                 stack.enter_context(cluster.traffic(backend, "serve", *ports))
             cluster.book.run(_SECTION)

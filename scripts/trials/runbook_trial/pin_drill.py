@@ -62,7 +62,7 @@ class PinDrill:
             host.must("kvctl setup --balancer")
         backend = NetworkHost("backend", "10.0.0.40")
         backend.connect()
-        stack.callback(backend.disconnect)
+        stack.callback(backend.delete)
         backend.accept_direct(_DIRECT)
         stack.enter_context(cluster.traffic(backend, "serve", 80))
         options = f"--backends {backend.address}:80 --timeout 30s"

@@ -39,7 +39,7 @@ class RoutingDrill:
     def run(self) -> None:
         with contextlib.ExitStack() as stack:
             self._inside.connect()
-            stack.callback(self._inside.disconnect)
+            stack.callback(self._inside.delete)
             for end in (self._outside, self._inside):
                 end.network_shell(f"ip address add {_ipv6(end.address)}/64 dev eth0 nodad")
             self._plain_host(self._n1)

@@ -1,8 +1,9 @@
-"""HTTP/1.1 as far as the driver itself needs it: one request at a time, on a kept connection."""
+"""An HTTP/1.1 client: one request at a time, on a persistent connection."""
 
 import http.client
 import ssl
 from collections.abc import Callable
+from typing import Self
 
 
 class HTTPClient:
@@ -20,17 +21,19 @@ class HTTPClient:
             else http.client.HTTPConnection(host, port, timeout=timeout)
         )
 
-    def __enter__(self):
+    def __enter__(self) -> Self:
         return self
 
-    def __exit__(self, *_):
+    def __exit__(self, *_: object) -> None:
         self.close()
 
-    def close(self):
+    def close(self) -> None:
         self._connection.close()
 
-    def request(self, method, target, body=None):
-        """Status and body of the answer."""
+    def request(
+        self, method: str, target: str, body: str | bytes | None = None
+    ) -> tuple[int, bytes]:
+        """Returns the response's status and body."""
         if isinstance(body, str):
             body = body.encode()
         if self._authorization is None:
