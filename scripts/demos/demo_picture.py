@@ -48,8 +48,12 @@ def start_cluster(programs: Path) -> None:
     )
     cluster.add_guards(NETWORK, "--forwarding", "ipv4")
     for node in cluster.nodes:
-        node.command += ["--vip-mode=interface", f"--vip-address={VIP}/32", "--vip-interface=eth0"]
-        node.command += ["--backup-to", cluster.directory / f"backups-{node.number}"]
+        node.environment |= {
+            "QUOIN_VIP_MODE": "interface",
+            "QUOIN_VIP_ADDRESS": f"{VIP}/32",
+            "QUOIN_VIP_INTERFACE": "eth0",
+            "QUOIN_BACKUP_TO": str(cluster.directory / f"backups-{node.number}"),
+        }
     cluster.start()
     os.environ |= {
         "QUOIN_ENDPOINTS": f"https://{VIP}:7379",

@@ -32,8 +32,8 @@ _MACHINE_PORT = 7379
 
 
 def own_session(_: int) -> Command:
-    """A prefix. Linux schedules sessions as groups, so this is how to measure a node under the
-    conditions that `kvctl cluster up` gives it."""
+    """A prefix that starts a node as `kvctl cluster up` does. Linux shares the CPU between sessions
+    first, so such a node does not compete with each thread of its clients."""
     return ["setsid"]
 
 
@@ -47,7 +47,7 @@ class Node(Process):
 class Cluster(ABC):
     """A `with` block starts the nodes, and ends by killing them and deleting their data.
 
-    Nodes are numbered from 1. Extra flags can be appended to a node's `command` before it starts.
+    Nodes are numbered from 1. A node's `command` and `environment` can be extended until it starts.
     """
 
     name: str
@@ -282,7 +282,8 @@ class QuoinCluster(Cluster):
             options = ["--socket", path, "--networks", networks, *flags]
             command = [*self._prefix(node.number), self.programs / "vipguard", *options]
             self._guards.append(Process(command, self.directory / f"guard{node.number}.log"))
-            node.command += ["--vip-guard", path, "--addresses-networks", networks]
+            # `kvnode join` takes no settings as flags.
+            node.environment |= {"QUOIN_VIP_GUARD": path, "QUOIN_ADDRESSES_NETWORKS": networks}
 
     def enable_authentication(self) -> None:
         password = secrets.token_hex(16)

@@ -2,6 +2,7 @@
 
 import contextlib
 import ctypes
+import os
 import re
 import signal
 import subprocess
@@ -25,7 +26,7 @@ class Process:
     ) -> None:
         self.command = list(command)
         self.log = log
-        self._environment = environment
+        self.environment = dict(os.environ if environment is None else environment)
         # None unless it was started and has not been stopped or killed since.
         self.process: subprocess.Popen[bytes] | None = None
 
@@ -37,7 +38,7 @@ class Process:
                 stdin=subprocess.DEVNULL,
                 stdout=log,
                 stderr=log,
-                env=self._environment,
+                env=self.environment,
                 # One system call, resolved above: no lock is taken between fork and exec.
                 preexec_fn=lambda: prctl(_PR_SET_PDEATHSIG, signal.SIGKILL),  # noqa: PLW1509
             )

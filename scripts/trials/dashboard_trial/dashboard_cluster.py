@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from testbed import network
-from testbed.cluster import QuoinCluster
+from testbed.cluster import QuoinCluster, own_session
 
 NODES = (1, 2, 3)
 _NETWORK = "192.0.2.0/24"
@@ -35,7 +35,7 @@ class Cluster(QuoinCluster):
     root_password: str
 
     def __init__(self, programs: Path, data: Path, is_secure: bool) -> None:
-        super().__init__(programs, data, vip="127.0.0.100:7379", tls=is_secure)
+        super().__init__(programs, data, vip="127.0.0.100:7379", tls=is_secure, prefix=own_session)
         self.add_guards(_NETWORK)
         self.nodes[0].command += ["--backup-to", self.directory / "backups"]
         # The node that requests go to.
@@ -43,6 +43,7 @@ class Cluster(QuoinCluster):
 
     def start(self) -> None:
         super().start()
+        self.wait_until("the VIP", lambda: self.send(self.leader() or 1, "GET", "/readyz/vip"))
         if self.tls:
             self.enable_authentication()
 
