@@ -66,12 +66,15 @@ def start_cluster(programs: Path) -> None:
     )
 
 
-def start_balancer() -> None:
+def start_backends() -> None:
     Path("site").mkdir()
     Path("site/index.html").write_text("shop\n" * 4000)
     server = ["python3", "-m", "http.server", "8080", "--directory=site", "--protocol=HTTP/1.1"]
     for host, address in BACKENDS.items():
         Process([*create_host(host, address), *server], Path(f"{host}.log")).start()
+
+
+def start_balancer() -> None:
     backends = ",".join(f"{address}:8080" for address in BACKENDS.values())
     run(f"kvctl balancer add shop {BALANCER}:80 --backends {backends}=2 --backend-check /")
 
@@ -116,6 +119,7 @@ def main(programs: Path, work: Path, picture: Path) -> None:
     os.chdir(work)
     network.isolate()
     network.add_bridge("lan", CLIENT)
+    start_backends()
     start_cluster(programs)
     start_balancer()
     run("kvctl bench get -c 16 --keys 20000 --fill --count 1")

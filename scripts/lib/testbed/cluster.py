@@ -223,14 +223,14 @@ class QuoinCluster(Cluster):
         self.programs = programs
         self._prefix = prefix
         self._guards: list[Process] = []
-        self._joins_in_turn = bool(machines)
+        self._join_tokens: list[str] = []
         try:
             if machines:
                 self._create_on_machines(machines)
             else:
                 options = [f"--client-base={ports}", f"--peer-base={ports + _PEER_OFFSET}"]
                 options += [f"--nodes={size}", f"--vip={vip}", *(["--secure"] if tls else [])]
-                self._kvctl_cluster("init", *options)
+                self._kvctl(1, self.directory, "cluster", "init", *options)
                 for _ in range(size):
                     self._add_node()
         except BaseException:
@@ -239,34 +239,48 @@ class QuoinCluster(Cluster):
         if tls or machines:
             self.use_tls(self.directory / "n1/tls/authority.pem")
 
-    def _kvctl_cluster(self, *words: str, prefix: Command = ()) -> str:
-        command = [*prefix, self.programs / "kvctl", "cluster", *words, f"--data={self.directory}"]
+    def _kvctl(self, number: int, data: Path, *words: str) -> str:
+        command = [*self._prefix(number), self.programs / "kvctl", *words, f"--data={data}"]
         return subprocess.check_output(command, text=True)
 
-    def _add_node(self, machine: str | None = None, token: str | None = None) -> Node:
+    def _add_node(self, machine: str | None = None) -> Node:
         number = len(self.nodes) + 1
-        data = self.directory / f"n{number}"
-        arguments: Command = ["--config", data / "node.yaml"]
-        if token:
-            arguments = ["join", token, "--data", data]
-        command = [*self._prefix(number), self.programs / "kvnode", *arguments]
+        # A join would resume any node that it finds in its directory.
+        parent = self.directory / f"machine{number}" if machine and number > 1 else self.directory
+        file = parent / f"n{number}/node.yaml"
+        command = [*self._prefix(number), self.programs / "kvnode", "--config", file]
         host, port = (machine, _MACHINE_PORT) if machine else (LOOPBACK, self.client_port(number))
         self.nodes.append(Node(self, number, command, host, port))
+        self.nodes[-1].directory = file.parent
         return self.nodes[-1]
 
     def _create_on_machines(self, machines: Sequence[str]) -> None:
         options = f"--machine={machines[0]}", f"--machines={len(machines)}"
-        instructions = self._kvctl_cluster("init", *options, prefix=self._prefix(1))
-        tokens = [None, *re.findall(r"kvnode join (\S+)", instructions)]
-        for machine, token in zip(machines, tokens, strict=True):
-            self._add_node(machine, token)
+        instructions = self._kvctl(1, self.directory, "cluster", "init", *options)
+        self._join_tokens = re.findall(r"kvnode join (\S+)", instructions)
+        for machine in machines:
+            self._add_node(machine)
         self.root_password = (self.directory / "root-password").read_text().strip()
 
     def start(self) -> None:
         for guard in self._guards:
             guard.start()
-        for group in [[node] for node in self.nodes] if self._joins_in_turn else [self.nodes]:
-            self.start_nodes(*group)
+        if not self._join_tokens:
+            return super().start()
+        self.start_nodes(self.nodes[0])
+        for node, token in zip(self.nodes[1:], self._join_tokens, strict=True):
+            self._create_by_starting(node, "member", "join", token, "--detach")
+            self.start_nodes(node)
+
+    def _create_by_starting(self, node: Node, *words: str) -> None:
+        """kvctl creates a later node's files only by starting it. That process is not our child and
+        could outlive us, so it is killed."""
+        self._kvctl(node.number, node.directory.parent, *words)
+        status = self.wait_until(f"node {node.number}", lambda: self.status(node.number))
+        process = os.pidfd_open(status["node"]["pid"])
+        signal.pidfd_send_signal(process, signal.SIGKILL)
+        select.select([process], [], [], START_SECONDS)
+        os.close(process)
 
     def close(self) -> None:
         super().close()
@@ -282,7 +296,6 @@ class QuoinCluster(Cluster):
             options = ["--socket", path, "--networks", networks, *flags]
             command = [*self._prefix(node.number), self.programs / "vipguard", *options]
             self._guards.append(Process(command, self.directory / f"guard{node.number}.log"))
-            # `kvnode join` takes no settings as flags.
             node.environment |= {"QUOIN_VIP_GUARD": path, "QUOIN_ADDRESSES_NETWORKS": networks}
 
     def enable_authentication(self) -> None:
@@ -293,12 +306,7 @@ class QuoinCluster(Cluster):
     def add_empty_node(self) -> Node:
         """Creates the next node, which is not a member and is not running."""
         node = self._add_node()
-        # kvctl creates the files only for a node that it also starts, which is not our child.
-        self._kvctl_cluster("up", f"--node={node.number}", "--empty")
-        status = self.wait_until("the empty node", lambda: self.status(node.number))
-        with open(os.pidfd_open(status["node"]["pid"])) as process:
-            signal.pidfd_send_signal(process.fileno(), signal.SIGKILL)
-            select.select([process], [], [], START_SECONDS)
+        self._create_by_starting(node, "cluster", "up", f"--node={node.number}", "--empty")
         return node
 
     def _request_status(self, number: int) -> bytes:

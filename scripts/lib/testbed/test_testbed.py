@@ -29,6 +29,7 @@ class ClusterTests(unittest.TestCase):
     def test_a_secure_cluster_fails_over_and_restarts_a_node(self) -> None:
         with QuoinCluster(_PROGRAMS, tls=True) as cluster:
             cluster.enable_authentication()
+            self.assertFalse(cluster.add_empty_node().is_running or cluster.status(4))
             former = cluster.leader_node()
             cluster.send(former.number, "PUT", "/v1/kv/color", "blue")
             cluster.kill(former.number)
@@ -76,6 +77,7 @@ class ClusterTests(unittest.TestCase):
             _PROGRAMS, machines=machines, prefix=lambda number: hosts[number - 1].prefix
         ) as cluster:
             self.assertEqual(len(cluster.call(3, "GET", "/v1/cluster")["nodes"]), 3)
+            self.assertEqual(cluster.status(3)["node"]["pid"], cluster.nodes[2].pid)
             hosts[2].unplug()
             self.assertIsNone(cluster.status(3))
 
