@@ -81,7 +81,10 @@ struct MembershipTests {
   private func injectChecksumMismatch(
     _ replicas: inout ReplicaTestCluster, _ follower: Int, leader: Int
   ) {
-    guard let snapshot = replicas[leader].replica.core.snapshot else { return }
+    guard let snapshot = replicas[leader].replica.core.snapshot else {
+      Issue.record("the leader has no snapshot")
+      return
+    }
     let agreed = StateChecksum(index: snapshot.position.index, hash: snapshot.stateHash &+ 1)
     let heartbeat = Heartbeat(round: 0, commit: .zero, agreed: agreed)
     replicas.stepOnce(

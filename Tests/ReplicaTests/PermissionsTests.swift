@@ -74,7 +74,10 @@ struct PermissionsTests {
   @Test("a client command that already names a caller is rejected")
   func forgedCaller() {
     var (replicas, leader, _) = clusterWithAuth()
-    guard case .write(let bytes) = ClientRequest.put("b", "x") else { return }
+    guard case .write(let bytes) = ClientRequest.put("b", "x") else {
+      Issue.record("a put is not a write")
+      return
+    }
     let signed = Command.signed(bytes, by: .cluster)
     guard case .failed(let error)? = send(&replicas, leader, .write(signed), as: Self.ann) else {
       Issue.record("it was taken")

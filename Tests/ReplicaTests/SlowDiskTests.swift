@@ -61,6 +61,14 @@ struct SlowDiskTests {
     replicas.cutLinks = [[UInt64(leader), UInt64(peer)], [UInt64(peer), UInt64(leader)]]
   }
 
+  /// Makes `follower` miss entries that it cannot catch up on while `holdsSnapshots` is set.
+  private mutating func leaveBehind(_ follower: Int) {
+    replicas.isolate(follower)
+    for number in 1...20 { _ = replicas.call(leader, .put("k\(number)", "v")) }
+    replicas.holdsSnapshots = true
+    replicas.heal()
+  }
+
   @Test(
     "a dead leader is replaced beside slow disks", arguments: [[0], [1], [0, 1]],
     [400, 2000] as [UInt64])
@@ -144,10 +152,8 @@ struct SlowDiskTests {
   @Test("a hung leader gives way if a follower needs its log", arguments: [true, false])
   mutating func hungLog(isFollowerFit: Bool) {
     if !isFollowerFit { replicas.step(followers[1], .addressProblem("the link is down")) }
-    replicas.isolate(followers[1])
-    for number in 1...20 { _ = replicas.call(leader, .put("k\(number)", "v")) }
-    (replicas[leader].storage.isStalled, replicas.holdsSnapshots) = (true, true)
-    replicas.heal()
+    leaveBehind(followers[1])
+    replicas[leader].storage.isStalled = true
     _ = replicas.call(leader, .put("key", "value"))
     let leader = leader
     #expect(advance(atMost: .seconds(6)) { $0.leader != leader } == true)
@@ -157,10 +163,7 @@ struct SlowDiskTests {
 
   @Test("a leader gives way if its disk hangs after it has stored the first waiting entry")
   mutating func hungAfterStoring() {
-    replicas.isolate(followers[1])
-    for number in 1...20 { _ = replicas.call(leader, .put("k\(number)", "v")) }
-    replicas.holdsSnapshots = true
-    replicas.heal()
+    leaveBehind(followers[1])
     cutLink(to: followers[0])
     _ = replicas.call(leader, .put("stored", "v"))
     replicas[leader].storage.isStalled = true
@@ -173,10 +176,7 @@ struct SlowDiskTests {
 
   @Test("an unfit leader with a working disk stays while its only follower catches up")
   mutating func unfitLeaderDuringCatchUp() {
-    replicas.isolate(followers[1])
-    for number in 1...20 { _ = replicas.call(leader, .put("k\(number)", "v")) }
-    replicas.holdsSnapshots = true
-    replicas.heal()
+    leaveBehind(followers[1])
     replicas.kill(followers[0])
     replicas.step(leader, .certificateInvalid(true))
     slow([leader], to: 100)

@@ -24,7 +24,7 @@ struct LivenessTests {
     .optimized,
     arguments: partitions)
   func elects(mask: Int) throws {
-    for seed in UInt64(0)..<4 {
+    for seed in UInt64(0)..<TestLength.choose(1, long: 4) {
       var cluster = RaftTestCluster(3, seed: seed)
       try cluster.elect()
       for (bit, link) in Self.links(cluster.ids).enumerated() where mask >> bit & 1 == 1 {
@@ -69,7 +69,9 @@ struct LivenessTests {
   func graphs(block: Int) throws {
     let ids = (1...5).map { NodeID($0) }
     let pairs = ids.flatMap { a in ids.filter { $0 > a }.map { (a, $0) } }
-    for graph in (block * 32)..<(block * 32 + 32) {
+    // The short run samples the graphs. An odd step keeps every link both up and down.
+    let step = TestLength.choose(7, long: 1)
+    for graph in (block * 32)..<(block * 32 + 32) where graph % step == 0 {
       var cluster = RaftTestCluster(5, seed: UInt64(graph))
       try cluster.elect()
       try cluster.run(for: .milliseconds(200))
@@ -129,7 +131,7 @@ struct LivenessTests {
     .optimized,
     arguments: 0..<6)
   func oneWay(which: Int) throws {
-    for seed in UInt64(0)..<10 {
+    for seed in UInt64(0)..<TestLength.choose(3, long: 10) {
       var cluster = RaftTestCluster(3, seed: seed)
       try cluster.elect()
       let link = Self.links(cluster.ids)[which]

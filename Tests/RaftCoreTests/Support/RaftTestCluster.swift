@@ -82,7 +82,7 @@ struct RaftTestCluster {
     return core
   }
 
-  func isUp(_ id: NodeID) -> Bool { servers[id]?.core != nil }
+  func isUp(_ id: NodeID) -> Bool { servers[id]?.isUp ?? false }
 
   // MARK: Start and crash
 
@@ -152,9 +152,7 @@ struct RaftTestCluster {
   /// The time of the next event or node deadline.
   var nextInstant: Instant {
     var next = events.first?.due ?? .distantFuture
-    for server in servers.values {
-      if let core = server.core { next = min(next, core.nextDeadline) }
-    }
+    for server in servers.values { next = min(next, server.nextDeadline) }
     return next
   }
 

@@ -14,8 +14,8 @@ struct TestServer {
   var hashError: UInt64 = 0xbad
   /// The last state checksum reported.
   var checksum: StateChecksum?
-  /// Nil while the server is down.
-  var core: RaftNode?
+  /// On the heap, because every lookup of a server copies the server.
+  private var boxedCore: [RaftNode?] = [nil]
   /// Incremented on every start, so that events from earlier runs are ignored.
   var runID: UInt64 = 0
   /// The last index applied to the state machine.
@@ -32,6 +32,16 @@ struct TestServer {
     self.id = id
     self.disk = disk
   }
+
+  /// Nil while the server is down.
+  var core: RaftNode? {
+    get { boxedCore[0] }
+    _modify { yield &boxedCore[0] }
+  }
+
+  var isUp: Bool { boxedCore[0] != nil }
+
+  var nextDeadline: Instant { boxedCore[0]?.nextDeadline ?? .distantFuture }
 
   /// Whether a disk of this server holds this position, or did.
   func everHeld(_ position: LogPosition) -> Bool {

@@ -212,7 +212,7 @@ struct ServiceAddressTests {
   @Test(
     "never two holders, whoever is killed, cut off or frozen, and one again when all is well",
     .optimized,
-    arguments: 1...20 as ClosedRange<UInt64>)
+    arguments: UInt64(1)...TestLength.choose(6, long: 20))
   func neverTwoHolders(seed: UInt64) {
     let services = (101...104).map {
       ServiceAddressTestCluster.service($0, $0 == 104 ? .leader : .spread)

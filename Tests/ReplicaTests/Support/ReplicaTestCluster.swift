@@ -12,8 +12,16 @@ import WriteAheadLog
 /// Three replicas whose frames arrive immediately and in order, unless a test cuts a link.
 struct ReplicaTestCluster {
   struct Node {
-    var replica: Replica
-    var storage: FakeStorage
+    /// On the heap, because unoptimized code copies the whole node to read any property.
+    private var boxed: (replica: [Replica], storage: [FakeStorage])
+    var replica: Replica {
+      get { boxed.replica[0] }
+      _modify { yield &boxed.replica[0] }
+    }
+    var storage: FakeStorage {
+      get { boxed.storage[0] }
+      _modify { yield &boxed.storage[0] }
+    }
     var isUp = true
     /// Gives each process its own seed, and with it its own run ID.
     var restarts: UInt64 = 0
@@ -40,6 +48,8 @@ struct ReplicaTestCluster {
     var failure: ReplicaError?
     /// The node's connected peers. Frames to other nodes are dropped.
     var peers: PeerSet?
+
+    init(replica: Replica, storage: FakeStorage) { boxed = ([replica], [storage]) }
   }
 
   static let cluster = ClusterID(7, epoch: 1)
@@ -98,7 +108,7 @@ struct ReplicaTestCluster {
 
   subscript(number: Int) -> Node {
     get { nodes[number - 1] }
-    set { nodes[number - 1] = newValue }
+    _modify { yield &nodes[number - 1] }
   }
 
   var leader: Int? { (1...3).first { nodes[$0 - 1].isUp && self[$0].replica.core.isLeader } }
