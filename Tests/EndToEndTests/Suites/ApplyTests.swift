@@ -57,7 +57,7 @@ extension EndToEnd {
 
     @Test("a new user cannot log in, and --prune keeps the caller's access")
     func access() async throws {
-      try await Cluster.use { cluster in
+      try await Cluster.use(nodes: 1) { cluster in
         #expect(try await apply(Self.site + "  - name: bob\n", cluster).code == 0)
         try await cluster.client.setPassword("secret-ann", ofUser: "ann")
         try await cluster.client.enableAuthentication(rootPassword: "secret-root")

@@ -1,5 +1,6 @@
 import Glibc
 import KeyValueClient
+import TestTraits
 import Testing
 
 extension EndToEnd {
@@ -38,7 +39,9 @@ extension EndToEnd {
       return String(decoding: buffer[..<length].map { UInt8($0) }, as: UTF8.self)
     }
 
-    @Test("a restore probes members that joined after the snapshot or the requested time")
+    @Test(
+      "a restore probes members that joined after the snapshot or the requested time",
+      .withoutSystemd)
     func laterMember() async throws {
       try await Cluster.use(nodes: 1, starting: false) { cluster in
         let (backups, root) = (try await start(cluster), cluster.scratch.path)
@@ -51,8 +54,6 @@ extension EndToEnd {
         }
         #expect(try await cluster.stop(1) == .exit(0))
         _ = try await cluster.kvctl(["restore", backups, "--file", root + "/saved"])
-        // Under systemd, setup would install a service on this machine.
-        guard access("/run/systemd/system", F_OK) != 0 else { return }
         for source in [[backups], [backups, "--at", timestamp(before)], [root + "/saved"]] {
           let run = try await cluster.kvctl(
             [

@@ -1,6 +1,7 @@
 import ClientProtocol
 import KeyValueClient
 import RaftTypes
+import TestTraits
 import Testing
 
 extension EndToEnd {
@@ -37,7 +38,7 @@ extension EndToEnd {
 
     @Test("a full output device is an error, but a closed pipe is not")
     func lostOutput() async throws {
-      try await Cluster.use { cluster in
+      try await Cluster.use(nodes: 1) { cluster in
         #expect(try await cluster.ctl("put", "a", "1").code == 0)
         let kvctl = try #require(BinaryPaths.current).kvctl
         let errors = "\(cluster.scratch.path)/full.err"
@@ -59,7 +60,7 @@ extension EndToEnd {
 
     @Test("ls prints values only with --values")
     func keysOnly() async throws {
-      try await Cluster.use { cluster in
+      try await Cluster.use(nodes: 1) { cluster in
         #expect(try await cluster.ctl("put", "a", "1").code == 0)
         let keys = try await cluster.ctl("ls", "-o", "json")
         #expect(keys.output.contains(#""key":"a""#) && !keys.output.contains(#""value""#))
@@ -118,7 +119,7 @@ extension EndToEnd {
 
     @Test("a node uses jemalloc, with its background purge thread")
     func heap() async throws {
-      try await Cluster.use { cluster in
+      try await Cluster.use(nodes: 1) { cluster in
         for id in cluster.ids {
           let tasks = "/proc/\(try cluster.process(id).pid)/task"
           let names = TestDirectory.names(in: tasks).map {
@@ -135,7 +136,7 @@ extension EndToEnd {
     @Test("pitfall 21: a node that has just come back never reads older than what was acknowledged")
     func readsAfterRestart() async throws {
       try await Cluster.use { cluster in
-        for round in 1...3 {
+        for round in 1...TestLength.choose(1, long: 3) {
           let value = "round \(round)"
           try await cluster.client.put("seen", value)
           cluster.killAll()

@@ -40,7 +40,7 @@ extension EndToEnd {
 
     @Test("a signal interrupts a load that is blocked on its input")
     func stalledInput() async throws {
-      try await Cluster.use { cluster in
+      try await Cluster.use(nodes: 1) { cluster in
         let pipe = cluster.scratch.path + "/records.fifo"
         #expect(mkfifo(pipe, 0o600) == 0)
         // Open both ends of the FIFO, so that kvctl neither blocks in open nor reads end-of-file.

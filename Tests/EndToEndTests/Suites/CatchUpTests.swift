@@ -83,7 +83,7 @@ extension EndToEnd {
         try cluster.kill(leader)
         try cluster.start(victim)
         let minorityClient = cluster.client(
-          at: cluster.endpoint(other), cluster.endpoint(victim), deadline: .seconds(4))
+          at: cluster.endpoint(other), cluster.endpoint(victim), deadline: .seconds(3))
         await #expect(throws: ClientError.self) { try await minorityClient.put("b", "2") }
         #expect(cluster.log(of: victim).contains("the hard state (term and vote)"))
         try cluster.start(leader)

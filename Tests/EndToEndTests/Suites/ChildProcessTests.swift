@@ -1,6 +1,7 @@
 import ClientProtocol
 import Glibc
 import KeyValueClient
+import TestTraits
 import Testing
 
 extension EndToEnd {
@@ -115,12 +116,14 @@ extension EndToEnd {
       try await Cluster.use(nodes: 1) { cluster in
         let markerFile = cluster.scratch.path + "/terminated"
         let (run, daemon) = try await launch(
-          cluster, ["lock", "l", "--ttl", "3s", "--timeout", "500ms"],
+          cluster, ["lock", "l", "--ttl", "3s", "--timeout", "2s", "--kill-after", "50s"],
           then: "trap 'echo yes > \(markerFile)' TERM; sleep 60 & wait; sleep 60")
         try cluster.kill(1)
-        let expiry = ContinuousClock.now + .seconds(3)
-        try await Task.sleep(until: expiry)
-        #expect(!isRunning(daemon))
+        let killedAt = ContinuousClock.now
+        _ = try await eventually("the lease cuts the grace period short", within: .seconds(20)) {
+          isRunning(daemon) ? nil : true
+        }
+        Timing.expect(.now - killedAt, below: .seconds(3))
         #expect(TestDirectory.text(markerFile) == "yes\n")
         #expect(try await run.finish().code == 3)
       }
@@ -131,7 +134,7 @@ extension EndToEnd {
       try await Cluster.use(nodes: 1) { cluster in
         try await cluster.client.put("k", "v")
         // Repeat the test, because the exit path depends on which thread handles the signal.
-        for _ in 1...15 {
+        for _ in 1...TestLength.choose(5, long: 15) {
           let (run, daemon) = try await launch(
             cluster, ["watch", "k", "--from", "1", "--kill-after", "100ms"], then: "true")
           run.process.signal(SIGTERM)

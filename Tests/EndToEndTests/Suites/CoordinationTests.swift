@@ -131,7 +131,7 @@ extension EndToEnd {
     @Test("kvctl lock reports why it stopped its command when the cluster is unreachable")
     func unreachableCluster() async throws {
       try await Cluster.use(nodes: 1) { cluster in
-        let options = ["lock", "l", "--ttl", "2s"] + cluster.clientFlags
+        let options = ["lock", "l", "--ttl", "2s", "--timeout", "3s"] + cluster.clientFlags
         let (holder, _) = try await launchHolder(options, in: cluster)
         try cluster.kill(1)
         let ended = try await holder.finish()

@@ -31,21 +31,30 @@ extension EndToEnd {
 
     @Test("with TLS between members, a killed leader is replaced before any election timeout")
     func earlyElection() async throws {
+      // The wan profile's election timeout is at least 2 s, so one faster failover proves an early
+      // election. A busy machine can delay any single attempt.
+      _ = try await eventually("a failover beats the election timeout") {
+        try await failoverTime() < .milliseconds(1700) ? true : nil
+      }
+    }
+
+    private func failoverTime() async throws -> Duration {
+      var elapsed = Duration.zero
       try await Cluster.use(starting: false) { cluster in
         _ = try await cluster.kvctl(["cluster", "init", "--secure"] + cluster.layout)
-        // The wan profile's election timeout is at least 2 s, which leaves a margin on a busy
-        // machine.
         for id in cluster.ids { try cluster.start(id, ["--profile", "wan"]) }
         let client = try cluster.encryptedClient()
         let leader = try await eventually("all nodes follow one leader") {
           (try? await client.status()).flatMap { $0.canLose == 1 ? $0.leader : nil }
         }
         try await client.put("greeting", "hello")
+
         let startTime = ContinuousClock.now
         try cluster.kill(Int(leader.number))
         try await client.put("greeting", "again", ifUnknown: .sendAgain)
-        #expect(ContinuousClock.now - startTime < .milliseconds(1700))
+        elapsed = .now - startTime
       }
+      return elapsed
     }
 
     @Test("kvctl finds the certificates of this machine's nodes by itself")

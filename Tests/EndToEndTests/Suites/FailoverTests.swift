@@ -2,6 +2,7 @@ import ClientProtocol
 import Glibc
 import KeyValueClient
 import RaftTypes
+import TestTraits
 import Testing
 
 extension EndToEnd {
@@ -14,7 +15,7 @@ extension EndToEnd {
           cluster.client(at: cluster.vip, deadline: .seconds(2), replyTimeout: .milliseconds(700))
         }
         let results = try await WriteWorkload.run(clients, prefix: "w") { writers in
-          for _ in 1...4 {
+          for _ in 1...TestLength.choose(1, long: 4) {
             try await writers.waitForProgress(by: 100)
             let leader = try await cluster.leader()
             try cluster.kill(leader)
@@ -31,7 +32,7 @@ extension EndToEnd {
     @Test("pitfall 63: the new VIP holder serves its first request")
     func firstRequest() async throws {
       try await Cluster.use { cluster in
-        for round in 1...4 {
+        for round in 1...TestLength.choose(1, long: 4) {
           let leader = try await cluster.leader()
           try cluster.kill(leader)
           let response = try await eventually("the address answers") { () -> RawConnection.Reply? in
@@ -52,7 +53,7 @@ extension EndToEnd {
           [cluster.client] + cluster.ids.map { cluster.client(at: cluster.endpoint($0)) },
           prefix: "a"
         ) { writers in
-          for _ in 1...5 {
+          for _ in 1...TestLength.choose(1, long: 5) {
             try await writers.waitForProgress(by: 150)
             let before = writers.results.maxRevision
             cluster.killAll()
@@ -71,7 +72,7 @@ extension EndToEnd {
     func singleNode() async throws {
       try await Cluster.use(nodes: 1) { cluster in
         let results = try await WriteWorkload.run([cluster.client, cluster.client], prefix: "s") {
-          for _ in 1...3 {
+          for _ in 1...TestLength.choose(1, long: 3) {
             try await $0.waitForProgress(by: 100)
             try cluster.kill(1)
             try cluster.start(1)

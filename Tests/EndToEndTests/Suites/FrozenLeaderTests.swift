@@ -3,6 +3,7 @@ import Glibc
 import Histories
 import KeyValueClient
 import Properties
+import TestTraits
 import Testing
 
 extension EndToEnd {
@@ -13,7 +14,7 @@ extension EndToEnd {
       try await Cluster.use { cluster in
         let register = RegisterWorkload(keys: ["r0", "r1"])
         try await register.run(cluster) {
-          for _ in 1...4 {
+          for _ in 1...TestLength.choose(1, long: 4) {
             let leader = try await cluster.leader()
             try await register.waitForProgress(by: 150)
             try cluster.signal(leader, SIGSTOP)

@@ -2,6 +2,7 @@ import ClientProtocol
 import Glibc
 import KeyValueClient
 import RaftTypes
+import TestTraits
 import Testing
 
 extension EndToEnd {
@@ -28,7 +29,7 @@ extension EndToEnd {
     @Test("repeated clean stops leave the data directory intact")
     func intactAfterStop() async throws {
       try await Cluster.use { cluster in
-        for _ in 1...3 {
+        for _ in 1...TestLength.choose(2, long: 3) {
           for id in cluster.ids { try cluster.signal(id, SIGTERM) }
           for id in cluster.ids {
             #expect(try await cluster.process(id).waitForExit() == .exit(0))
@@ -51,7 +52,7 @@ extension EndToEnd {
         ) { writers in
           // A transfer fails if a sync outlasts the election timeout. One such stall is plausible.
           var mayRepeat = true
-          for _ in 1...2 {
+          for _ in 1...TestLength.choose(1, long: 2) {
             for id in cluster.ids {
               try await writers.waitForProgress(by: 30)
               var moved = try await cluster.ctl("leader", "move", "--to", "\(id)")

@@ -103,7 +103,7 @@ extension EndToEnd {
         try cluster.kill(leader)
         cluster.wipe(wiped)
         try cluster.start(wiped)
-        let client = cluster.client(at: cluster.endpoint(other), deadline: .seconds(6))
+        let client = cluster.client(at: cluster.endpoint(other), deadline: .seconds(3))
         await #expect(throws: ClientError.self) { try await client.put("k", "v") }
         let found = try await cluster.client(at: cluster.endpoint(wiped)).node()
         #expect(found.cluster == nil, "the disk was formatted without a leader")
@@ -129,7 +129,7 @@ extension EndToEnd {
           #expect(reply.status == 503)
           #expect(reply.text.contains("kvctl recover plan"))
         }
-        let last = cluster.client(at: cluster.endpoint(3), deadline: .seconds(4))
+        let last = cluster.client(at: cluster.endpoint(3), deadline: .seconds(2))
         await #expect(throws: ClientError.self) { try await last.put("k", "w") }
         for id in 1...2 {
           let found = try await cluster.client(at: cluster.endpoint(id)).node()

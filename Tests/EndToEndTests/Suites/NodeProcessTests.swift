@@ -6,7 +6,7 @@ extension EndToEnd {
   struct NodeProcessTests {
     @Test("a fatal signal logs a backtrace, and still ends the process")
     func crash() async throws {
-      try await Cluster.use { cluster in
+      try await Cluster.use(nodes: 1) { cluster in
         _ = try await cluster.waitUntilServing()
         try cluster.signal(1, SIGABRT)
         #expect(try await cluster.process(1).waitForExit() == .signal(SIGABRT))
@@ -19,7 +19,7 @@ extension EndToEnd {
       var limit = rlimit()
       try #require(getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit) == 0)
       let needed = min(16_384, Int(clamping: limit.rlim_max))
-      try await Cluster.use { cluster in
+      try await Cluster.use(nodes: 1) { cluster in
         _ = try await cluster.waitUntilServing()
         let status = TestDirectory.text("/proc/\(try cluster.process(1).pid)/status")
         let size = status.firstMatch(of: /FDSize:\s+(\d+)/).flatMap { Int($0.1) }

@@ -1,12 +1,11 @@
 import Glibc
 import KeyValueClient
+import TestTraits
 import Testing
 
 extension EndToEnd {
   /// Units and sysctls need systemd, and are covered by `scripts/trials/runbook --only host`.
-  @Suite(
-    "kvctl setup without systemd",
-    .enabled(if: access("/run/systemd/system", F_OK) != 0, "it would configure this machine"))
+  @Suite("kvctl setup without systemd", .withoutSystemd)
   struct SetupTests {
     /// Returns `kvctl setup` arguments that keep all files below `root`.
     private func setup(in root: String, beside cluster: Cluster) -> [String] {

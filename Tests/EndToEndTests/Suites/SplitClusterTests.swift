@@ -1,5 +1,6 @@
 import Glibc
 import KeyValueClient
+import TestTraits
 import Testing
 
 extension EndToEnd {
@@ -82,13 +83,19 @@ extension EndToEnd {
       }
     }
 
+    /// Saves a snapshot that has a service address, and returns its path.
+    private func saveSnapshot(of cluster: Cluster) async throws -> String {
+      let file = cluster.scratch.path + "/backup"
+      let balancer = ["balancer", "add", "shop", "192.0.2.8:80", "--backends", "192.0.2.9:80"]
+      try #require(try await cluster.kvctl(balancer + cluster.clientFlags).code == 0)
+      try #require(try await cluster.ctl("snapshot", "save", file).code == 0)
+      return file
+    }
+
     @Test("a restore names running members, and warns that nothing is copied off-site")
     func restore() async throws {
       try await Cluster.use(nodes: 1) { cluster in
-        let file = cluster.scratch.path + "/backup"
-        let balancer = ["balancer", "add", "shop", "192.0.2.8:80", "--backends", "192.0.2.9:80"]
-        try #require(try await cluster.kvctl(balancer + cluster.clientFlags).code == 0)
-        try #require(try await cluster.ctl("snapshot", "save", file).code == 0)
+        let file = try await saveSnapshot(of: cluster)
         let running = "node 1 at \(cluster.endpoint(1)) responds"
         let restored = try await cluster.kvctl([
           "snapshot", "restore", file, "--data", cluster.scratch.path + "/again", "--members",
@@ -96,9 +103,14 @@ extension EndToEnd {
         ])
         #expect(restored.code == 0 && restored.errors.contains(running), "\(restored.errors)")
         #expect(restored.errors.contains("off-site"))
+      }
+    }
 
-        // Under systemd, setup would install a service on this machine.
-        guard access("/run/systemd/system", F_OK) != 0 else { return }
+    @Test("setup --restore is rejected while a member runs, and warns afterwards", .withoutSystemd)
+    func setupRestore() async throws {
+      try await Cluster.use(nodes: 1) { cluster in
+        let file = try await saveSnapshot(of: cluster)
+        let running = "node 1 at \(cluster.endpoint(1)) responds"
         let rejected = try await setup(cluster, "--restore", file)
         #expect(rejected.code == 1 && rejected.errors.contains(running), "\(rejected.errors)")
         cluster.killAll()

@@ -98,7 +98,7 @@ extension EndToEnd {
 
     @Test("deleting all keys requires --all")
     func deleteAll() async throws {
-      try await Cluster.use { cluster in
+      try await Cluster.use(nodes: 1) { cluster in
         for key in ["a", "b"] { try await cluster.client.put(key, "1") }
         for arguments in [["--prefix", ""], ["--start", ""]] {
           let rejected = try await cluster.kvctl(["del"] + arguments + cluster.clientFlags)
