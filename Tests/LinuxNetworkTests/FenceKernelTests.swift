@@ -1,6 +1,7 @@
 import Determinism
 import Glibc
 import NetworkTypes
+import TestTraits
 import Testing
 
 @testable import LinuxNetwork
@@ -12,7 +13,7 @@ extension KernelTests {
 
     @Test(
       "repeated renewals with the same timeout keep the fence open",
-      arguments: zip(addresses, [100, 20]))
+      arguments: zip(addresses, [TestLength.choose(30, long: 100), 20]))
     func renewals(text: String, count: Int) async throws {
       let vip = try #require(IPAddress(text))
       let (checks, failures) = try await NamespaceLab.run(hosts: 2) { lab in
@@ -23,7 +24,7 @@ extension KernelTests {
         // version.
         let opening = FenceDeadlines(timeout: 90, wallDeadline: .max)
         var (checks, failures) = (0, 0)
-        for _ in 0..<count {
+        for _ in 0..<(20 * count) where checks < count {
           try holder.send(opening)
           let renewed = BootClock.now()
           // An element that was not renewed would be gone before the next renewal brings it back.
@@ -37,7 +38,7 @@ extension KernelTests {
         return (checks, failures)
       }
       #expect(failures == 0)
-      #expect(checks > count / 4)
+      #expect(checks == count)
     }
 
     @Test(
@@ -74,13 +75,17 @@ extension KernelTests {
       let vip = try #require(IPAddress(text))
       let lateness = try await NamespaceLab.run(hosts: 2) { lab in
         let holder = try VIPHolder(vip, on: lab.hosts[0])
-        return try (0..<5).map { _ in
+        var lateness: [Int64] = []
+        for _ in 0..<40 {
           let deadline = BootClock.now() + .milliseconds(300)
-          guard try holder.open(until: deadline) else { return Int64.max }
+          // A scheduling delay can use up the lease before the fence opens.
+          guard try holder.open(until: deadline) else { continue }
           let observer = try VIPProber(of: vip, on: lab.hosts[1])
           let last = try observer.lastAnsweredProbeTime(until: deadline + .milliseconds(200))
-          return Int64(last.nanoseconds / 1000) - Int64(deadline.nanoseconds / 1000)
+          lateness.append(Int64(last.nanoseconds / 1000) - Int64(deadline.nanoseconds / 1000))
+          if lateness.count >= 5, lateness.contains(where: { $0 > -60_000 }) { break }
         }
+        return lateness
       }
       // In microseconds. A probe sent at or after the deadline is never answered. One sent 60 ms
       // earlier is, unless the prober was descheduled at that moment.
@@ -94,10 +99,10 @@ extension KernelTests {
       let answered = try await NamespaceLab.run(hosts: 2) { lab in
         let (holder, client) = (try VIPHolder(vip, on: lab.hosts[0]), lab.hosts[1])
         try holder.open()
-        let deadline = BootClock.now() + .milliseconds(100)
+        let deadline = BootClock.now() + .seconds(1)
         let stale = try #require(
           FenceDeadlines(until: deadline, at: .now(), margin: holder.ruleset.margin))
-        _ = NamespaceLab.wait(upTo: 1000) { BootClock.now() > deadline }
+        _ = NamespaceLab.wait(upTo: 2000) { BootClock.now() > deadline }
         try holder.send(stale)
         let afterFreeze = try client.isAnswered(about: vip, within: 60)
         // Without its wall-clock deadline, the same message opens the fence for a full lease.
@@ -165,9 +170,9 @@ extension KernelTests {
       try await NamespaceLab.run(hosts: 2, text) { lab, vip in
         let holder = try VIPHolder(vip, on: lab.hosts[0])
         holder.ruleset.clocks = { .init(wall: .max / 2, boot: BootClock.now()) }
-        try lab.check(holder.open(until: BootClock.now() + .milliseconds(500)), "it opens")
+        try lab.check(holder.open(until: BootClock.now() + .seconds(1)), "it opens")
         try lab.check(lab.hosts[1].canReach(vip) && !holder.ruleset.isClosed(vip), "it is open")
-        usleep(500_000)
+        usleep(1_000_000)
         try lab.check(!lab.hosts[1].canReach(vip) && holder.ruleset.isClosed(vip), "it is closed")
         try lab.check(!lab.hosts[1].isAnswered(about: vip), "probes get no response")
       }

@@ -1,5 +1,6 @@
 import Determinism
 import Glibc
+import TestTraits
 import Testing
 
 extension KernelTests {
@@ -7,7 +8,8 @@ extension KernelTests {
   @Suite("Random firewalls and real packets", .enabled(if: FirewallLab.has("nft"), "needs nft"))
   struct FirewallDifferentialTests {
     static let seeds =
-      getenv("QUOIN_FIREWALL_SEEDS").flatMap { UInt64(String(cString: $0)) } ?? 30
+      getenv("QUOIN_FIREWALL_SEEDS").flatMap { UInt64(String(cString: $0)) }
+      ?? TestLength.choose(12, long: 30)
 
     @Test("nftables", arguments: [false, true])
     func nftables(isIPv6: Bool) async throws {

@@ -1,5 +1,6 @@
 import Determinism
 import NetworkTypes
+import TestTraits
 import Testing
 
 @testable import LinuxNetwork
@@ -136,7 +137,7 @@ extension KernelTests {
         let jumps = names.map { "jump \($0);" }.joined()
         try lab.reset(adding: "table ip other { \(chains) \(Self.dropping("input", jumps)) }")
         var random = SeededRandom(seed: 1)
-        return try (1...100).compactMap { version in
+        return try (1...TestLength.choose(30, long: 100)).compactMap { version in
           try lab.shell(
             "nft 'flush chain other c0; flush chain other c299; "
               + "add rule other c150 udp dport \(version) drop; "
@@ -168,7 +169,7 @@ extension KernelTests {
         return (reported, longest)
       }
       #expect(reported == 256)
-      #expect(longest < .milliseconds(40))
+      Timing.expect(longest, below: .milliseconds(40))
     }
 
     @Test("a slow first scan is unknown for two seconds, and is still completed")

@@ -117,11 +117,11 @@ struct KernelTests {
   func frozen(_ text: String) async throws {
     let responses = try await IsolatedNetwork.run { network in
       let harness = try KernelHarness(text, in: network)
-      let isClaimed = try harness.claim(1, for: .milliseconds(300))
+      let isClaimed = try harness.claim(1, for: .seconds(1))
       let during = try harness.isAnswered
       // The guard is frozen from here on. The lease uses the kernel's clock, so the test must wait
       // in real time.
-      usleep(300_000)
+      usleep(1_000_000)
       return [isClaimed, during, try harness.isAnswered]
     }
     #expect(responses == [true, true, false])
@@ -147,8 +147,8 @@ struct KernelTests {
         until = until + .milliseconds(100)
         isHeld = try isHeld && harness.send(.renew(Term(1), until: until)).isEmpty
       } else {
-        until = BootClock.now() + .milliseconds(500)
-        isHeld = try harness.claim(1, for: .milliseconds(500))
+        until = BootClock.now() + .seconds(1)
+        isHeld = try harness.claim(1, for: .seconds(1))
       }
       let during = try harness.isAnswered
       // The guard is frozen from here on, and the address outlives the lease.
@@ -246,7 +246,7 @@ struct KernelTests {
       return spans
     }
     // Machine load delays some teardowns, but blocking on the kernel would delay all of them.
-    #expect(spans.contains { $0 < TimeSpan.milliseconds(4) })
+    Timing.expect(try #require(spans.min()), below: .milliseconds(4))
   }
 
   @Test("an unusable address or interface is rejected with a specific message")
