@@ -1,4 +1,5 @@
 import Foundation
+import TestTraits
 import Testing
 
 @testable import EtcdAPI
@@ -9,7 +10,7 @@ import Testing
 /// No value names a member, a host or the user `root`, so a request that happens to be valid does
 /// no harm to the cluster.
 struct RequestFuzzer {
-  private static let rounds = 6
+  private static let rounds = TestLength.choose(3, long: 6)
   private static let numbers = [0, -1, 99, Int.max, Int.min]
   private static let values =
     numbers.map { "\($0)" } + [#""""#, #""\u0000""#, #""-1s""#, "[[]]", "{}", "true", "1e999"]

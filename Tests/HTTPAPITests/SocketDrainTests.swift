@@ -7,10 +7,7 @@ import Testing
 @Suite("Draining real sockets", .serialized)
 struct SocketDrainTests {
   private static let put = "PUT /v1/kv/a HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\n\r\nx"
-  private static let hosts: [String] =
-    ["127.0.0.1", "::1"].filter { host in
-      (try? System.enumerateDevices().contains { $0.address?.ipAddress == host }) == true
-    }
+  private static let hosts = ["127.0.0.1", "::1"]
   private let server: LoopbackServer
 
   init() async throws {
@@ -21,7 +18,10 @@ struct SocketDrainTests {
   }
 
   private func hold(_ host: String, isStandby: Bool = true) async throws -> SocketAddress {
-    try await server.hold(host, isStandby: isStandby).address
+    if try !System.enumerateDevices().contains(where: { $0.address?.ipAddress == host }) {
+      try Test.cancel("this machine does not have the address \(host)")
+    }
+    return try await server.hold(host, isStandby: isStandby).address
   }
 
   private func expectFinalResponse(_ client: borrowing LoopbackClient) throws {

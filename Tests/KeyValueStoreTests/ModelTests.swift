@@ -10,8 +10,8 @@ import Testing
 @Suite("The store against a model that keeps everything in one array")
 struct ModelTests {
   @Test(
-    "random commands and queries give the same results as the model", .optimized, arguments: 1...10,
-    [nil, 0, 4] as [Int?])
+    "random commands and queries give the same results as the model", .optimized,
+    arguments: 1...TestLength.choose(3, long: 10), [nil, 0, 4] as [Int?])
   func matchesModel(seed: Int, threshold: Int?) {
     var random = CommandGenerator(seed: UInt64(seed), keys: seed % 3 == 0 ? 400 : 40)
     var driver = ModelTestDriver(bulkDeleteThreshold: threshold)

@@ -36,8 +36,11 @@ struct BackgroundLogWriterTests {
         let count = Glibc.read(reader, &buffer, buffer.count)
         guard count > 0 else { return [] }
         bytes += buffer[..<count]
-        let lines = String(decoding: bytes, as: UTF8.self).split(separator: "\n")
-        if bytes.last == UInt8(ascii: "\n"), lines.last?.hasPrefix(last) == true { return lines }
+        guard bytes.last == UInt8(ascii: "\n") else { continue }
+        let start = bytes.dropLast().lastIndex(of: UInt8(ascii: "\n")).map { $0 + 1 } ?? 0
+        if bytes[start...].starts(with: last.utf8) {
+          return String(decoding: bytes, as: UTF8.self).split(separator: "\n")
+        }
       }
     }
   }

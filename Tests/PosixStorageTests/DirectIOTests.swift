@@ -100,7 +100,8 @@ struct DirectIOTests {
     }
   }
 
-  @Test("direct and buffered writes can be interleaved", arguments: 0..<40)
+  @Test(
+    "direct and buffered writes can be interleaved", arguments: 0..<TestLength.choose(10, long: 40))
   func mixed(seed: UInt64) throws {
     try TemporaryDirectory.use { root in
       var random = SeededRandom(seed: seed)
@@ -108,11 +109,12 @@ struct DirectIOTests {
       let file = try PosixFileSystem(root: root).create("a")
       try file.allocate(size)
       var expected = [UInt8](repeating: 0, count: size)
+      let pattern = Self.bytes(size + 60, Int(seed))
       for iteration in 0..<60 {
         let end = Int(random.below(24) + 1) * Self.sector
         // Writes often overlap earlier ones, like a retry after ENOSPC.
         let start = Int(random.below(UInt64(end)))
-        let bytes = Self.bytes(end - start, iteration)
+        let bytes = Array(pattern[iteration..<iteration + end - start])
         if random.chance(1, in: 4) {
           try file.write(bytes.dropLast(), at: start)
           expected.replaceSubrange(start..<end - 1, with: bytes.dropLast())

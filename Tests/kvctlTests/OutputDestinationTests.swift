@@ -54,7 +54,9 @@ struct OutputDestinationTests {
     #expect(failure?.status == .failed && failure?.message.contains("incomplete") == true)
   }
 
-  @Test("a terminal is refused", .enabled(if: access("/dev/ptmx", W_OK) == 0))
+  @Test(
+    "a terminal is refused",
+    .enabled(if: access("/dev/ptmx", W_OK) == 0, "needs /dev/ptmx to open a pseudoterminal"))
   func terminal() throws {
     let descriptor = open("/dev/ptmx", O_RDWR | O_NOCTTY | O_CLOEXEC)
     defer { close(descriptor) }

@@ -9,18 +9,25 @@ import Testing
 @Suite("VIP failover", .realTime, .realClusters, .serialized, .timeLimit(.minutes(10)))
 struct FailoverTests {
   @Test(
-    "three rounds of each fault: never two holders, nothing left behind, nothing lost",
+    "each fault: never two holders, nothing left behind, nothing lost",
     .enabled(
       if: NamespaceTestCluster.isAvailable, "needs root, ip, nft and setpriv, and no other lab here"
-    ),
-    arguments: ["lan", "lan-fast"])
-  func rounds(profile: String) async throws {
+    ))
+  func rounds() async throws { try await runEachFault(profile: "lan") }
+
+  @Test(
+    "the same holds with the timeouts of lan-fast",
+    .enabled(
+      if: NamespaceTestCluster.isAvailable, "needs root, ip, nft and setpriv, and no other lab here"
+    ))
+  func fastProfile() async throws { try await runEachFault(profile: "lan-fast") }
+
+  private func runEachFault(profile: String) async throws {
     try await withLabDirectory { directory, faultlab in
       let process = try ChildProcess(
         [
-          faultlab, "failover", "--rounds", "3", "--profile", profile, "--out",
-          directory + "/report",
-          "--data", directory + "/lab",
+          faultlab, "failover", "--rounds", TestLength.choose("1", long: "3"), "--profile", profile,
+          "--out", directory + "/report", "--data", directory + "/lab",
         ], log: directory + "/log")
       let status = await process.exitStatus(within: .seconds(240))
       #expect(status == .exit(0), "\(TextFile.read(directory + "/log"))")

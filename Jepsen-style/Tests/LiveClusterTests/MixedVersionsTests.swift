@@ -7,13 +7,18 @@ import Testing
 @Suite(
   "Clusters of several versions", .realTime, .realClusters, .serialized, .timeLimit(.minutes(4)))
 struct MixedVersionsTests {
+  /// The last release, or all that are present if it is not among them.
+  static var newest: [ReleasedBinaries] {
+    ReleasedBinaries.all.first { $0.description == "7fc41384" }.map { [$0] } ?? ReleasedBinaries.all
+  }
+
   // `faultlab live` itself checks availability, data loss and final convergence.
   @Test(
     "upgrades and downgrades under load lose no acknowledged write in any version mix",
     .enabled(
       if: !ReleasedBinaries.all.isEmpty,
       "needs released programs: name their folder in QUOIN_RELEASED"),
-    arguments: ReleasedBinaries.all)
+    arguments: TestLength.choose(newest, long: ReleasedBinaries.all))
   func combinations(of release: ReleasedBinaries) async throws {
     try await FaultTestDirectory.with { directory in
       let other = try release.unpack("kvnode", into: directory.path)

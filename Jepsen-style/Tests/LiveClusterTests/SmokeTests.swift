@@ -52,8 +52,11 @@ struct SmokeTests {
         ])
       let verdict = TextFile.read(report + "/verdict.txt")
       #expect(verdict.contains("\nTLS and authentication"))
-      #expect(verdict.contains("etcdctl succeeded") == (EtcdctlWorkload.unavailableReason == nil))
       #expect(TextFile.read(report + "/timeline.svg").hasSuffix("</svg>\n"))
+      if let reason = EtcdctlWorkload.unavailableReason {
+        try Test.cancel("the run had no etcd client: \(reason)")
+      }
+      #expect(verdict.contains("etcdctl succeeded"))
     }
   }
 }

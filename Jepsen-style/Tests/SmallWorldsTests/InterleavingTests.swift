@@ -4,17 +4,10 @@ import Testing
 
 @Suite("Every interleaving of three nodes and two writes, to a depth")
 struct InterleavingTests {
-  /// These depths take a few seconds in each build mode. Use `faultlab explore --interleavings
-  /// --depth N` to search deeper.
-  #if DEBUG
-    static let depths: [InitialClusterState: Int] = [
-      .born: 8, .led: 6, .contested: 5, .unfinished: 5,
-    ]
-  #else
-    static let depths: [InitialClusterState: Int] = [
-      .born: 10, .led: 7, .contested: 7, .unfinished: 6,
-    ]
-  #endif
+  /// Use `faultlab explore --interleavings --depth N` to search deeper.
+  static let depths: [InitialClusterState: Int] = TestLength.choose(
+    [.born: 8, .led: 6, .contested: 5, .unfinished: 5],
+    long: [.born: 10, .led: 7, .contested: 7, .unfinished: 6])
 
   @Test(
     "no invariant is violated within the depth", .optimized, arguments: InitialClusterState.allCases
