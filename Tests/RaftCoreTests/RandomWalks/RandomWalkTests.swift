@@ -7,11 +7,12 @@ import Testing
 @Suite("Random walks")
 struct RandomWalkTests {
   /// Blocks of ten seeds.
-  static let blocks = UInt64(0)..<TestLength.choose(4, long: 20)
+  static let blocks = UInt64(0)..<20
 
+  // Both lengths include the seeds that `coverage` counts events in.
   @Test(
     "random faults preserve safety, and the healed cluster makes progress", .optimized,
-    arguments: blocks)
+    arguments: blocks.prefix(TestLength.choose(4, long: 20)))
   func walk(block: UInt64) throws {
     for seed in (block * 10)..<(block * 10 + 10) {
       var walk = RandomWalk(seed: seed)
@@ -82,11 +83,10 @@ struct RandomWalkTests {
     }
   }
 
-  /// Uses only seeds that the tests above walk at the same length.
   @Test("the walks cover the intended events", .optimized)
   func coverage() throws {
     var (elections, installs, reads, transfers) = (0, 0, 0, 0)
-    for seed in UInt64(0)..<TestLength.choose(12, long: 30) {
+    for seed in UInt64(0)..<30 {
       var walk = RandomWalk(seed: seed)
       try walk.run(steps: 1800)
       elections += walk.cluster.oracle.elections
@@ -95,14 +95,14 @@ struct RandomWalkTests {
       transfers += walk.cluster.requests.transfers.filter { $0 != .notLeader }.count
     }
     var leaseReads = 0
-    for seed in UInt64(0)..<TestLength.choose(4, long: 20) {
+    for seed in UInt64(0)..<20 {
       var walk = RandomWalk(seed: seed, leases: true)
       try walk.run(steps: 1800)
       leaseReads += walk.cluster.requests.leaseReads
     }
     #expect(leaseReads > 100)
     var (configurations, renewals, corrupted, quarantines) = (0, 0, 0, 0)
-    for seed in UInt64(0)..<TestLength.choose(12, long: 45) {
+    for seed in UInt64(0)..<45 {
       var churn = RandomWalk(seed: seed, .churn)
       try churn.run(steps: 1500)
       configurations += churn.cluster.oracle.configurations
