@@ -7,7 +7,8 @@ import Testing
 @Suite("Draining real sockets", .serialized)
 struct SocketDrainTests {
   private static let put = "PUT /v1/kv/a HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\n\r\nx"
-  private static let hosts = ["127.0.0.1", "::1"]
+  private static let hasIPv6 =
+    (try? System.enumerateDevices().contains { $0.address?.ipAddress == "::1" }) == true
   private let server: LoopbackServer
 
   init() async throws {
@@ -18,10 +19,7 @@ struct SocketDrainTests {
   }
 
   private func hold(_ host: String, isStandby: Bool = true) async throws -> SocketAddress {
-    if try !System.enumerateDevices().contains(where: { $0.address?.ipAddress == host }) {
-      try Test.cancel("this machine does not have the address \(host)")
-    }
-    return try await server.hold(host, isStandby: isStandby).address
+    try await server.hold(host, isStandby: isStandby).address
   }
 
   private func expectFinalResponse(_ client: borrowing LoopbackClient) throws {
@@ -32,7 +30,7 @@ struct SocketDrainTests {
 
   @Test(
     "until it resumes, a drained address drops SYNs, or refuses them in loopback mode",
-    arguments: hosts, [true, false])
+    arguments: ["127.0.0.1"], [true, false])
   func stopsAccepting(host: String, isStandby: Bool) async throws {
     let address = try await hold(host, isStandby: isStandby)
     try await server.run { $0.drain(.virtualAddress) }.get()
@@ -48,7 +46,7 @@ struct SocketDrainTests {
     try await server.drain()
   }
 
-  @Test("a half-open connection is served", arguments: hosts, [true, false])
+  @Test("a half-open connection is served", arguments: ["127.0.0.1"], [true, false])
   func halfOpen(host: String, isStandby: Bool) async throws {
     let address = try await hold(host, isStandby: isStandby)
     // The kernel then keeps a connection half open until its first data arrives.
@@ -79,5 +77,19 @@ struct SocketDrainTests {
     try await drained.get()
     try expectFinalResponse(client)
     try await server.drain()
+  }
+
+  @Test(
+    "a drained IPv6 address stops accepting", .enabled(if: hasIPv6, "needs the address ::1"),
+    arguments: [true, false])
+  func stopsAcceptingOverIPv6(isStandby: Bool) async throws {
+    try await stopsAccepting(host: "::1", isStandby: isStandby)
+  }
+
+  @Test(
+    "a half-open IPv6 connection is served", .enabled(if: hasIPv6, "needs the address ::1"),
+    arguments: [true, false])
+  func halfOpenOverIPv6(isStandby: Bool) async throws {
+    try await halfOpen(host: "::1", isStandby: isStandby)
   }
 }
