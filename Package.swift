@@ -262,6 +262,7 @@ let harnessTargets: [Target] = [
   library("Jepsen-style/Sources/Histories", ["JSONText"]),
   library("Jepsen-style/Sources/Properties", ["Histories"]),
   library("Jepsen-style/Sources/Faults", ["Determinism", "RaftTypes"]),
+  library("Jepsen-style/Sources/SimulatedStorage", base + ["Faults", "WriteAheadLog"]),
   library("Jepsen-style/Sources/SmallWorlds", ["Determinism", "RaftTypes", "RaftCore"]),
   library(
     "Jepsen-style/Sources/SimulatedHosts",
@@ -275,6 +276,7 @@ let harnessTargets: [Target] = [
       "ClientProtocol", "EntryFormat", "RaftCore", "WriteAheadLog", "KeyValueStore",
       "ClientServices", "PeerProtocol", "NetworkTypes", "VirtualIP", "Replica", "Faults",
       "Histories", "Properties", "AddressHosting", "GuardProtocol", "SimulatedHosts",
+      "SimulatedStorage",
     ]),
   library(
     "Jepsen-style/Sources/LiveCluster",
@@ -311,7 +313,7 @@ let testTargets: [Target] = [
   tests("Tests/AddressDefinitionTests", base + ["AddressDefinition"]),
   tests("Tests/ClusterManifestTests", base + ["ClusterManifest"]),
   tests("Tests/RaftCoreTests", base + ["RaftCore"]),
-  tests("Tests/WriteAheadLogTests", base + ["EntryFormat", "WriteAheadLog"]),
+  tests("Tests/WriteAheadLogTests", base + ["EntryFormat", "SimulatedStorage", "WriteAheadLog"]),
   tests(
     "Tests/KeyValueStoreTests",
     base + ["NetworkTypes", "EntryFormat", "ClientProtocol", "KeyValueStore"]),
@@ -431,7 +433,7 @@ let testTargets: [Target] = [
     "Jepsen-style/Tests/SimulatedWorldTests",
     base + [
       "ClientProtocol", "WriteAheadLog", "Faults", "Histories", "Properties", "SimulatedWorld",
-      "Replica",
+      "Replica", "SimulatedStorage",
     ]),
   tests("Jepsen-style/Tests/MutantsTests", ["Mutants"]),
   tests("Jepsen-style/Tests/SmallWorldsTests", ["SmallWorlds"]),

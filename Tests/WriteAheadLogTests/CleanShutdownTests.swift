@@ -1,4 +1,5 @@
 import RaftTypes
+import SimulatedStorage
 import Testing
 
 @testable import WriteAheadLog
@@ -11,7 +12,7 @@ struct CleanShutdownTests {
 
   @Test("the record survives a power failure and is consumed exactly once")
   func takenOnce() throws {
-    let disk = CrashableDisk()
+    let disk = LogFixtures.emptyDisk()
     #expect(try CleanShutdownRecord.take(from: disk) == nil)
     try record.write(to: disk)
     let restarted = disk.afterCrash(.nothing)
@@ -22,7 +23,7 @@ struct CleanShutdownTests {
   @Test("a corrupt or unreadable record counts as a crash, and is removed")
   func corrupt() throws {
     for bit in 0...(36 * 8) {
-      let disk = CrashableDisk()
+      let disk = LogFixtures.emptyDisk()
       try record.write(to: disk)
       if bit < 36 * 8 { disk.flip("shutdown", bit: bit) } else { disk.unreadable["shutdown"] = [0] }
       #expect(try CleanShutdownRecord.take(from: disk) == nil, "bit \(bit)")

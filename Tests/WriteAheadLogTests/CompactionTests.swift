@@ -1,12 +1,13 @@
 import Determinism
 import RaftTypes
+import SimulatedStorage
 import Testing
 
 @testable import WriteAheadLog
 
 @Suite("Snapshots, compaction, reset")
 struct CompactionTests {
-  private func segments(_ disk: CrashableDisk) -> [UInt64] {
+  private func segments(_ disk: SimulatedDisk) -> [UInt64] {
     disk.names.keys.compactMap { $0.hasPrefix("wal/") ? String($0.dropFirst(4)) : nil }
       .compactMap(OnDiskFormat.segmentSequence).sorted()
   }

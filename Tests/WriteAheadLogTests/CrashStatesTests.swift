@@ -1,4 +1,5 @@
 import RaftTypes
+import SimulatedStorage
 import TestTraits
 import Testing
 
@@ -15,9 +16,9 @@ struct CrashStatesTests {
 
     /// Runs the workload with a power failure at `step`. Returns the disk and an oracle of the
     /// writes acknowledged before the failure.
-    func crash(in step: Int?) -> (disk: CrashableDisk, oracle: DurabilityOracle) {
+    func crash(in step: Int?) -> (disk: SimulatedDisk, oracle: DurabilityOracle) {
       if case .seeded(let seed) = self { return CrashTests.crash(seed: seed, step: step) }
-      let disk = CrashableDisk()
+      let disk = LogFixtures.emptyDisk()
       disk.crashStep = step
       var workload = ScriptedWorkload(on: disk)
       do {
@@ -80,7 +81,7 @@ struct CrashStatesTests {
       for step in 1...workload.crash(in: nil).disk.steps {
         for outcome in [CrashOutcome.nothing, .contents, .newest, .oldest, .seeded(UInt64(step))] {
           let (disk, _) = workload.crash(in: step)
-          disk.restartProcess()
+          disk.restart()
           let openResult = try WriteAheadLog.open(
             disk, LogFixtures.options, renewal: LogFixtures.renewal)
           guard case .opened(let log, let recovery) = openResult else { continue }
@@ -102,8 +103,8 @@ struct CrashStatesTests {
   }
 
   /// Returns the disk states that a crash at each step of recovering `disk` can leave.
-  private static func recoveries(of disk: CrashableDisk) -> [CrashableDisk] {
-    var found: [CrashableDisk] = []
+  private static func recoveries(of disk: SimulatedDisk) -> [SimulatedDisk] {
+    var found: [SimulatedDisk] = []
     for boundary in 1... {
       let once = disk.copy()
       once.crashStep = boundary

@@ -1,5 +1,6 @@
 import Determinism
 import RaftTypes
+import SimulatedStorage
 import TestTraits
 import Testing
 
@@ -9,8 +10,8 @@ import Testing
 struct CrashTests {
   /// Runs the random workload for `seed` with a power failure at `step`. Returns the disk and an
   /// oracle of the writes acknowledged before the failure.
-  static func crash(seed: UInt64, step: Int?) -> (disk: CrashableDisk, oracle: DurabilityOracle) {
-    let disk = CrashableDisk()
+  static func crash(seed: UInt64, step: Int?) -> (disk: SimulatedDisk, oracle: DurabilityOracle) {
+    let disk = LogFixtures.emptyDisk()
     disk.crashStep = step
     var workload = RandomWorkload(seed: seed)
     try? workload.run(on: disk)
@@ -47,7 +48,7 @@ struct CrashTests {
 
   /// Recovers `disk`, checks the result against the oracle, and verifies that the log accepts new
   /// appends.
-  static func check(_ disk: CrashableDisk, _ oracle: DurabilityOracle, _ context: String) throws {
+  static func check(_ disk: SimulatedDisk, _ oracle: DurabilityOracle, _ context: String) throws {
     switch try WriteAheadLog.open(disk, LogFixtures.options, renewal: LogFixtures.renewal) {
     case .unformatted:
       #expect(oracle.end == LogFixtures.position(0, 1) && oracle.hardState == .blank, "\(context)")

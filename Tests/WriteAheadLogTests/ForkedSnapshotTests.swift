@@ -1,4 +1,5 @@
 import RaftTypes
+import SimulatedStorage
 import Testing
 
 @testable import WriteAheadLog

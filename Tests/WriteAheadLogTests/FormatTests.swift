@@ -1,6 +1,7 @@
 import BinaryCodec
 import Determinism
 import RaftTypes
+import SimulatedStorage
 import Testing
 
 @testable import WriteAheadLog
@@ -9,7 +10,7 @@ import Testing
 struct FormatTests {
   @Test("an empty directory is unformatted, and opening it writes nothing")
   func unformatted() throws {
-    let disk = CrashableDisk()
+    let disk = LogFixtures.emptyDisk()
     guard case .unformatted = try WriteAheadLog.open(disk, renewal: LogFixtures.renewal) else {
       Issue.record("an empty directory has an identity")
       return
@@ -27,7 +28,7 @@ struct FormatTests {
 
   @Test("a node that joins is formatted without a genesis and starts with an empty log")
   func joining() throws {
-    let disk = CrashableDisk()
+    let disk = LogFixtures.emptyDisk()
     try WriteAheadLog.format(disk, LogFixtures.identity, genesis: nil, LogFixtures.options)
     let (log, recovery) = try LogFixtures.open(disk)
     #expect(recovery.slots.isEmpty && log.last == .origin)
@@ -38,7 +39,7 @@ struct FormatTests {
 
   @Test("formatting a joining node keeps unrelated files")
   func keepsUnrelatedFiles() throws {
-    let disk = CrashableDisk()
+    let disk = LogFixtures.emptyDisk()
     disk.setBytes("node.yaml", [1])
     try WriteAheadLog.format(disk, LogFixtures.identity, genesis: nil, LogFixtures.options)
     _ = try LogFixtures.open(disk)
@@ -59,7 +60,7 @@ struct FormatTests {
     ) {
       try WriteAheadLog.format(disk, LogFixtures.identity, genesis: nil, LogFixtures.options)
     }
-    let foreign = CrashableDisk()
+    let foreign = LogFixtures.emptyDisk()
     foreign.setBytes("notes.txt", [1])
     #expect(throws: LogError.alreadyFormatted(found: ["notes.txt"])) {
       try WriteAheadLog.format(
@@ -72,7 +73,7 @@ struct FormatTests {
     let totalSteps = try LogFixtures.formatted().steps
     for step in 1...totalSteps {
       for seed in UInt64(1)...20 {
-        let disk = CrashableDisk()
+        let disk = LogFixtures.emptyDisk()
         disk.crashStep = step
         try? WriteAheadLog.format(
           disk, LogFixtures.identity, genesis: LogFixtures.genesis, LogFixtures.options)

@@ -1,6 +1,7 @@
 import BinaryCodec
 import Determinism
 import RaftTypes
+import SimulatedStorage
 import Testing
 
 @testable import WriteAheadLog
@@ -58,7 +59,7 @@ struct FullDiskTests {
   @Test("a full disk still stores the entries of an election, and then no others")
   func election() throws {
     let options = LogOptions(segmentSize: 64 * 4096, reserveSize: 4096)
-    let disk = CrashableDisk()
+    let disk = LogFixtures.emptyDisk()
     try WriteAheadLog.format(disk, LogFixtures.identity, genesis: LogFixtures.genesis, options)
     guard
       case .opened(let log, _) = try WriteAheadLog.open(disk, options, renewal: LogFixtures.renewal)
@@ -95,7 +96,7 @@ struct FullDiskTests {
   @Test("pitfall 51: the reserve is given back so that a snapshot and compaction can run")
   func reserve() throws {
     let options = LogOptions(segmentSize: 8 * 4096, reserveSize: 4 * 4096, spareLimit: 2)
-    let disk = CrashableDisk()
+    let disk = LogFixtures.emptyDisk()
     try WriteAheadLog.format(disk, LogFixtures.identity, genesis: LogFixtures.genesis, options)
     guard
       case .opened(let log, _) = try WriteAheadLog.open(disk, options, renewal: LogFixtures.renewal)

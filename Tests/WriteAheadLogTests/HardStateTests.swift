@@ -1,6 +1,7 @@
 import BinaryCodec
 import Determinism
 import RaftTypes
+import SimulatedStorage
 import Testing
 
 @testable import WriteAheadLog
@@ -9,7 +10,7 @@ import Testing
 struct HardStateTests {
   static let vote = HardState(term: Term(7), vote: NodeID(3))
 
-  private func diskWithVote() throws -> CrashableDisk {
+  private func diskWithVote() throws -> SimulatedDisk {
     let (disk, log) = try LogFixtures.log()
     try log.saveBallot(HardState(term: Term(6), vote: nil))
     try log.saveBallot(Self.vote)
@@ -70,7 +71,7 @@ struct HardStateTests {
             disk.crashStep = disk.steps + step
           }
           #expect(throws: LogError.self) { try log.saveBallot(Self.vote9) }
-          disk.restartProcess()
+          disk.restart()
           guard case (let again, let recovery)? = try? LogFixtures.open(disk) else { continue }
           #expect(recovery.ballot == Self.vote || recovery.ballot == Self.vote9)
           // The recovered hard state must be durable even if the next save crashes.
@@ -129,7 +130,7 @@ struct HardStateTests {
   @Test("hard state from another disk is rejected")
   func foreign() throws {
     let disk = try diskWithVote()
-    let other = CrashableDisk()
+    let other = LogFixtures.emptyDisk()
     let identity = DiskIdentity(
       cluster: LogFixtures.cluster, node: NodeID(1), incarnation: DiskIncarnation(2))
     try WriteAheadLog.format(other, identity, genesis: nil, LogFixtures.options)

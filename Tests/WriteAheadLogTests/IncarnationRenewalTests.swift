@@ -1,5 +1,6 @@
 import Determinism
 import RaftTypes
+import SimulatedStorage
 import TestTraits
 import Testing
 
@@ -11,7 +12,7 @@ struct IncarnationRenewalTests {
   private static let vote = HardState(term: Term(7), vote: NodeID(3))
 
   /// A disk with a log of term 5 and a vote in term 7.
-  private func diskWithVote() throws -> CrashableDisk {
+  private func diskWithVote() throws -> SimulatedDisk {
     let (disk, log) = try LogFixtures.log()
     try log.append(Self.entries)
     try log.sync()
@@ -19,7 +20,7 @@ struct IncarnationRenewalTests {
     return disk
   }
 
-  private func diskWithLostHardState() throws -> CrashableDisk {
+  private func diskWithLostHardState() throws -> SimulatedDisk {
     let disk = try diskWithVote()
     disk.corrupt("ballot", sector: 0)
     disk.corrupt("ballot", sector: 1)
@@ -145,7 +146,7 @@ struct IncarnationRenewalTests {
   func foreign() throws {
     let disk = try diskWithLostHardState()
     _ = try LogFixtures.open(disk)
-    let other = CrashableDisk()
+    let other = LogFixtures.emptyDisk()
     let identity = DiskIdentity(
       cluster: LogFixtures.cluster, node: NodeID(1), incarnation: LogFixtures.renewal)
     try WriteAheadLog.format(other, identity, genesis: LogFixtures.genesis, LogFixtures.options)

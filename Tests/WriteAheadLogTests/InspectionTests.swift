@@ -1,17 +1,18 @@
 import RaftTypes
+import SimulatedStorage
 import Testing
 
 @testable import WriteAheadLog
 
 @Suite("Data directory inspection")
 struct InspectionTests {
-  private func findings(_ disk: CrashableDisk) throws -> [LogInspectionResult] {
+  private func findings(_ disk: SimulatedDisk) throws -> [LogInspectionResult] {
     var found: [LogInspectionResult] = []
     try LogInspection(disk).run { found.append($0) }
     return found
   }
 
-  private func written() throws -> CrashableDisk {
+  private func written() throws -> SimulatedDisk {
     let (disk, log) = try LogFixtures.log()
     try log.append(LogFixtures.entries(1, 2...4))
     try log.sync()
@@ -67,7 +68,7 @@ struct InspectionTests {
   @Test("inspection fails without an identity file")
   func unformatted() {
     #expect(throws: LogError.file(.notFound(path: "identity"))) {
-      _ = try findings(CrashableDisk())
+      _ = try findings(LogFixtures.emptyDisk())
     }
   }
 }

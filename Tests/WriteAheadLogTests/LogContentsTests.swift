@@ -1,5 +1,6 @@
 import Determinism
 import RaftTypes
+import SimulatedStorage
 import Testing
 
 @testable import WriteAheadLog
@@ -9,7 +10,7 @@ struct LogContentsTests {
   @Test("an intact directory reads the same as in recovery and is not modified")
   func intact() throws {
     for seed in UInt64(1)...6 {
-      let disk = CrashableDisk()
+      let disk = LogFixtures.emptyDisk()
       var workload = RandomWorkload(seed: seed)
       try workload.run(on: disk)
       let before = disk.steps

@@ -1,5 +1,6 @@
 import Determinism
 import RaftTypes
+import SimulatedStorage
 import Testing
 
 @testable import WriteAheadLog
@@ -8,8 +9,8 @@ import Testing
 struct LogCorruptionTests {
   /// Returns a disk with three segments of four sectors each, one batch per sector, and the log's
   /// slots.
-  static func sample() throws -> (disk: CrashableDisk, slots: [LogSlot]) {
-    let disk = CrashableDisk()
+  static func sample() throws -> (disk: SimulatedDisk, slots: [LogSlot]) {
+    let disk = LogFixtures.emptyDisk()
     let options = LogOptions(segmentSize: 4 * 4096, reserveSize: 0, spareLimit: 1)
     try WriteAheadLog.format(disk, LogFixtures.identity, genesis: LogFixtures.genesis, options)
     guard
@@ -29,7 +30,7 @@ struct LogCorruptionTests {
   /// Checks that opening `disk` either fails and names the corrupt segment, or recovers every
   /// position and reports any corrupt entries.
   static func check(
-    _ disk: CrashableDisk, _ slots: [LogSlot], mustReport: Bool,
+    _ disk: SimulatedDisk, _ slots: [LogSlot], mustReport: Bool,
     _ context: @autoclosure () -> String
   ) throws {
     do {
@@ -149,7 +150,7 @@ struct LogCorruptionTests {
       disk.crashStep = disk.steps + 2
       try log.append([LogFixtures.entry(2, log.last.index.next.number)])
       #expect(throws: LogError.self) { try log.sync() }
-      disk.restartProcess()
+      disk.restart()
       disk.unreadable["wal/1.log"] = [sector]
       let (next, recovery) = try LogFixtures.open(disk)
       #expect(recovery.slots.last?.position.term == Term(2), "sector \(sector)")
@@ -197,7 +198,7 @@ struct LogCorruptionTests {
   @Test("a segment of another disk is refused as such")
   func foreign() throws {
     let (disk, _) = try Self.sample()
-    let other = CrashableDisk()
+    let other = LogFixtures.emptyDisk()
     let identity = DiskIdentity(
       cluster: LogFixtures.cluster, node: NodeID(2), incarnation: DiskIncarnation(7))
     try WriteAheadLog.format(other, identity, genesis: nil, LogFixtures.options)

@@ -1,6 +1,8 @@
 import BinaryCodec
 import Determinism
 import RaftTypes
+import SimulatedStorage
+import TestTraits
 
 @testable import WriteAheadLog
 
@@ -43,14 +45,30 @@ enum LogFixtures {
       membership: membership, cluster: cluster, stateHash: index &* 31)
   }
 
-  static func formatted() throws -> CrashableDisk {
-    let disk = CrashableDisk()
+  static func emptyDisk() -> SimulatedDisk {
+    let disk = SimulatedDisk(isStrict: true)
+    disk.onWrite = { FuzzSeeds.record(firstRecord(in: $0), for: "record") }
+    return disk
+  }
+
+  /// Empty unless the bytes contain the header of a log record.
+  private static func firstRecord(in bytes: Bytes) -> [UInt8] {
+    let start = Array(bytes.prefix(8192))
+    for offset in stride(from: 0, to: start.count, by: 8) {
+      guard let header = try? RecordHeader.decode(.head, in: start, at: offset) else { continue }
+      return Array(start[offset...].prefix(OnDiskFormat.recordHeaderSize + header.stored))
+    }
+    return []
+  }
+
+  static func formatted() throws -> SimulatedDisk {
+    let disk = emptyDisk()
     try WriteAheadLog.format(disk, identity, genesis: genesis, options)
     return disk
   }
 
   /// A formatted disk and its log.
-  static func log() throws -> (CrashableDisk, WriteAheadLog<CrashableDisk>) {
+  static func log() throws -> (SimulatedDisk, WriteAheadLog<SimulatedDisk>) {
     let disk = try formatted()
     return (disk, try open(disk).log)
   }
@@ -59,7 +77,7 @@ enum LogFixtures {
   /// indexes. Obsolete snapshots are deleted, but the log is not compacted.
   static func log(
     to last: UInt64, snapshotsAt: [UInt64], _ options: LogOptions = options
-  ) throws -> (CrashableDisk, WriteAheadLog<CrashableDisk>) {
+  ) throws -> (SimulatedDisk, WriteAheadLog<SimulatedDisk>) {
     let disk = try formatted()
     let log = try open(disk, options).log
     for index in 2...last {
@@ -72,8 +90,8 @@ enum LogFixtures {
   }
 
   static func open(
-    _ disk: CrashableDisk, _ options: LogOptions = options, renewal: DiskIncarnation = renewal
-  ) throws -> (log: WriteAheadLog<CrashableDisk>, recovery: Recovery) {
+    _ disk: SimulatedDisk, _ options: LogOptions = options, renewal: DiskIncarnation = renewal
+  ) throws -> (log: WriteAheadLog<SimulatedDisk>, recovery: Recovery) {
     switch try WriteAheadLog.open(disk, options, renewal: renewal) {
     case .opened(let log, let recovery): return (log, recovery)
     case .unformatted: throw UnformattedDiskError()
@@ -83,11 +101,11 @@ enum LogFixtures {
   struct UnformattedDiskError: Error {}
 
   /// Runs recovery on a copy of `disk`, leaving the original unchanged.
-  static func recover(_ disk: CrashableDisk) throws -> Recovery { try open(disk.copy()).recovery }
+  static func recover(_ disk: SimulatedDisk) throws -> Recovery { try open(disk.copy()).recovery }
 
   /// Returns the file and offset of the record body that contains each entry.
   static func bodyLocations(
-    _ disk: CrashableDisk
+    _ disk: SimulatedDisk
   ) throws -> SortedMap<LogIndex, (path: String, offset: Int)> {
     var locations: [(LogIndex, (path: String, offset: Int))] = []
     try LogInspection(disk).run { finding in
@@ -99,7 +117,7 @@ enum LogFixtures {
   }
 
   static func write(
-    _ disk: CrashableDisk, _ snapshot: SnapshotDescriptor, raw: [UInt8] = [1, 2, 3]
+    _ disk: SimulatedDisk, _ snapshot: SnapshotDescriptor, raw: [UInt8] = [1, 2, 3]
   ) throws -> SnapshotFile {
     var writer = try SnapshotWriter(disk, snapshot)
     try writer.append(raw[...])

@@ -1,5 +1,6 @@
 import Determinism
 import RaftTypes
+import SimulatedStorage
 import Testing
 
 @testable import WriteAheadLog
@@ -11,7 +12,7 @@ struct LogReaderTests {
   /// Returns a multi-segment log with the genesis entry and `count` more, three per record.
   private static func longLog(
     _ count: UInt64
-  ) throws -> (CrashableDisk, WriteAheadLog<CrashableDisk>, [Entry]) {
+  ) throws -> (SimulatedDisk, WriteAheadLog<SimulatedDisk>, [Entry]) {
     let (disk, log) = try LogFixtures.log()
     let entries = LogFixtures.entries(1, 2...count + 1, size: 900)
     for start in stride(from: 0, to: entries.count, by: 3) {

@@ -1,5 +1,6 @@
 import Determinism
 import RaftTypes
+import SimulatedStorage
 import Testing
 
 @testable import WriteAheadLog
@@ -10,7 +11,7 @@ struct LostStateTests {
   private static let target = LogFixtures.snapshot(5, 12)
 
   /// Returns a disk whose log starts after a received snapshot, with no older one to fall back to.
-  private func diskWithReceivedSnapshot() throws -> CrashableDisk {
+  private func diskWithReceivedSnapshot() throws -> SimulatedDisk {
     let (disk, log) = try LogFixtures.log()
     try log.append(LogFixtures.entries(1, 2...6))
     try log.sync()
@@ -22,7 +23,7 @@ struct LostStateTests {
   }
 
   /// Corrupts the snapshot's first chunk.
-  private func corruptSnapshot(_ disk: CrashableDisk) {
+  private func corruptSnapshot(_ disk: SimulatedDisk) {
     disk.flip(Self.path, bit: (SnapshotFormat.header(Self.target).count + 20) * 8)
   }
 

@@ -1,4 +1,5 @@
 import RaftTypes
+import SimulatedStorage
 import Testing
 
 @testable import WriteAheadLog
@@ -12,7 +13,7 @@ struct MemberAddressOverridesTests {
 
   @Test("what was written is read, written over and removed")
   func lifecycle() throws {
-    let disk = CrashableDisk()
+    let disk = LogFixtures.emptyDisk()
     #expect(try MemberAddressOverrides.read(disk) == nil)
     try moved.write(disk)
     #expect(try MemberAddressOverrides.read(disk) == moved)
@@ -27,7 +28,7 @@ struct MemberAddressOverridesTests {
   @Test("a malformed file is rejected with a remedy")
   func malformedFile() throws {
     for text in ["1 a:1", "x a:1 b:1", "1 a:1 b:1 c", "1 \(String(repeating: "a", count: 301)) b"] {
-      let disk = CrashableDisk()
+      let disk = LogFixtures.emptyDisk()
       try moved.write(disk)
       disk.setBytes("addresses", Array(text.utf8))
       let thrown = #expect(throws: LogError.self) { try MemberAddressOverrides.read(disk) }

@@ -1,5 +1,6 @@
 import Determinism
 import RaftTypes
+import SimulatedStorage
 
 @testable import WriteAheadLog
 
@@ -13,14 +14,14 @@ struct RandomWorkload {
   init(seed: UInt64) { random = SeededRandom(seed: seed) }
 
   /// Formats `disk` and runs `steps` operations, or fewer if power fails.
-  mutating func run(on disk: CrashableDisk, steps: Int = 30) throws {
+  mutating func run(on disk: SimulatedDisk, steps: Int = 30) throws {
     try WriteAheadLog.format(
       disk, LogFixtures.identity, genesis: LogFixtures.genesis, LogFixtures.options)
     let log = try LogFixtures.open(disk).log
     for _ in 0..<steps { try step(log, disk) }
   }
 
-  private mutating func step(_ log: WriteAheadLog<CrashableDisk>, _ disk: CrashableDisk) throws {
+  private mutating func step(_ log: WriteAheadLog<SimulatedDisk>, _ disk: SimulatedDisk) throws {
     switch random.below(16) {
     case 0...5: try append(log, from: log.last.index.number + 1)
     case 6: try replace(log)
@@ -34,7 +35,7 @@ struct RandomWorkload {
   }
 
   private mutating func append(
-    _ log: WriteAheadLog<CrashableDisk>, from first: UInt64
+    _ log: WriteAheadLog<SimulatedDisk>, from first: UInt64
   ) throws {
     let count = 1 + random.below(5)
     let entries = (first..<first + count).map {
@@ -45,7 +46,7 @@ struct RandomWorkload {
   }
 
   // Simulates a new leader overwriting uncommitted entries. Entries in a snapshot are committed.
-  private mutating func replace(_ log: WriteAheadLog<CrashableDisk>) throws {
+  private mutating func replace(_ log: WriteAheadLog<SimulatedDisk>) throws {
     let last = log.last.index.number
     let lowest = max(snapshotIndex, 1) + 1
     guard last >= lowest else { return }
@@ -53,7 +54,7 @@ struct RandomWorkload {
     try append(log, from: lowest + random.below(last - lowest + 1))
   }
 
-  private mutating func saveHardState(_ log: WriteAheadLog<CrashableDisk>) throws {
+  private mutating func saveHardState(_ log: WriteAheadLog<SimulatedDisk>) throws {
     term += 1
     let hardState = HardState(term: Term(term), vote: random.chance(1, in: 2) ? NodeID(2) : nil)
     oracle.willSave(hardState)
@@ -62,7 +63,7 @@ struct RandomWorkload {
   }
 
   private mutating func snapshot(
-    _ log: WriteAheadLog<CrashableDisk>, _ disk: CrashableDisk
+    _ log: WriteAheadLog<SimulatedDisk>, _ disk: SimulatedDisk
   ) throws {
     try log.sync()
     oracle.recordSync()
@@ -78,7 +79,7 @@ struct RandomWorkload {
 
   // Installs a leader's snapshot that is beyond the end of this log.
   private mutating func reset(
-    _ log: WriteAheadLog<CrashableDisk>, _ disk: CrashableDisk
+    _ log: WriteAheadLog<SimulatedDisk>, _ disk: SimulatedDisk
   ) throws {
     term += 1
     let target = LogFixtures.snapshot(

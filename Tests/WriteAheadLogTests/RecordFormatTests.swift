@@ -2,6 +2,7 @@ import BinaryCodec
 import Determinism
 import EntryFormat
 import RaftTypes
+import SimulatedStorage
 import Testing
 
 @testable import WriteAheadLog

@@ -1,4 +1,5 @@
 import RaftTypes
+import SimulatedStorage
 import Testing
 
 @testable import WriteAheadLog
@@ -9,11 +10,11 @@ struct RecoveryEpochFileTests {
   private let later = ClusterID(7, epoch: 2).with(epochID: 5)
   private let drill = ClusterID(7, epoch: 3).with(epochID: 6)
 
-  private func written() throws -> (CrashableDisk, RecoveryEpochFile) {
+  private func written() throws -> (SimulatedDisk, RecoveryEpochFile) {
     var record = RecoveryEpochFile(of: own)
     _ = record.add(SupersedingEpoch(by: later, at: NodeID(2)))
     try record.dismiss(drill)
-    let disk = CrashableDisk()
+    let disk = LogFixtures.emptyDisk()
     try record.write(disk)
     return (disk, record)
   }
@@ -23,7 +24,8 @@ struct RecoveryEpochFileTests {
     let (disk, record) = try written()
     #expect(record.supersessions.count == 1 && record.dismissed == [drill])
     #expect(try RecoveryEpochFile.read(disk, of: own) == record)
-    #expect(try RecoveryEpochFile.read(CrashableDisk(), of: own) == RecoveryEpochFile(of: own))
+    #expect(
+      try RecoveryEpochFile.read(LogFixtures.emptyDisk(), of: own) == RecoveryEpochFile(of: own))
   }
 
   @Test("in another epoch only the dismissals hold, and in another cluster nothing")
@@ -57,7 +59,7 @@ struct RecoveryEpochFileTests {
       try record.dismiss(last.with(epochID: id << 11))
     }
     #expect(throws: RecoveryEpochFile.IgnoreEpochError.self) { try record.dismiss(drill) }
-    let disk = CrashableDisk()
+    let disk = LogFixtures.emptyDisk()
     try record.write(disk)
     #expect(try RecoveryEpochFile.read(disk, of: later) == record)
   }

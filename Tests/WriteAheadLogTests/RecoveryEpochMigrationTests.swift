@@ -1,5 +1,6 @@
 import Determinism
 import RaftTypes
+import SimulatedStorage
 import Testing
 
 @testable import WriteAheadLog
@@ -24,7 +25,7 @@ struct RecoveryEpochMigrationTests {
   }
 
   /// A directory of epoch 1 with entries 1 to 5.
-  static func oldEpochDisk() throws -> CrashableDisk {
+  static func oldEpochDisk() throws -> SimulatedDisk {
     let (disk, log) = try LogFixtures.log()
     try log.append(LogFixtures.entries(1, 2...5))
     try log.sync()
@@ -32,7 +33,7 @@ struct RecoveryEpochMigrationTests {
     return disk
   }
 
-  static func change(_ disk: CrashableDisk) throws {
+  static func change(_ disk: SimulatedDisk) throws {
     let change = RecoveryEpochMigration(disk, epoch: 2)
     try format(try change.prepare())
     try change.complete()
@@ -40,7 +41,7 @@ struct RecoveryEpochMigrationTests {
 
   @Test("a directory formatted from a snapshot has an empty log that starts after it")
   func formatted() throws {
-    let disk = CrashableDisk()
+    let disk = LogFixtures.emptyDisk()
     try Self.format(disk)
     let (log, recovery) = try LogFixtures.open(disk)
     #expect(recovery.identity == Self.identity)
@@ -55,11 +56,11 @@ struct RecoveryEpochMigrationTests {
 
   @Test("whatever step a crash hits, the format can be repeated, twice over")
   func formatCrashes() throws {
-    let intact = CrashableDisk()
+    let intact = LogFixtures.emptyDisk()
     try Self.format(intact)
     for step in 1...intact.steps {
       for seed in [UInt64(step)] {
-        let disk = CrashableDisk()
+        let disk = LogFixtures.emptyDisk()
         disk.crashStep = step
         try? Self.format(disk)
         var random = SeededRandom(seed: seed)
@@ -75,7 +76,7 @@ struct RecoveryEpochMigrationTests {
     }
   }
 
-  private static func formatUnlessDone(_ disk: CrashableDisk) throws {
+  private static func formatUnlessDone(_ disk: SimulatedDisk) throws {
     if case .unformatted = try WriteAheadLog.open(
       disk, LogFixtures.options, renewal: LogFixtures.renewal)
     {
@@ -137,7 +138,7 @@ struct RecoveryEpochMigrationTests {
   }
 
   /// Simulates an operator rerunning the recovery command.
-  private static func resumeChange(_ disk: CrashableDisk) throws {
+  private static func resumeChange(_ disk: SimulatedDisk) throws {
     if let change = try RecoveryEpochMigration.found(on: disk) {
       #expect(try change.snapshot() == descriptor)
       try change.complete()
@@ -147,7 +148,7 @@ struct RecoveryEpochMigrationTests {
   }
 
   private static func check(
-    _ disk: CrashableDisk, _ before: Recovery, _ context: String
+    _ disk: SimulatedDisk, _ before: Recovery, _ context: String
   ) throws {
     let stage = try RecoveryEpochMigration(disk, epoch: 2).stage()
     do throws(LogError) {

@@ -1,5 +1,6 @@
 import Determinism
 import RaftTypes
+import SimulatedStorage
 import Testing
 
 @testable import WriteAheadLog
@@ -8,9 +9,9 @@ import Testing
 /// step.
 struct ScriptedWorkload {
   private(set) var oracle = DurabilityOracle()
-  private let disk: CrashableDisk
+  private let disk: SimulatedDisk
 
-  init(on disk: CrashableDisk) { self.disk = disk }
+  init(on disk: SimulatedDisk) { self.disk = disk }
 
   /// Runs the script, throwing if the disk crashes.
   mutating func run() throws {
@@ -48,7 +49,7 @@ struct ScriptedWorkload {
     try snapshot(log)
   }
 
-  private typealias Log = WriteAheadLog<CrashableDisk>
+  private typealias Log = WriteAheadLog<SimulatedDisk>
 
   private mutating func append(_ log: Log, _ entries: [Entry]) throws {
     oracle.recordAppend(entries)
@@ -97,7 +98,7 @@ struct ScriptedWorkload {
 
   /// Receives a snapshot in chunks and resets the log to it.
   private mutating func receive(_ log: Log, _ target: SnapshotDescriptor) throws {
-    let sender = CrashableDisk()
+    let sender = LogFixtures.emptyDisk()
     try WriteAheadLog.format(sender, LogFixtures.identity, genesis: nil, LogFixtures.options)
     let raw = SnapshotFileTests.raw(20_000, compressible: false)
     let reader = try SnapshotReader(sender, path: LogFixtures.write(sender, target, raw: raw).path)

@@ -1,5 +1,6 @@
 import Determinism
 import RaftTypes
+import SimulatedStorage
 import Testing
 
 @testable import WriteAheadLog
@@ -7,7 +8,7 @@ import Testing
 @Suite("Repairing corrupt slots")
 struct SlotRepairTests {
   /// Returns a log with entries 1...8, of which 4...6 are corrupt.
-  private func damaged() throws -> (CrashableDisk, WriteAheadLog<CrashableDisk>) {
+  private func damaged() throws -> (SimulatedDisk, WriteAheadLog<SimulatedDisk>) {
     let (disk, log) = try LogFixtures.log()
     for range in [UInt64(2)...3, 4...6, 7...8] {
       try log.append(LogFixtures.entries(1, range))

@@ -1,6 +1,7 @@
 import BinaryCodec
 import Determinism
 import RaftTypes
+import SimulatedStorage
 import Testing
 
 @testable import WriteAheadLog
@@ -17,7 +18,7 @@ struct SnapshotFileTests {
     }
   }
 
-  static func readAll(_ disk: CrashableDisk, _ path: String) throws -> [UInt8] {
+  static func readAll(_ disk: SimulatedDisk, _ path: String) throws -> [UInt8] {
     var reader = try SnapshotReader(disk, path: path)
     var raw: [UInt8] = []
     while let chunk = try reader.next() { raw += chunk }
@@ -89,7 +90,7 @@ struct SnapshotFileTests {
   /// Checks that `verify` detects the corruption, and that reading either fails or, when only one
   /// header copy is corrupt, returns the correct data.
   private func checkDamaged(
-    _ disk: CrashableDisk, _ path: String, _ raw: [UInt8], _ context: String
+    _ disk: SimulatedDisk, _ path: String, _ raw: [UInt8], _ context: String
   ) {
     #expect(throws: LogError.self, "\(context)") { try SnapshotReader(disk, path: path).verify() }
     guard let read = try? Self.readAll(disk, path) else { return }

@@ -1,5 +1,6 @@
 import Determinism
 import RaftTypes
+import SimulatedStorage
 import Testing
 
 @testable import WriteAheadLog
@@ -9,7 +10,7 @@ struct SnapshotReceiverTests {
   private let descriptor = LogFixtures.snapshot(2, 9)
   private let raw = SnapshotFileTests.raw(300_000, compressible: false)
 
-  private func sender() throws -> SnapshotReader<CrashableDisk> {
+  private func sender() throws -> SnapshotReader<SimulatedDisk> {
     let disk = try LogFixtures.formatted()
     return try SnapshotReader(disk, path: try LogFixtures.write(disk, descriptor, raw: raw).path)
   }

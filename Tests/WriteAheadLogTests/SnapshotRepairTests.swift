@@ -1,5 +1,6 @@
 import Determinism
 import RaftTypes
+import SimulatedStorage
 import TestTraits
 import Testing
 
@@ -13,7 +14,7 @@ struct SnapshotRepairTests {
   private static let raw = SnapshotFileTests.raw(
     4 * Limits.snapshotChunk + 5000, compressible: false)
 
-  private func written() throws -> CrashableDisk {
+  private func written() throws -> SimulatedDisk {
     let disk = try LogFixtures.formatted()
     _ = try LogFixtures.write(disk, Self.descriptor, raw: Self.raw)
     return disk
@@ -23,7 +24,7 @@ struct SnapshotRepairTests {
   /// - Returns: The number of chunks fetched and the file, or nil if no peer has a needed chunk.
   @discardableResult
   private func repair(
-    _ disk: CrashableDisk, from peers: [CrashableDisk]
+    _ disk: SimulatedDisk, from peers: [SimulatedDisk]
   ) throws -> (chunks: Int, file: SnapshotFile)? {
     var repairer = try SnapshotFileRepairer(disk, Self.descriptor.position)
     var chunks = 0
@@ -139,7 +140,7 @@ struct SnapshotRepairTests {
   func crashes() throws {
     let intact = try written()
     let bytes = intact.bytes(Self.path)
-    let damaged = { () -> CrashableDisk in
+    let damaged = { () -> SimulatedDisk in
       let disk = intact.copy()
       for byte in [10, 50_000, 300_000, bytes.count - 5] { disk.flip(Self.path, bit: byte * 8) }
       return disk

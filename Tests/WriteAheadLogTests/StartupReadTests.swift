@@ -1,5 +1,6 @@
 import Determinism
 import RaftTypes
+import SimulatedStorage
 import Testing
 
 @testable import WriteAheadLog
@@ -9,7 +10,7 @@ struct StartupReadTests {
   private static let noReadTail = LogOptions(
     segmentSize: 8 * 4096, reserveSize: 4096, spareLimit: 2, readTail: 0)
 
-  private func states(_ disk: CrashableDisk) throws -> (Recovery, [[UInt8]]) {
+  private func states(_ disk: SimulatedDisk) throws -> (Recovery, [[UInt8]]) {
     var states: [[UInt8]] = []
     let openResult = try WriteAheadLog.open(
       disk, LogFixtures.options, renewal: LogFixtures.renewal
@@ -24,7 +25,7 @@ struct StartupReadTests {
     return (recovery, states)
   }
 
-  private func disk(entries: UInt64, snapshots: [UInt64]) throws -> CrashableDisk {
+  private func disk(entries: UInt64, snapshots: [UInt64]) throws -> SimulatedDisk {
     let (disk, log) = try LogFixtures.log()
     for index in 2...entries {
       try log.append([LogFixtures.entry(1, index)])

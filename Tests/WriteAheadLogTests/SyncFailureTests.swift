@@ -1,5 +1,6 @@
 import Determinism
 import RaftTypes
+import SimulatedStorage
 import Testing
 
 @testable import WriteAheadLog
@@ -9,7 +10,7 @@ struct SyncFailureTests {
   private let syncError = FileSystemError.io(path: "wal/1.log", operation: "fdatasync", code: 5)
 
   /// Returns a log in which entries 1...3 are durable and the sync of entry 4 has failed.
-  private func poisoned() throws -> (CrashableDisk, WriteAheadLog<CrashableDisk>) {
+  private func poisoned() throws -> (SimulatedDisk, WriteAheadLog<SimulatedDisk>) {
     let (disk, log) = try LogFixtures.log()
     try log.append(LogFixtures.entries(1, 2...3))
     try log.sync()
@@ -49,7 +50,7 @@ struct SyncFailureTests {
     for seed in UInt64(1)...6 {
       let steps = CrashTests.crash(seed: seed, step: nil).disk.steps
       for step in stride(from: 20, through: steps, by: 2) {
-        let disk = CrashableDisk()
+        let disk = LogFixtures.emptyDisk()
         disk.faults[step] = .io(path: "any", operation: "any", code: 5)
         var workload = RandomWorkload(seed: seed)
         try? workload.run(on: disk)

@@ -1,5 +1,6 @@
 import Determinism
 import RaftTypes
+import SimulatedStorage
 import Testing
 
 @testable import WriteAheadLog
@@ -7,8 +8,8 @@ import Testing
 @Suite("The end of the log at a clean stop")
 struct SyncedEndTests {
   private let end = LogFixtures.position(2, 3)
-  private let disk: CrashableDisk
-  private let log: WriteAheadLog<CrashableDisk>
+  private let disk: SimulatedDisk
+  private let log: WriteAheadLog<SimulatedDisk>
   private let withoutLastWrite: [UInt8]
 
   init() throws {

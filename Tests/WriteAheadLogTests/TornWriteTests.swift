@@ -1,4 +1,5 @@
 import RaftTypes
+import SimulatedStorage
 import Testing
 
 @testable import WriteAheadLog
@@ -55,7 +56,7 @@ struct TornWriteTests {
 
   /// Returns a log with entries 1...3 followed by a torn batch of two records (terms 2 and 3), the
   /// first of which is missing.
-  private func torn() throws -> (disk: CrashableDisk, cut: Int) {
+  private func torn() throws -> (disk: SimulatedDisk, cut: Int) {
     let (disk, log) = try LogFixtures.log()
     try log.append([LogFixtures.entry(1, 2)])
     try log.sync()
@@ -110,7 +111,7 @@ struct TornWriteTests {
 
   @Test("pitfall 49: a lost conflict at a segment's end is refused, though the log seems to go on")
   func lostConflict() throws {
-    let disk = CrashableDisk()
+    let disk = LogFixtures.emptyDisk()
     let options = LogOptions(segmentSize: 4 * 4096, reserveSize: 0, spareLimit: 1)
     try WriteAheadLog.format(disk, LogFixtures.identity, genesis: LogFixtures.genesis, options)
     guard
@@ -137,7 +138,7 @@ struct TornWriteTests {
   }
 
   /// Returns the offsets of the record headers in the first segment.
-  private func offsets(_ disk: CrashableDisk) -> [Int] {
+  private func offsets(_ disk: SimulatedDisk) -> [Int] {
     var found: [Int] = []
     try? LogInspection(disk).run { finding in
       if case .record(let record, _) = finding { found.append(record.offset) }

@@ -1,6 +1,7 @@
 import Determinism
 import RaftTypes
 import Replica
+import SimulatedStorage
 import Testing
 
 @testable import SimulatedWorld

@@ -1,6 +1,7 @@
 import Determinism
 import Faults
 import RaftTypes
+import SimulatedStorage
 import Testing
 import WriteAheadLog
 
@@ -25,7 +26,7 @@ struct DataDirectoryBackupTests {
     let disk = SimulatedDisk()
     let file = try disk.create("a")
     try file.write([1, 2, 3], at: 0)
-    let copy = disk.copy()
+    let copy = disk.directoryCopy()
     for _ in 0..<2 {
       let present = try disk.open("a")
       try present.write([9], at: 1)

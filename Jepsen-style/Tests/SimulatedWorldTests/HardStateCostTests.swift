@@ -1,5 +1,6 @@
 import RaftTypes
 import Replica
+import SimulatedStorage
 import Testing
 import WriteAheadLog
 

@@ -1,6 +1,7 @@
 import Determinism
 import Faults
 import RaftTypes
+import SimulatedStorage
 import Testing
 import WriteAheadLog
 

@@ -1,11 +1,10 @@
 import BinaryCodec
 import Determinism
 import Faults
+import SimulatedStorage
 import TestTraits
 import Testing
 import WriteAheadLog
-
-@testable import SimulatedWorld
 
 @Suite("The simulated disk")
 struct SimulatedDiskTests {

@@ -1,6 +1,7 @@
 internal import BinaryCodec
 internal import Determinism
 internal import RaftTypes
+internal import SimulatedStorage
 internal import WriteAheadLog
 
 /// Tests the write-ahead log against a process crash followed by a power loss (pitfall 52). For

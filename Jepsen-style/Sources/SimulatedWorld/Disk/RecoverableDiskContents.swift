@@ -1,4 +1,5 @@
 internal import RaftTypes
+internal import SimulatedStorage
 internal import WriteAheadLog
 
 /// The entries and snapshots that can be recovered from a disk, found by a read-only log

@@ -1,6 +1,7 @@
 internal import Determinism
 internal import Faults
 internal import RaftTypes
+internal import SimulatedStorage
 
 // Corrupts disk sectors, but only in ways that Quoin is designed to survive. Data that may have
 // been acknowledged always stays intact on another disk. If metadata is stored twice on a disk,

@@ -3,6 +3,7 @@ internal import Determinism
 internal import Faults
 internal import RaftTypes
 internal import Replica
+internal import SimulatedStorage
 internal import WriteAheadLog
 
 /// Simulates cluster bootstrap. Runs the production `ClusterBootstrapper` and log on simulated

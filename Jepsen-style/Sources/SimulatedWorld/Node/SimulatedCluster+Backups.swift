@@ -3,6 +3,7 @@ internal import Faults
 internal import RaftCore
 internal import RaftTypes
 internal import Replica
+internal import SimulatedStorage
 
 /// A copy of a node's data directory taken at startup, with its durable state at that time.
 struct DataDirectoryBackup {
@@ -26,7 +27,7 @@ extension SimulatedCluster {
       node.backup?.incarnation != node.incarnation || diskRandom.chance(1, in: 3)
     else { return }
     node.backup = DataDirectoryBackup(
-      files: node.disk.copy(), incarnation: node.incarnation, synced: node.synced,
+      files: node.disk.directoryCopy(), incarnation: node.incarnation, synced: node.synced,
       hardState: node.hardState)
   }
 

@@ -2,6 +2,7 @@ internal import Determinism
 internal import Faults
 internal import RaftCore
 internal import RaftTypes
+internal import SimulatedStorage
 internal import WriteAheadLog
 
 // Simulates disk replacement, and disks that ignore syncs.

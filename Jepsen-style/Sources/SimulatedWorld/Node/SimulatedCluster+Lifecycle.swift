@@ -7,6 +7,7 @@ internal import RaftCore
 internal import RaftTypes
 internal import Replica
 internal import SimulatedHosts
+internal import SimulatedStorage
 internal import WriteAheadLog
 
 // Node startup, recovery, shutdown and crashes.

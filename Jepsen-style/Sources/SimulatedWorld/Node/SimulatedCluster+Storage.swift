@@ -3,6 +3,7 @@ internal import Faults
 internal import RaftCore
 internal import RaftTypes
 internal import Replica
+internal import SimulatedStorage
 internal import WriteAheadLog
 
 // Storage and snapshot jobs start when their worker is idle and finish after a random delay.

@@ -4,6 +4,7 @@ internal import Faults
 internal import RaftCore
 internal import RaftTypes
 internal import Replica
+internal import SimulatedStorage
 internal import WriteAheadLog
 
 // Simulates a rolling upgrade from the first release (docs/guides/UPGRADING.md): nodes restart one

@@ -3,6 +3,7 @@ internal import Faults
 internal import RaftTypes
 internal import Replica
 internal import SimulatedHosts
+internal import SimulatedStorage
 internal import WriteAheadLog
 
 /// A simulated host. Its disk and clocks outlive its process.

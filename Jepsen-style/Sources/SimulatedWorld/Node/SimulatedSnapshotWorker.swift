@@ -1,6 +1,7 @@
 internal import KeyValueStore
 internal import RaftTypes
 internal import Replica
+internal import SimulatedStorage
 internal import WriteAheadLog
 
 /// Simulates a process's two snapshot threads: one writes local snapshots, and one runs the

@@ -1,6 +1,7 @@
 internal import RaftCore
 internal import RaftTypes
 internal import Replica
+internal import SimulatedStorage
 internal import WriteAheadLog
 
 /// Simulates a process's storage thread around the production log writer. Tasks that arrive during

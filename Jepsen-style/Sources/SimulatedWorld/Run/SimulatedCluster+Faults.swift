@@ -4,6 +4,7 @@ internal import Faults
 internal import RaftCore
 internal import RaftTypes
 internal import Replica
+internal import SimulatedStorage
 
 // Fault injection.
 extension SimulatedCluster {

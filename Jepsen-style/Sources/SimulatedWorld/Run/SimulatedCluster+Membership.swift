@@ -3,6 +3,7 @@ internal import Determinism
 internal import Faults
 internal import RaftTypes
 internal import Replica
+internal import SimulatedStorage
 
 // Simulates operators who change the membership at arbitrary times.
 extension SimulatedCluster {

@@ -8,6 +8,7 @@ internal import RaftCore
 internal import RaftTypes
 internal import Replica
 internal import SimulatedHosts
+internal import SimulatedStorage
 
 // A simulation has two phases. In the safety phase, clients send requests while faults are
 // injected. In the liveness phase, faults are healed on a random quorum of nodes only, and that

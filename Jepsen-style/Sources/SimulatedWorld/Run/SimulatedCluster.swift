@@ -7,6 +7,7 @@ internal import PeerProtocol
 internal import RaftCore
 internal import RaftTypes
 internal import Replica
+internal import SimulatedStorage
 internal import WriteAheadLog
 
 /// A whole cluster with its network, disks, clocks, addresses and clients, simulated on one thread

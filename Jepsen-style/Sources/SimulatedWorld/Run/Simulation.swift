@@ -2,6 +2,7 @@ internal import Determinism
 public import Faults
 public import Histories
 internal import SimulatedHosts
+internal import SimulatedStorage
 
 /// One deterministic cluster simulation, defined by a seed.
 public struct Simulation: Hashable, Sendable {

@@ -3,6 +3,7 @@ internal import Faults
 internal import RaftCore
 internal import RaftTypes
 internal import Replica
+internal import SimulatedStorage
 internal import WriteAheadLog
 
 // Node startup, crashes and fault injection.

@@ -3,6 +3,7 @@ internal import Faults
 internal import PeerProtocol
 internal import RaftCore
 internal import RaftTypes
+internal import SimulatedStorage
 internal import WriteAheadLog
 
 /// A simulated cluster that replicates a user-supplied state machine, on one thread and in virtual

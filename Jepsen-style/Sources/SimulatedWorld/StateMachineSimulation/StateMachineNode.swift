@@ -1,6 +1,7 @@
 internal import Determinism
 internal import RaftCore
 internal import RaftTypes
+internal import SimulatedStorage
 internal import WriteAheadLog
 
 /// A simulated host. Its disk and clock outlive its process.

@@ -1,9 +1,9 @@
-internal import BinaryCodec
+package import BinaryCodec
 internal import Faults
-internal import WriteAheadLog
+package import WriteAheadLog
 
 /// An open file of a `SimulatedDisk`.
-final class SimulatedFile: StoredFile {
+package final class SimulatedFile: StoredFile {
   private let disk: SimulatedDisk
   private let inode: SimulatedInode
   private let path: String
@@ -17,23 +17,30 @@ final class SimulatedFile: StoredFile {
 
   deinit { inode.openCount -= 1 }
 
-  func size() throws(FileSystemError) -> Int {
+  package func size() throws(FileSystemError) -> Int {
     try disk.rejectIfDown()
     return inode.content.count
   }
 
-  func read(_ count: Int, at offset: Int) throws(FileSystemError) -> [UInt8] {
+  package func read(_ count: Int, at offset: Int) throws(FileSystemError) -> [UInt8] {
     try disk.rejectIfDown()
     guard offset < inode.content.count else { return [] }
     let range = offset..<min(inode.content.count, offset + count)
     guard inode.canRead(range) else {
       throw .io(path: path, operation: "pread", code: 5)
     }
+    disk.bytesRead += range.count
     return Array(inode.content[range])
   }
 
-  func write(_ bytes: Bytes, at offset: Int) throws(FileSystemError) {
-    let crashes = try disk.step()
+  package func write(_ bytes: Bytes, at offset: Int) throws(FileSystemError) {
+    disk.onWrite?(bytes)
+    let crashes = try disk.step("write \(path) \(offset) \(bytes.count)")
+    if disk.unwritable.contains(path)
+      || disk.isStrict && !inode.repairSectors(in: offset..<offset + bytes.count)
+    {
+      throw .io(path: path, operation: "pwrite", code: 5)
+    }
     if disk.failsNextWrite {
       disk.failsNextWrite = false
       disk.counts.add(.writeError)
@@ -44,22 +51,25 @@ final class SimulatedFile: StoredFile {
     try finish(crashes, isComplete: available == offset + bytes.count)
   }
 
-  func allocate(_ size: Int, rest: (Int) -> Void) throws(FileSystemError) {
-    let crashes = try disk.step()
+  package func allocate(_ size: Int, rest: (Int) -> Void) throws(FileSystemError) {
+    let crashes = try disk.step("allocate \(path) \(size)")
     let available = availableSize(for: size)
     inode.resize(to: 0)
     inode.resize(to: available)
     try finish(crashes, isComplete: available == size)
   }
 
-  func truncate(to size: Int) throws(FileSystemError) {
-    let crashes = try disk.step()
+  package func truncate(to size: Int) throws(FileSystemError) {
+    let crashes = try disk.step("truncate \(path) \(size)")
+    if disk.isStrict {
+      inode.unreadable = inode.unreadable.filter { $0 * SimulatedInode.sector < size }
+    }
     inode.resize(to: size)
     try disk.finish(crashes)
   }
 
-  func sync() throws(FileSystemError) {
-    try disk.finish(try disk.step())
+  package func sync() throws(FileSystemError) {
+    try disk.syncStep(path, inode)
     disk.syncs += 1
     if disk.failsNextSync {
       disk.failsNextSync = false

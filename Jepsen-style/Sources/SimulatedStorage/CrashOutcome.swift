@@ -1,7 +1,7 @@
-import Determinism
+internal import Determinism
 
 /// Selects which unsynced changes survive a simulated power failure.
-enum CrashOutcome: Hashable {
+package enum CrashOutcome: Hashable, Sendable {
   case nothing
   case everything
   /// Only directory changes survive, or only file contents.
@@ -18,12 +18,17 @@ enum CrashOutcome: Hashable {
   case seeded(UInt64)
 
   /// The systematic outcomes, plus a few random ones.
-  static let all: [CrashOutcome] =
+  package static let all: [CrashOutcome] =
     [.nothing, .everything, .names, .contents, .newest, .oldest]
     + (1...14).map { .sectors(mask: $0) }
     + [1, 20, 40, 63, 64, 65, 100, 512, 1000, 2000, 3000, 4095].map { .torn(bytes: $0) }
     + (0..<4).flatMap { sector in [40, 64, 700].map { .cut(sector: sector, bytes: $0) } }
     + (1...6).map { .seeded($0) }
+
+  /// The generator for this outcome's random choices.
+  var random: SeededRandom {
+    if case .seeded(let seed) = self { SeededRandom(seed: seed) } else { SeededRandom(seed: 0) }
+  }
 
   func keepsName(_ index: Int, of count: Int, _ random: inout SeededRandom) -> Bool {
     switch self {
