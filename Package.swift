@@ -259,6 +259,7 @@ let ioTargets: [Target] = [
 
 // The fault-injection harness. Nothing in Sources imports it.
 let harnessTargets: [Target] = [
+  library("Jepsen-style/Sources/Exemptions"),
   library("Jepsen-style/Sources/Histories", ["JSONText"]),
   library("Jepsen-style/Sources/Properties", ["Histories"]),
   library("Jepsen-style/Sources/Faults", ["Determinism", "RaftTypes"]),
