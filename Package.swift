@@ -283,7 +283,7 @@ let harnessTargets: [Target] = [
     "Jepsen-style/Sources/LiveCluster",
     base + [
       "ClientProtocol", "EntryFormat", "JSONText", "WriteAheadLog", "PosixStorage", "Certificates",
-      "KeyValueClient", "Faults", "Histories", "Properties",
+      "KeyValueClient", "Faults", "Histories", "Properties", "Exemptions",
     ], external: http + tls),
   library("Jepsen-style/Sources/Mutants"),
   .executableTarget(
@@ -293,7 +293,7 @@ let harnessTargets: [Target] = [
     name: "faultlab",
     dependencies: [
       "Faults", "Histories", "LiveCluster", "Mutants", "Properties", "SimulatedWorld",
-      "SmallWorlds",
+      "SmallWorlds", "Exemptions",
     ] + arguments, path: "Jepsen-style/Sources/faultlab", swiftSettings: settings),
 ]
 
@@ -428,8 +428,8 @@ let testTargets: [Target] = [
     "Jepsen-style/Tests/LiveClusterTests",
     base + [
       "ClientProtocol", "Faults", "Histories", "Properties", "LiveCluster", "kvnode", "faultlab",
-      "KeyValueClient",
-    ]),
+      "KeyValueClient", "Exemptions",
+    ], external: arguments),
   tests(
     "Jepsen-style/Tests/SimulatedWorldTests",
     base + [

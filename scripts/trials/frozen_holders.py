@@ -20,6 +20,8 @@ _TTL_SECONDS = 1
 # What a slow machine may take for an election, or to wake somebody up.
 _PATIENCE_SECONDS = 60
 _REFUSED = 412
+# A freeze can miss the time between the read and the write.
+_EXTRA_ROUNDS = 30
 
 
 def ask(
@@ -58,6 +60,7 @@ def count(cluster: str) -> None:
             done += 1
         elif status == _REFUSED:
             refused += 1
+            ask(cluster, "PUT", "kv/counted-late", "")
         else:
             sys.exit(f"error: a write was answered {status}: nobody can say what became of it")
         ask(cluster, "DELETE", f"locks/counter?token={lock['token']}")
@@ -100,13 +103,18 @@ def main() -> None:
         count(options.cluster)
         return
     ask(options.cluster, "PUT", "kv/counted", "0")
+    ask(options.cluster, "DELETE", "kv/counted-late")
     command = [sys.executable, __file__, "--cluster", options.cluster, "--count"]
     counters = [
         subprocess.Popen(command, stdout=subprocess.PIPE, text=True) for _ in range(2)
     ]
     try:
-        for _ in range(options.rounds):
+        rounds = 0
+        while rounds < options.rounds or ask(options.cluster, "GET", "kv/counted-late")[0] != 200:
+            if rounds == options.rounds + _EXTRA_ROUNDS:
+                sys.exit(f"error: no late write was refused in {rounds} rounds")
             freeze_holder(options.cluster)
+            rounds += 1
         for counter in counters:
             counter.terminate()
         said = [counter.communicate(timeout=_PATIENCE_SECONDS)[0].split() for counter in counters]
@@ -116,7 +124,7 @@ def main() -> None:
     done, refused = (sum(int(words[place]) for words in said) for place in range(2))
     _, found = ask(options.cluster, "GET", "kv/counted")
     print(
-        f"{options.rounds} times frozen: {done} added, the key says {found['value']}; "
+        f"{rounds} times frozen: {done} added, the key says {found['value']}; "
         f"{refused} late writes were refused"
     )
     if int(found["value"]) != done:

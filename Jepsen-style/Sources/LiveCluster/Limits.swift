@@ -14,9 +14,6 @@ enum Limits {
   static let reorderDelay: UInt64 = 30_000_000
   /// On average, the proxy resets the connection once per this many simulated frame losses.
   static let lossesPerReset: UInt64 = 10
-  /// The minimum percentage of requests that must complete within `responseTime` after all faults
-  /// are healed.
-  static let minSuccessPercent = 99.0
   /// The maximum request latency after all faults are healed, in nanoseconds.
   static let responseTime: UInt64 = 2_000_000_000
   /// A client timeout that does not end a request before `responseTime`. The client asks the server
@@ -39,8 +36,6 @@ enum Limits {
   static let optimisticAttempts = 5
   /// The maximum number of requests for a leadership transfer in one failover round.
   static let transferAttempts = 3
-  /// A transfer may fail in one of this many failover rounds. More is not explained by disk stalls.
-  static let roundsPerFailedTransfer = 20
   /// How long status may contradict what clients see, and a container may miss a moved address.
   static let statusLag = Duration.seconds(5)
   /// How long an address may be unreachable while a standby is reported: the status lag, a

@@ -1,4 +1,5 @@
 internal import ArgumentParser
+internal import Exemptions
 import Glibc
 internal import LiveCluster
 
@@ -76,14 +77,16 @@ struct AddressesCommand: AsyncParsableCommand {
     @OptionGroup var setup: TestClusterSetupOptions
 
     func run() async throws {
-      var missed: [String] = []
+      var (missed, exemptions) = ([String](), LiveExemptionTally())
       try await setup.run(watching: AddressFaultScenario.watchedAddressCount) { lab in
         var scenario = try await AddressFaultScenario(lab, seed: seed)
         printLine("Seed \(seed).\n" + AddressFaultScenario.heading)
         for kind in kind { missed += try await scenario.run(kind, rounds: rounds) }
+        exemptions = scenario.exemptions
       }
+      for line in exemptions.lines { printLine(line) }
       for line in missed { printLine("worse than promised: \(line)") }
-      if strict, !missed.isEmpty { throw ExitCode(1) }
+      if !exemptions.passed || strict && !missed.isEmpty { throw ExitCode(1) }
     }
   }
 

@@ -11,7 +11,7 @@ struct FaultLab: AsyncParsableCommand {
       RunCommand.self, ReplayCommand.self, CheckCommand.self, MutantsCommand.self,
       ShrinkCommand.self, ExploreCommand.self, LiveCommand.self, LabCommand.self,
       ProbeCommand.self, ClientsCommand.self, FailoverCommand.self, DemonstrationCommand.self,
-      AddressesCommand.self,
+      AddressesCommand.self, ExemptionsCommand.self,
     ])
 }
 

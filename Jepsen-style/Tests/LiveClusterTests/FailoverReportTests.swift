@@ -13,6 +13,9 @@ struct FailoverReportTests {
       evidence: evidence)
   }
 
+  @Test("a run without rounds does not pass")
+  func noRounds() { #expect(!FailoverReport().isSafe) }
+
   @Test("rounds without a fault do not pass, and do not count")
   func roundWithoutFault() {
     var report = FailoverReport()
@@ -33,7 +36,8 @@ struct FailoverReportTests {
     report.rounds += [repeated] + Array(repeating: round(.transfer, gap: 10), count: 18)
     report.rounds.append(round(.kill, gap: 10))
     #expect(!report.isSafe)
-    #expect(report.table("lan").contains("rounds with a failed transfer: 2 (limit: 1)"))
+    #expect(
+      report.table("lan").contains("exemption repeated-transfer: 2 in 20 transfers, ceiling 1"))
     report.rounds.append(round(.transfer, gap: 10))
     #expect(report.isSafe)
   }

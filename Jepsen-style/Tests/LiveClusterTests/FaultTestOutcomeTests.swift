@@ -1,4 +1,5 @@
 import ClientProtocol
+import Exemptions
 import Histories
 import Properties
 import Testing
@@ -83,6 +84,13 @@ struct FaultTestOutcomeTests {
     }
     #expect(result.missing == [.kill])
     #expect(result.conclusion == .failed)
+  }
+
+  @Test("an exemption above its ceiling fails the run, and is printed")
+  func exemptionAboveCeiling() {
+    let result = result { $0.exemptions.record(.ineffectiveFault, 19, in: 19) }
+    #expect(result.conclusion == .failed)
+    #expect("\(result)".contains("exemption ineffective-fault: 19 in 20 faults"))
   }
 
   private func measure(slow: Int, failed: Int, contended: Int) -> RecoveryStatistics {

@@ -1,3 +1,4 @@
+import Exemptions
 import Testing
 
 @testable import LiveCluster
@@ -49,6 +50,30 @@ struct HostPropertyCheckerTests {
     checker.observe(holders: [.plain: [2: [.arp]]])
     probe(at: 0, 6)
     #expect(broken == [.truthful])
+  }
+
+  @Test("status that stays missing fails the run, although nothing contradicts it")
+  mutating func statusStaysMissing() {
+    checker.reported = [:]
+    for second in 0..<200 { probe(at: second) }
+    #expect(broken.isEmpty && !checker.exemptions.passed)
+  }
+
+  @Test("outages that each stay below the status lag fail the run if they keep returning")
+  mutating func flapping() {
+    for start in stride(from: 0, to: 1000, by: 5) {
+      probe(at: start, start + 1, start + 2, failing: [.client(.plain)])
+      probe(at: start + 3)
+    }
+    #expect(broken.isEmpty && !checker.exemptions.passed)
+  }
+
+  @Test("an excuse counts once, only if its path is cut, and ends with the fault")
+  mutating func excuses() {
+    checker.excused = [.inbound(2), .outbound(2)]
+    probe(at: 0, 1, failing: [.inbound(2)])
+    checker.endFault()
+    #expect(checker.exemptions.applied[.pathCutByFault] == 1 && checker.excused.isEmpty)
   }
 
   @Test("missing status is not healed")

@@ -53,6 +53,7 @@ func (s *crashScenario) crashLeader(name string, round uint, crash func(*host)) 
 	survivors.pauses.take()
 	s.atVIP.pauses.take()
 
+	exemptions.record(writeAtCrashedVIP, 0, 1)
 	crash(leader)
 	survivors.awaitProgress()
 	pause := survivors.pauses.take()

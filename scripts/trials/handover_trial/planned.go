@@ -95,6 +95,11 @@ func (s *plannedScenario) repeat(name string, rounds uint, operation func(round 
 	var stuckPauses []time.Duration
 	for round := uint(1); round <= rounds; round++ {
 		results.beginStep("%s %d", name, round)
+		exemptions.beginRound()
+		exemptions.record(pauseInDiskStall, 0, 1)
+		if hasStuckClients(round) {
+			exemptions.record(pauseWithStuckClients, 0, 1)
+		}
 		s.writers.limit.Store(&pauseLimit{allowedPause(round), s.disk, s.logins})
 		operation(round)
 		s.writers.awaitProgress()
@@ -166,6 +171,7 @@ func (s *plannedScenario) drainLeader(round uint) {
 
 // preferFollower makes a follower take over, and then restarts it without the preference.
 func (s *plannedScenario) preferFollower(round uint) {
+	exemptions.record(pauseInLateLogin, 0, 1)
 	h := s.follower(round)
 	s.handOver(round, func() { h.restart("--node-preferred", "1s") })
 	if s.leader != h {

@@ -95,7 +95,11 @@ func (r *report) printAndExit() {
 	for _, kind := range r.checked {
 		fmt.Printf("%8d %s\n", r.violations[kind], kind)
 	}
-	if len(r.violations) > 0 {
+	err := exemptions.check()
+	if err != nil {
+		fmt.Println("faultlab exemptions:", err)
+	}
+	if len(r.violations) > 0 || err != nil {
 		fmt.Println("FAILED; the logs of the hosts are in", *logDirectory)
 		os.Exit(1)
 	}

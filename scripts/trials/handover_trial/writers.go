@@ -86,6 +86,8 @@ func (g *writerGroup) add(name string, interval time.Duration, write writeFuncti
 			if err := write(w.key, sequence); err != nil {
 				if w.failed.Add(1); !g.mayFail {
 					results.violation(failedWrite, 1, "%s: %v", w.key, err)
+				} else {
+					exemptions.record(writeAtCrashedVIP, 1, 0)
 				}
 				time.Sleep(failureBackoff)
 				continue
@@ -113,19 +115,23 @@ func (g *writerGroup) checkPause(w *writer, began time.Time) {
 		return
 	}
 	// The two can overlap, so only the longer one is excluded.
-	excluded, cause := limit.disk.stalledSince(began), "disk stalls"
+	excluded, cause := limit.disk.stalledSince(began), pauseInDiskStall
 	if login := limit.logins.lateLoginSince(began); login > excluded {
-		excluded, cause = login, "a late login"
+		excluded, cause = login, pauseInLateLogin
 	}
 	g.netPauses.record(began.Add(excluded))
+	if net := pause - excluded; net > *maxPause && net <= limit.longest {
+		exemptions.useInRound(pauseWithStuckClients)
+	}
 	if pause <= limit.longest {
 		return
 	}
-	text := fmt.Sprintf("%s waited %d ms, of which %d ms for %s", w.key,
+	text := fmt.Sprintf("%s waited %d ms, of which %d ms count as %s", w.key,
 		pause.Milliseconds(), excluded.Milliseconds(), cause)
 	if pause-excluded > limit.longest {
 		results.violation(longPause, 1, "%s", text)
 	} else {
+		exemptions.useInRound(cause)
 		printWithTime("%s", text)
 	}
 }

@@ -70,8 +70,13 @@ func (c *loadedCluster) round() {
 }
 
 func (c *loadedCluster) finish() {
+	acknowledged := 0
 	for _, w := range c.history {
 		w.verify(c.hosts...)
+		acknowledged += len(w.acknowledged)
+	}
+	if len(c.history) > 0 && acknowledged == 0 {
+		fail("no write was acknowledged, so none could be verified")
 	}
 	discard(c.hosts)
 }

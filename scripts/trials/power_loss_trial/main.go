@@ -52,10 +52,19 @@ func main() {
 		run(name, *losses*weight/totalWeight)
 		fmt.Printf("%-9s %3d losses in %v\n", name, totals.losses-before, time.Since(began).Round(time.Second))
 	}
+	requireEffect()
 	fmt.Printf("%d power losses, %d of several hosts at once, %d at a chosen disk change; they dropped or "+
 		"tore %d pages and dropped %d directory changes\n%d acknowledged writes, none lost; every node "+
 		"started again\n", totals.losses, totals.ofAllHosts, totals.duringChange, totals.pages,
 		totals.directoryChanges, acknowledgedWrites)
+}
+
+// A run proves nothing if its losses dropped no data. A few may all miss by chance.
+func requireEffect() {
+	const enoughLosses = 20
+	if totals.losses >= enoughLosses && (totals.duringChange == 0 || totals.pages+totals.directoryChanges == 0) {
+		check(fmt.Errorf("none of %d power losses struck during a change and dropped data", totals.losses))
+	}
 }
 
 // Repeats a scenario until there have been this many losses.

@@ -7,6 +7,7 @@ import subprocess
 import time
 from collections.abc import Callable
 
+from exemptions import check_exemption
 from nspawn import Failed, Machine, isolation, partition, wait_until
 from overlap_observer import Observations
 from service_cluster import HOST_NAME_FRONTEND, SETUP, WEB, ServiceCluster, script
@@ -143,9 +144,12 @@ class FaultDrill:
         self._recover()
         wait_until("the thawed host to stop the unit", lambda: not holder.runs("haproxy"), 3)
         seen = self._observed()
-        print(f"the unit ended {(seen.last_double_unit - thawed) * 1000:.0f} ms after the thaw")
         if seen.double_arp or seen.double_ping:
             raise Failed(f"two holders: {seen}")
+        if not (seen.held and seen.double_unit):
+            raise Failed(f"the observer missed the holder or the frozen unit: {seen}")
+        overlap = max(0.0, seen.last_double_unit - thawed)
+        check_exemption("unit-on-thawed-host", round(overlap * 1000), 1)
 
     def _reboot(self, node: Machine, _: float) -> None:
         node.shut_down()

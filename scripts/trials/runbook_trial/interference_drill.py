@@ -1,14 +1,12 @@
 """Runs `faultlab addresses hosts` on machines with systemd and the package."""
 
 import os
-import pathlib
 import shlex
 import subprocess
 
+from exemptions import FAULTLAB
 from nspawn import Failed
 from service_cluster import ServiceCluster
-
-_ROOT = pathlib.Path(__file__).resolve().parents[3]
 
 
 class InterferenceDrill:
@@ -18,8 +16,7 @@ class InterferenceDrill:
         self._cluster, self._seed = cluster, seed
 
     def run(self) -> None:
-        programs = os.environ.get("QUOIN_BIN", _ROOT / ".build/release")
-        command = [f"{programs}/faultlab", "addresses", "hosts", f"--seed={self._seed}"]
+        command = [str(FAULTLAB), "addresses", "hosts", f"--seed={self._seed}"]
         for machine in self._cluster.nodes:
             # faultlab connects the machines to its own network, and runs kvctl setup.
             machine.must("ip link set eth0 down && ip link set eth0 name unused")

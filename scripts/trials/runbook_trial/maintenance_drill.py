@@ -5,6 +5,7 @@ import json
 import subprocess
 from collections.abc import Iterator
 
+from exemptions import check_exemption
 from nspawn import Failed, Machine
 from service_cluster import HOST_NAME_FRONTEND, WEB, ServiceCluster, count_connections, script
 from steady_clients import Tally
@@ -27,6 +28,7 @@ class MaintenanceDrill:
     def __init__(self, cluster: ServiceCluster) -> None:
         self._cluster = cluster
         self._problems: list[str] = []
+        self._steps = self._unit_errors = 0
 
     def run(self) -> None:
         cluster = self._cluster
@@ -44,6 +46,7 @@ class MaintenanceDrill:
                     self._problems.append("connections through the balancer broke")
         if self._problems:
             raise Failed("\n".join(self._problems))
+        check_exemption("request-during-unit-restart", self._unit_errors, self._steps)
 
     def _create(self) -> None:
         cluster, run = self._cluster, self._cluster.witness.must
@@ -101,6 +104,7 @@ class MaintenanceDrill:
     ) -> Iterator[None]:
         print(f"==> {title}", flush=True)
         yield
+        self._steps += 1
         if keeps_standby:
             self._wait_for_standbys()
         for (name, limit), tally in zip(_CLIENTS, self._tallies(clients), strict=True):
@@ -110,5 +114,7 @@ class MaintenanceDrill:
             )
             print(f"    {summary}", flush=True)
             # Only the unit may refuse connections, while it stops and starts.
-            if tally.pause > limit or (tally.errors and name != f"http={WEB}"):
+            excused = len(tally.errors) if name == f"http={WEB}" else 0
+            self._unit_errors += excused
+            if tally.pause > limit or len(tally.errors) > excused or not tally.successes:
                 self._problems.append(f"{title}: {summary} {tally.errors[:3]}")

@@ -104,12 +104,15 @@ class ServiceDrill:
 
     def _managed_unit(self) -> None:
         print("==> The unit never runs on two hosts", flush=True)
-        overlaps, done = [], threading.Event()
+        overlaps, done, seen = [], threading.Event(), threading.Event()
 
         def observe() -> None:
             while not done.wait(0.01):
                 # Twice, because the hosts are not read at the same instant.
-                if all(host.runs("haproxy") for host in [*self._hosts, self._hosts[0]]):
+                runs = [host.runs("haproxy") for host in [*self._hosts, self._hosts[0]]]
+                if any(runs):
+                    seen.set()
+                if all(runs):
                     overlaps.append(time.time())
 
         threading.Thread(target=observe, daemon=True).start()
@@ -124,6 +127,8 @@ class ServiceDrill:
         ]
         for fault in faults:
             self._fail_over(fault)
+            seen.clear()
+            wait_until("the observer to see the unit", seen.is_set)
         done.set()
         if overlaps:
             raise Failed(f"the unit ran on both hosts at {overlaps[0]}")

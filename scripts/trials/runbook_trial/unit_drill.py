@@ -7,6 +7,7 @@ import signal
 import threading
 import time
 
+from exemptions import check_exemption
 from nspawn import Failed, Machine, wait_until
 from runbook import rejected
 from service_cluster import ServiceCluster
@@ -66,7 +67,9 @@ def _signal(processes: list[int], number: signal.Signals) -> None:
 class UnitDrill:
     def __init__(self, cluster: ServiceCluster) -> None:
         self._cluster, self._hosts, self._witness = cluster, cluster.hosts, cluster.witness
-        self._overlap = threading.Event()
+        # Samples in which the unit had processes on a host, and on both.
+        self._sightings = self._overlaps = 0
+        self._excused = 0
 
     def run(self) -> None:
         self._cluster.create()
@@ -85,8 +88,9 @@ class UnitDrill:
     def _observe(self, done: threading.Event) -> None:
         while not done.wait(0.01):
             # Twice, because the hosts are not read at the same instant.
-            if all(_runs(host) for host in [*self._hosts, self._hosts[0]]):
-                self._overlap.set()
+            runs = [_runs(host) for host in [*self._hosts, self._hosts[0]]]
+            self._sightings += any(runs)
+            self._overlaps += all(runs)
 
     def _set_up(self) -> None:
         print("==> Units that cannot be tracked are rejected", flush=True)
@@ -116,7 +120,9 @@ class UnitDrill:
         wait_until("a standby", lambda: warning not in self._witness.run("kvctl status").text, 90)
         for host in self._hosts:
             host.must("rm -f /run/stubborn")
-        if self._overlap.is_set():
+        before = self._sightings
+        wait_until("the observer to see the unit", lambda: self._sightings > before)
+        if self._overlaps > self._excused:
             raise Failed("the unit had processes on both hosts")
         return holder, self._cluster.other_host(holder)
 
@@ -164,7 +170,8 @@ class UnitDrill:
         try:
             wait_until("a new assignment", lambda: self._assignment() not in (before, None))
             wait_until("the unit to run", lambda: _runs(holder) or _runs(standby))
-            if self._overlap.is_set() or old & set(_processes(holder, "system-db.slice/*")):
+            survivors = old & set(_processes(holder, "system-db.slice/*"))
+            if self._overlaps > self._excused or survivors:
                 raise Failed(f"{fault}: a process outlived the takeover")
         finally:
             _signal(victims, signal.SIGCONT)
@@ -172,7 +179,8 @@ class UnitDrill:
         if is_systemd_paused:
             stopped = "systemctl is-failed db@main"
             wait_until("systemd to catch up", lambda: holder.run(stopped).status == 0)
-            self._overlap.clear()
+            self._excused = self._overlaps
+            check_exemption("unit-under-paused-systemd", self._excused, 1)
 
     def _standby(self) -> None:
         print("==> Members do not start on a standby", flush=True)

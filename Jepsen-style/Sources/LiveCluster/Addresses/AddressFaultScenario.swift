@@ -1,4 +1,5 @@
 internal import Determinism
+package import Exemptions
 internal import Faults
 internal import KeyValueClient
 
@@ -28,6 +29,7 @@ package struct AddressFaultScenario {
   private let lab: ServiceAddressTestHarness
   private let addresses = ServiceAddressTestHarness.addresses(watchedAddressCount)
   private var random: SeededRandom
+  package private(set) var exemptions = LiveExemptionTally()
 
   package init(_ lab: ServiceAddressTestHarness, seed: UInt64) async throws {
     (self.lab, random) = (lab, SeededRandom(seed: seed))
@@ -66,12 +68,16 @@ package struct AddressFaultScenario {
         throw ServiceAddressViolationError(
           description: "\(kind.rawValue), round \(number + 1): \(error)")
       }
-      gaps.append((round.downtime + 500_000) / 1_000_000)
+      // The leader fault is measured at the addresses that it does not affect.
+      let isVoid = kind != .leader && round.affected.isEmpty
+      exemptions.record(.faultWithoutAddress, if: isVoid)
+      if !isVoid { gaps.append((round.downtime + 500_000) / 1_000_000) }
       for (address, connection) in connections where !round.affected.contains(address) {
         unaffected += 1
         if await connection.get() == nil { broken += 1 }
       }
     }
+    if kind == .several { exemptions.record(.connectionUnderSeveralFaults, broken, in: unaffected) }
     return report(kind, SampleDistribution(gaps), broken: broken, of: unaffected)
   }
 
@@ -88,7 +94,7 @@ package struct AddressFaultScenario {
     lab.emit(kind.rawValue + figures.joined() + "   \(broken) of \(unaffected)")
     let bounds = kind.bounds(
       sublease: UInt64(lab.lab.plan.sublease / .milliseconds(1)), checkInterval: Self.checkInterval)
-    var missed: [String] = []
+    var missed = gaps.count == 0 ? ["no round moved an address"] : []
     if median > bounds.median { missed.append("the median is above \(bounds.median) ms") }
     if p99 > bounds.high { missed.append("the p99 is above \(bounds.high) ms") }
     if broken > 0, kind != .several { missed.append("connections to other addresses broke") }

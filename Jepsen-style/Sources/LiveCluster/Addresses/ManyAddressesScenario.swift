@@ -38,6 +38,7 @@ package struct ManyAddressesScenario {
     let followers = lab.lab.plan.hosts.filter { $0 != leader }
     let victim = followers[number % followers.count]
     let moved = addresses.filter { before[$0] == victim }
+    try lab.require("node \(victim) holds an address", !moved.isEmpty)
     let startTime = BootClock.now
     var gap: UInt64 = 0
     try await lab.withFaults([(victim, .killed)]) { _ in

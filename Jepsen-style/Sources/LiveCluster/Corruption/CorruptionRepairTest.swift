@@ -136,6 +136,7 @@ package struct CorruptionRepairTest: Sendable {
         problems.append("the values cannot be read: \(error)")
       }
     }
+    if bytes == 0 { problems.append("nothing was corrupted") }
     return PhaseResult(name: name, corruptedBytes: bytes, seconds: seconds, problems: problems)
   }
 }

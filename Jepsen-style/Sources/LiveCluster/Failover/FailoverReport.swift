@@ -1,3 +1,5 @@
+internal import Exemptions
+
 /// The results of all failover rounds.
 package struct FailoverReport: Sendable {
   package var rounds: [FailoverMeasurement] = []
@@ -10,19 +12,20 @@ package struct FailoverReport: Sendable {
 
   package init() {}
 
-  /// Whether no safety guarantee was violated, every injected fault took effect, transfers rarely
-  /// failed and no client was left hanging. Downtime limits are checked separately, by `slowKinds`.
+  /// Whether a round ran, no safety guarantee was violated, every injected fault took effect,
+  /// transfers rarely failed and no client was left hanging. Downtime limits are checked
+  /// separately, by `slowKinds`.
   package var isSafe: Bool {
-    overlaps.isEmpty && problems.isEmpty && failedTransfers <= allowedFailedTransfers
+    !rounds.isEmpty && overlaps.isEmpty && problems.isEmpty && exemptions.passed
       && rounds.allSatisfy { $0.evidence != nil && $0.disconnects?.stillConnected ?? 0 == 0 }
   }
 
-  /// The number of rounds in which the first request for a transfer failed.
-  private var failedTransfers: Int { rounds.count { !$0.transferErrors.isEmpty } }
-
-  private var allowedFailedTransfers: Int {
-    let transfers = rounds.count { $0.kind == .transfer }
-    return (transfers + Limits.roundsPerFailedTransfer - 1) / Limits.roundsPerFailedTransfer
+  private var exemptions: LiveExemptionTally {
+    var tally = LiveExemptionTally()
+    for round in rounds where round.kind == .transfer {
+      tally.record(.repeatedTransfer, if: !round.transferErrors.isEmpty)
+    }
+    return tally
   }
 
   /// Returns the fault kinds whose downtime exceeded the limits.
@@ -64,10 +67,7 @@ package struct FailoverReport: Sendable {
         lines.append("\(kind.rawValue): \(disconnects.line) (median / p99 / max)")
       }
     }
-    if failedTransfers > 0 {
-      lines.append(
-        "rounds with a failed transfer: \(failedTransfers) (limit: \(allowedFailedTransfers))")
-    }
+    lines += exemptions.lines
     lines.append("two holders, all in all: \(overlaps.count)")
     lines += problems.isEmpty ? ["nothing left behind, nothing lost"] : problems
     return lines

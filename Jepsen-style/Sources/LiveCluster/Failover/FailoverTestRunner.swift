@@ -90,6 +90,12 @@ package final class FailoverTestRunner {
       kind: kind, number: number, from: holder.leader, to: successor?.leader ?? 0, begin: begin,
       end: end, downtime: WriteDowntime.longest(log.probes, in: begin...end), evidence: evidence)
     if kind == .transfer, successor == nil { round.evidence = nil }
+    if settled != nil, await !awaitWrite(after: end) {
+      failoverReport.problems.append("\(kind.rawValue) \(number): no write succeeded afterwards")
+    }
+    if open != nil, successor != nil, disconnects == nil {
+      failoverReport.problems.append("\(kind.rawValue) \(number): the observer saw no move")
+    }
     log.discard(before: end)
     round.disconnects = disconnects
     round.transferErrors = transferErrors
@@ -104,6 +110,18 @@ package final class FailoverTestRunner {
       failoverReport.problems.append("\(kind.rawValue) \(number): h\(host) lost its own address")
     }
     return round
+  }
+
+  /// Waits up to 20 s for a successful probe write. Without one, the round's downtime is only a
+  /// lower bound.
+  private func awaitWrite(after time: UInt64) async -> Bool {
+    let deadline = ContinuousClock.now + .seconds(20)
+    while !log.probes.contains(where: { $0.outcome == .written && $0.end > time }) {
+      guard ContinuousClock.now < deadline else { return false }
+      try? await Task.sleep(for: .milliseconds(10))
+      log.refresh()
+    }
+    return true
   }
 
   /// Requests a leadership transfer, and returns the error of each failed request. A transfer fails
@@ -140,7 +158,9 @@ package final class FailoverTestRunner {
     }
     // The holder sends its connections once per heartbeat, in the same queue as the log entries.
     try await Task.sleep(for: .milliseconds(300))
-    _ = await statusClient.waitForConvergence()
+    if await statusClient.waitForConvergence() == nil {
+      failoverReport.problems.append("the nodes did not converge after the clients connected")
+    }
     return open
   }
 

@@ -1,4 +1,5 @@
 internal import Determinism
+internal import Exemptions
 internal import Faults
 internal import FoundationEssentials
 package import Glibc
@@ -55,6 +56,8 @@ package struct HostFaultRun {
     var isHealed = try await waitForHealing()
     try report("setup")
     if isHealed { try requireWorkingProbes() }
+    // Status lacks the addresses until they are defined.
+    observer.update { $0.exemptions = LiveExemptionTally() }
     var (random, queue) = (SeededRandom(seed: seed), [InterferenceKind]())
     while isHealed, outcomes.count < faults {
       // Shuffled passes, so that even a short run repeats no kind before it has tried all.
@@ -65,20 +68,25 @@ package struct HostFaultRun {
     await observer.stop()
     cluster.client.close()
     summarize(kinds)
-    if violations == 0 {
+    let passed = violations == 0 && observer.state.exemptions.passed
+    if passed {
       for host in SharedHost.all {
         try cluster.deployment.kill(["kvnode", "vipguard"], on: host.number)
       }
       Directory.remove(cluster.directory)
     }
-    return violations == 0
+    return passed
   }
 
   private mutating func inject(_ kind: InterferenceKind, random: SeededRandom) async throws -> Bool
   {
     let (start, number, earlier) = (Date(), outcomes.count + 1, violations)
     var nemesis = HostNemesis(kind, in: cluster, random: random)
+    let sweeps = observer.sweepCount
     try await nemesis.run()
+    guard observer.sweepCount > sweeps else {
+      throw HarnessError("no probe looked for two holders during fault \(number)")
+    }
     let isHealed = try await waitForHealing()
     emit(
       "\(start.formatted(.iso8601)) fault \(number), \(kind.rawValue): "
@@ -162,6 +170,7 @@ package struct HostFaultRun {
         kind.rawValue + padding(kind.rawValue, 16)
           + counts.map { padding("\($0)", 12) + "\($0)" }.joined())
     }
+    for line in observer.state.exemptions.lines { emit(line) }
     emit(
       "\(outcomes.count) faults, \(violations) violations, \(observer.sweepCount) rounds of probes")
   }

@@ -1,5 +1,6 @@
 internal import ClientProtocol
 internal import Determinism
+internal import Exemptions
 internal import Faults
 internal import Glibc
 internal import KeyValueClient
@@ -34,7 +35,7 @@ struct HostNemesis {
   }
 
   mutating func run() async throws {
-    defer { cluster.observer.update { $0.excused = [] } }
+    defer { cluster.observer.update { $0.endFault() } }
     switch kind {
     case .flushRules, .flushFamily, .dropForwarded, .sysctl, .renameLink, .recreateLink, .relabel,
       .changeMAC, .removeAddress, .backendNetwork, .backendMAC:
@@ -77,7 +78,15 @@ struct HostNemesis {
   private mutating func waitForReaction() async throws {
     // Longer than a sublease, so that an address that is going to expire has done so.
     try await Task.sleep(for: .milliseconds(2500 + random.below(1000)))
-    try await observer.wait(Limits.takeoverTime + Limits.statusLag, until: \.isConclusive)
+    try await waitUntilConclusive()
+  }
+
+  /// A discrepancy that keeps ending and returning never reaches its own time limit.
+  private func waitUntilConclusive() async throws {
+    let limit = Limits.takeoverTime + Limits.statusLag
+    if try await observer.wait(limit, until: \.isConclusive) { return }
+    let pending = observer.state.discrepancies.keys.map(\.message).sorted()
+    observer.record(.truthful, "probes and status never agreed within \(limit): \(pending)")
   }
 
   /// Kills a host's daemons, and expects its reported standbys to serve its addresses.
@@ -93,7 +102,7 @@ struct HostNemesis {
     try cluster.deployment.kill(daemons, on: host)
     // Let the client's probes from before the kill end.
     try await Task.sleep(for: .seconds(1))
-    try await observer.wait(Limits.takeoverTime) { state in
+    _ = try await observer.wait(Limits.takeoverTime) { state in
       pending.removeAll { (state.server(of: $0) ?? host) != host }
       return pending.isEmpty
     }
@@ -101,7 +110,7 @@ struct HostNemesis {
       let standbys = before.reported[address.primary]?.standbys ?? []
       observer.record(.truthful, "the reported standbys \(standbys) did not take \(address.label)")
     }
-    try await observer.wait(Limits.takeoverTime, until: \.isConclusive)
+    try await waitUntilConclusive()
     try cluster.deployment.start(host)
   }
 
@@ -114,7 +123,9 @@ struct HostNemesis {
       rm -f saved.nft
       (echo '\(flushes ? "flush ruleset" : "")'; timeout 8 nft list ruleset) >saved.nft
       """
-    do { try runScript(save) } catch {
+    let isSaved = (try? runScript(save)) != nil
+    observer.update { $0.exemptions.record(.guardPausedForListing, if: !isSaved) }
+    if !isSaved {
       // nft starts over after each renewal, so a slow listing never ends (FIREWALLS.md).
       steps.append("saved with vipguard paused")
       excuse(victim.number, ownTraffic: false)
@@ -165,10 +176,11 @@ struct HostNemesis {
 
   private func assignment() async throws -> UInt64? {
     var found: UInt64?
-    try await observer.wait(Limits.takeoverTime) {
+    let isReported = try await observer.wait(Limits.takeoverTime) {
       found = $0.reported[target]?.assignment
       return found != nil
     }
+    if !isReported { observer.record(.stable, "status reports no assignment of \(target.label)") }
     return found
   }
 

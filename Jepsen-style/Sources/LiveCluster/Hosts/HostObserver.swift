@@ -54,7 +54,6 @@ final class HostObserver: Sendable {
   }
 
   /// Returns whether the condition became true in time.
-  @discardableResult
   func wait(_ limit: Duration, until condition: (HostPropertyChecker) -> Bool) async throws -> Bool
   {
     let deadline = ContinuousClock.now + limit

@@ -1,3 +1,5 @@
+internal import Exemptions
+
 /// Compares the latest probes with the latest status. It does no I/O.
 struct HostPropertyChecker: Sendable {
   let addresses: [TestAddress]
@@ -6,6 +8,9 @@ struct HostPropertyChecker: Sendable {
   var reported: [TestAddress: ReportedAddress] = [:]
   /// The paths that the current fault itself may cut.
   var excused: Set<ClientPath> = []
+  /// The excused paths that were really cut during the current fault.
+  private var cutByFault: Set<ClientPath> = []
+  var exemptions = LiveExemptionTally()
   private(set) var holders = HolderProbe.Sweep()
   private(set) var reachable: Set<ClientPath> = []
   private(set) var evidenceSeen: [TestAddress: Set<HolderProbe.Evidence>] = [:]
@@ -36,11 +41,24 @@ struct HostPropertyChecker: Sendable {
     reachable = paths
     let earlier = discrepancies
     discrepancies = [:]
-    for (violation, limit) in addresses.flatMap(statusDiscrepancies) + cutPaths {
+    var found: [(HostViolation, Duration)] = []
+    for address in addresses {
+      let contradictions = statusDiscrepancies(address)
+      exemptions.record(.missingAddressStatus, if: reported[address.primary] == nil)
+      exemptions.record(.laggingAddressStatus, if: !contradictions.isEmpty)
+      found += contradictions
+    }
+    for (violation, limit) in found + unexcusedCuts() {
       let since = earlier[violation] ?? now
       discrepancies[violation] = since
       if now - since > limit { record(violation) }
     }
+  }
+
+  /// Withdraws the excuses of the fault that has ended, and counts those that it needed.
+  mutating func endFault() {
+    exemptions.record(.pathCutByFault, cutByFault.count, in: 1)
+    (excused, cutByFault) = ([], [])
   }
 
   /// The only host on which the address is active, if a client reaches it there.
@@ -95,16 +113,17 @@ struct HostPropertyChecker: Sendable {
   }
 
   /// A container need only reach the addresses that the client host reaches.
-  private var cutPaths: [(HostViolation, Duration)] {
-    paths.filter { path in
-      // In direct mode the holder does not masquerade, so no backend can reply to its container.
-      if case .container(let host, let address) = path, address.isDirect,
-        server(of: address) == host
-      {
-        return false
-      }
-      return !reachable.contains(path) && !excused.contains(path)
-        && path.target.map { reachable.contains(.client($0)) } != false
-    }.map { (HostViolation(.harmless, "no traffic from \($0.label)"), Limits.statusLag) }
+  private mutating func unexcusedCuts() -> [(HostViolation, Duration)] {
+    let cut = paths.filter { path in
+      !reachable.contains(path) && path.target.map { reachable.contains(.client($0)) } != false
+    }
+    let others = cut.filter { path in
+      guard case .container(let host, let address) = path else { return true }
+      return !address.isDirect || server(of: address) != host
+    }
+    exemptions.record(.directModeContainer, cut.count - others.count, in: 1)
+    cutByFault.formUnion(excused.intersection(others))
+    return others.filter { !excused.contains($0) }
+      .map { (HostViolation(.harmless, "no traffic from \($0.label)"), Limits.statusLag) }
   }
 }

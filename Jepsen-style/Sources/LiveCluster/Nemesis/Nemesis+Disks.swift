@@ -1,5 +1,6 @@
 internal import ClientProtocol
 internal import Determinism
+internal import Exemptions
 internal import Faults
 internal import RaftTypes
 
@@ -93,6 +94,7 @@ extension Nemesis {
     try nodes.start(node)
     let startTime = stopwatch.now
     var wiped = ""
+    defer { if mayWipe { record(.wipeAfterTruncation, if: !wiped.isEmpty) } }
     while stopwatch.now - startTime < 60_000_000_000 {
       if await isCaughtUp(node) {
         claims.markRepaired(node)
@@ -109,7 +111,8 @@ extension Nemesis {
       try? await Task.sleep(for: .milliseconds(100))
     }
     // The node did not catch up. Leave it marked as damaged, so that later faults cannot damage a
-    // majority of disks. The convergence check after the run reports the lag.
+    // majority of disks.
+    recordProblem("\(node) did not catch up within 60 s of its start")
     return .injected("\(evidence ?? ""); \(wiped)not in step within 60 s")
   }
 

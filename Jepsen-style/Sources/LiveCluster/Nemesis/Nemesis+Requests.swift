@@ -32,7 +32,13 @@ extension Nemesis {
       failure = error.message
     }
     let after = await slowIterations()
-    for id in nodes.ids where after[id] ?? 0 > before[id] ?? 0 {
+    if count < Limits.largeRequestKeys / 2 { failure = "only \(count) keys were written" }
+    for id in nodes.ids {
+      guard let earlier = before[id], let later = after[id] else {
+        failure = "the metrics of \(id) could not be read"
+        continue
+      }
+      guard later > earlier else { continue }
       recordProblem(
         "\(id) took more than \(Limits.maxIterationSeconds) s for a turn: \(summary), \(count) "
           + "of them"

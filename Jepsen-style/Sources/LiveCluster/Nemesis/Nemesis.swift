@@ -1,5 +1,6 @@
 internal import ClientProtocol
 package import Determinism
+internal import Exemptions
 internal import Faults
 package import KeyValueClient
 internal import RaftTypes
@@ -20,6 +21,7 @@ package final class Nemesis: Sendable {
   /// The fault kinds that must still be injected before any kind is repeated.
   private let pendingKinds = Mutex<[NemesisKind]>([])
   private let recordedProblems = Mutex<[String]>([])
+  private let tally = Mutex(LiveExemptionTally())
   /// How many times a node has been switched between the two kvnode versions.
   let versionsChanged = Atomic<Int>(0)
 
@@ -38,6 +40,11 @@ package final class Nemesis: Sendable {
   /// Violations that were detected while a fault was active.
   package var problems: [String] { recordedProblems.withLock { $0 } }
   func recordProblem(_ summary: String) { recordedProblems.withLock { $0.append(summary) } }
+
+  var exemptions: LiveExemptionTally { tally.withLock { $0 } }
+  func record(_ exemption: LiveExemption, if applies: Bool) {
+    tally.withLock { $0.record(exemption, if: applies) }
+  }
 
   /// All attempted faults, in order of completion.
   package var log: [FaultRecord] { records.withLock { $0 } }

@@ -1,3 +1,4 @@
+package import Exemptions
 package import Histories
 internal import JSONText
 package import Properties
@@ -25,6 +26,7 @@ package struct FaultTestResult: Sendable {
   package var unknown: Int
   /// The number of successful etcdctl requests, or nil if etcdctl did not run.
   package var etcdRequests: Int?
+  package var exemptions = LiveExemptionTally()
 
   package init(
     _ options: FaultTestOptions, _ history: History, recovery: RecoveryStatistics,
@@ -40,6 +42,9 @@ package struct FaultTestResult: Sendable {
     ok = history.operations.count { $0.outcome == .ok }
     failed = history.operations.count { $0.outcome == .failed }
     unknown = history.operations.count { $0.outcome == .unknown }
+    exemptions.record(.ineffectiveFault, faults.count { !$0.isInjected }, in: faults.count)
+    exemptions.record(
+      .lateRequestAfterFaults, recovery.requests - recovery.completedInTime, in: recovery.requests)
   }
 
   /// The requested fault kinds that never took effect.
@@ -54,7 +59,8 @@ package struct FaultTestResult: Sendable {
     case .holds: break
     }
     if !harnessErrors.isEmpty || ok == 0 { return .harnessFailure }
-    return missing.isEmpty && recovery.isRecovered && violations.isEmpty ? .passed : .failed
+    return missing.isEmpty && recovery.isRecovered && violations.isEmpty && exemptions.passed
+      ? .passed : .failed
   }
 
   /// A one-line summary for the table of all runs.
@@ -96,7 +102,7 @@ extension FaultTestResult: CustomStringConvertible {
       let clients = recovery.unservedClients.map(\.description).sorted()
       lines.append("clients not served after the faults: " + clients.joined(separator: ", "))
     }
-    lines += violations + harnessErrors.map { "harness: \($0)" }
+    lines += exemptions.lines + violations + harnessErrors.map { "harness: \($0)" }
     return lines.joined(separator: "\n")
   }
 
@@ -135,6 +141,10 @@ extension FaultTestResult: CustomStringConvertible {
     writer.name("per_cent")
     writer.value(recovery.successPercent)
     writer.endObject()
+    writer.name("exemptions")
+    writer.beginArray()
+    for line in exemptions.lines { writer.value(line) }
+    writer.endArray()
     writer.name("damages")
     writer.beginArray()
     for violation in violations { writer.value(violation) }

@@ -1,3 +1,4 @@
+internal import Exemptions
 package import Histories
 
 /// Measures the cluster's availability after all faults were healed.
@@ -44,6 +45,9 @@ package struct RecoveryStatistics: Equatable, Sendable {
 
   /// Whether enough requests succeeded, and some of every client. False without requests.
   package var isRecovered: Bool {
-    successPercent >= Limits.minSuccessPercent && unservedClients.isEmpty
+    // Not `limit(in:)`, whose rounding would excuse a request in the smallest sample.
+    let ceiling = LiveExemption.lateRequestAfterFaults.ceiling
+    return requests > 0 && unservedClients.isEmpty
+      && (requests - completedInTime) * ceiling.opportunities <= requests * ceiling.count
   }
 }

@@ -1,3 +1,5 @@
+internal import Exemptions
+
 /// The list of fault-injection runs for one `faultlab live` command: a single run, or every
 /// combination of workload and fault kind.
 package struct FaultTestPlan: Sendable {
@@ -66,13 +68,18 @@ package struct FaultTestPlan: Sendable {
       }
       emit(runs.count == 1 ? "\(verdict)" : verdict.line)
     }
+    var exemptions = LiveExemptionTally()
+    for verdict in verdicts { exemptions += verdict.exemptions }
     if runs.count > 1 {
       let passed = verdicts.count { $0.conclusion == .passed }
       let seconds = verdicts.reduce(0) { $0 + $1.options.seconds }
+      for line in exemptions.lines { emit(line) }
       emit("\(passed) of \(runs.count) runs passed, \(seconds) s in all")
       for verdict in verdicts where verdict.conclusion != .passed { emit("\(verdict)") }
     }
-    return verdicts.map(\.conclusion).max { $0.rawValue < $1.rawValue } ?? .harnessFailure
+    let worst = verdicts.map(\.conclusion).max { $0.rawValue < $1.rawValue } ?? .harnessFailure
+    // The sum gets each ceiling's slack only once, so it can fail although every run passed.
+    return worst == .passed && !exemptions.passed ? .failed : worst
   }
 
   private static func parseList<Kind: RawRepresentable & CaseIterable>(

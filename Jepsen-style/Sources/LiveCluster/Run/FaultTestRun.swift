@@ -1,5 +1,6 @@
 internal import ClientProtocol
 internal import Determinism
+internal import Exemptions
 internal import Faults
 internal import Histories
 internal import KeyValueClient
@@ -102,7 +103,7 @@ package struct FaultTestRun: Sendable {
     }
     let loadEnd = stopwatch.now
     let recovery = RecoveryStatistics(recording.history, after: recoveredFrom)
-    await load.readAll()
+    violations += await load.readAll()
     violations += nodes.unexpectedExits.map { "\($0.id) died by itself: \($0.ending)" }
     violations += statusChecker.violations + nemesis.problems + load.problems
     violations += await etcd?.finish() ?? []
@@ -113,6 +114,9 @@ package struct FaultTestRun: Sendable {
     var verdict = FaultTestResult(
       options, recording.history, recovery: recovery, faults: nemesis.log, violations: violations,
       harnessErrors: recording.harnessErrors)
+    for tally in [nemesis.exemptions, load.exemptions, statusChecker.exemptions] {
+      verdict.exemptions += tally
+    }
     if let etcd {
       verdict.etcdRequests = etcd.succeeded
       let lines = try HistoryWriter(format: .ndjson).bytes(of: etcd.recording.events)

@@ -1,4 +1,5 @@
 internal import ClientProtocol
+internal import Exemptions
 internal import Faults
 internal import Glibc
 internal import KeyValueClient
@@ -12,6 +13,7 @@ final class StatusAccuracyChecker: Sendable {
   private let nodes: ClusterProcesses
   private let client: KeyValueClient
   private let recordedViolations = Mutex<[String]>([])
+  private let tally = Mutex(LiveExemptionTally())
   private static let violationCapacity = 8
 
   init(_ nodes: ClusterProcesses, _ client: KeyValueClient) {
@@ -19,7 +21,14 @@ final class StatusAccuracyChecker: Sendable {
     self.client = client
   }
 
-  var violations: [String] { recordedViolations.withLock { $0 } }
+  var exemptions: LiveExemptionTally { tally.withLock { $0 } }
+
+  var violations: [String] {
+    let tally = exemptions
+    let isVerified = tally.opportunities[.unverifiedReadiness] > tally.applied[.unverifiedReadiness]
+    return recordedViolations.withLock { $0 }
+      + (isVerified ? [] : ["no response of /readyz could be compared with the node's status"])
+  }
 
   private func recordViolation(_ message: String) {
     recordedViolations.withLock { if $0.count < Self.violationCapacity { $0.append(message) } }
@@ -32,12 +41,19 @@ final class StatusAccuracyChecker: Sendable {
     while !isOver() {
       for id in nodes.ids {
         let process = await ClusterHealthCheck(nodes, client).status(id)?.pid
-        // Skip older releases, which may report readiness too early.
-        guard !nodes.runsOtherVersion(id) else { continue }
+        let isOtherVersion = nodes.runsOtherVersion(id)
+        tally.withLock { $0.record(.readinessOfOtherVersion, if: isOtherVersion) }
+        guard !isOtherVersion else { continue }
         let isReady = await nodes.get("/readyz", of: id)?.status == 200
         // Read the status after /readyz. The applied index never decreases within a process, so a
         // node that lags now also lagged when it reported ready.
-        guard let status = await ClusterHealthCheck(nodes, client).status(id) else { continue }
+        let status = await ClusterHealthCheck(nodes, client).status(id)
+        if isReady {
+          tally.withLock {
+            $0.record(.unverifiedReadiness, if: status == nil || status?.pid != process)
+          }
+        }
+        guard let status else { continue }
         let known = commits.last { $0.seenAt + Limits.readyLag < stopwatch.now }?.index ?? .zero
         if isReady, status.pid == process, status.appliedIndex < known {
           recordViolation(
@@ -58,9 +74,12 @@ final class StatusAccuracyChecker: Sendable {
   /// voter whose report is late is briefly left out of the count.
   private func statusWithFaultTolerance() async -> ClusterStatus? {
     let stopwatch = Stopwatch()
+    var repeats = 0
+    defer { tally.withLock { $0.record(.lateFaultTolerance, repeats, in: 1) } }
     while true {
       let status = try? await client.status()
       if status?.canLose ?? 0 > 0 || stopwatch.now > Limits.readyLag { return status }
+      repeats += 1
       try? await Task.sleep(for: .milliseconds(100))
     }
   }

@@ -1,5 +1,6 @@
 internal import ClientProtocol
 internal import Determinism
+internal import Exemptions
 internal import Histories
 internal import KeyValueClient
 internal import RaftTypes
@@ -64,6 +65,7 @@ final class WorkloadRunner: Sendable {
   }
 
   var problems: [String] { workload.problems }
+  var exemptions: LiveExemptionTally { workload.exemptions }
 
   /// Makes all later operations use the long timeout, because their failures count against the run.
   func beginRecovery() { isRecovering.store(true, ordering: .relaxed) }
@@ -99,7 +101,8 @@ final class WorkloadRunner: Sendable {
 
   /// Reads the final state of all keys, sharing the reads among the clients. A client stops after
   /// two failures, and the other clients take over its reads.
-  func readAll() async {
+  /// - Returns: A violation if reads remain, which might have revealed a lost write.
+  func readAll() async -> [String] {
     let pending = VerificationReadQueue(workload.finalReads())
     await withTaskGroup(of: Void.self) { group in
       for number in pairs.indices {
@@ -114,6 +117,7 @@ final class WorkloadRunner: Sendable {
         }
       }
     }
+    return pending.count == 0 ? [] : ["no client completed \(pending.count) of the final reads"]
   }
 }
 
@@ -124,6 +128,8 @@ private final class VerificationReadQueue: Sendable {
   private let reads: Mutex<[Read]>
 
   init(_ reads: [Read]) { self.reads = Mutex(reads) }
+
+  var count: Int { reads.withLock { $0.count } }
 
   func take() -> Read? { reads.withLock { $0.popLast() } }
   func requeue(_ read: @escaping Read) { reads.withLock { $0.append(read) } }

@@ -49,8 +49,19 @@ struct EtcdctlWorkload: Sendable {
     var problems: [String] = []
     for node in nodes.ids {
       // A restarted node hashes the password again, which takes seconds on a busy machine.
-      do { _ = try await run(["get", keySet.keys()[0]], at: node, dialSeconds: 10) } catch {
-        problems.append("etcdctl failed at \(node) after the faults: \(error.message)")
+      // The reads are recorded, so that etcdctl is in the history even if all else timed out.
+      let key = keySet.keys()[0]
+      var failure: ClientError?
+      await etcdctl.record("read", key: .text(key)) { () throws(ClientError) in
+        do throws(ClientError) {
+          return .ok(HistoryValue(number: try await read(key, at: node, dialSeconds: 10)))
+        } catch {
+          failure = error
+          throw error
+        }
+      }
+      if let failure {
+        problems.append("etcdctl failed at \(node) after the faults: \(failure.message)")
       }
     }
     let verdict = check(recording.history, as: .register)
@@ -97,11 +108,17 @@ struct EtcdctlWorkload: Sendable {
       }
     case _:
       await etcdctl.record("read", key: .text(key)) { () throws(ClientError) in
-        let lines = try await run(["get", key], at: node)
-        seen[key] = lines.firstIndex(of: key).flatMap { lines.dropFirst($0 + 1).first }
+        seen[key] = try await read(key, at: node)
         return .ok(HistoryValue(number: seen[key]))
       }
     }
+  }
+
+  private func read(
+    _ key: String, at node: NodeID, dialSeconds: Int = 1
+  ) async throws(ClientError) -> String? {
+    let lines = try await run(["get", key], at: node, dialSeconds: dialSeconds)
+    return lines.firstIndex(of: key).flatMap { lines.dropFirst($0 + 1).first }
   }
 
   /// Runs etcdctl and returns its output lines. Every failure counts as an unknown outcome.

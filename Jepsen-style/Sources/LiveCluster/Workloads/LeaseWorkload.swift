@@ -1,5 +1,6 @@
 internal import ClientProtocol
 internal import Determinism
+internal import Exemptions
 internal import Histories
 internal import KeyValueClient
 internal import Properties
@@ -13,8 +14,14 @@ final class LeaseWorkload: Workload {
   let property = ConsistencyProperty.set
   private let keySet = RotatingKeySet("e", width: 1, lifetime: 1_000_000)
   private let violations = Mutex<[String]>([])
+  private let tally = Mutex(LiveExemptionTally())
 
-  var problems: [String] { violations.withLock { $0 } }
+  var exemptions: LiveExemptionTally { tally.withLock { $0 } }
+
+  var problems: [String] {
+    let sawExpiry = exemptions.opportunities[.leaseExpiryAfterOutage] > 0
+    return violations.withLock { $0 } + (sawExpiry ? [] : ["no lease was seen to expire"])
+  }
 
   func finalReads() -> [@Sendable (WorkloadClient) async -> Bool] { [] }
 
@@ -71,19 +78,26 @@ final class LeaseWorkload: Workload {
   /// Polls until the leased key is deleted. Time spent in slow or failed requests does not count
   /// toward the expiry deadline, because the cluster may have had no leader to expire the lease.
   private func awaitExpiry(_ timing: LeaseTiming, _ store: KeyValueClient) async {
-    var downtime = Duration.zero
+    var (downtime, isOverdue) = (Duration.zero, false)
     while true {
       let requestTime = ContinuousClock.now
       let isPresent = await exists(timing.key, store)
       let span = ContinuousClock.now - requestTime
       if isPresent == nil || span > .milliseconds(100) { downtime += span + Self.pause }
-      if isPresent == false { return checkNotEarly(timing, endedBy: .now) }
-      let late = requestTime - timing.responded - timing.timeToLive - downtime
-      if isPresent == true, late > Self.expiryTolerance {
-        return recordViolation("\(timing.key) lives \(late) too long")
+      if isPresent == false {
+        tally.withLock { $0.record(.leaseExpiryAfterOutage, if: isOverdue) }
+        return checkNotEarly(timing, endedBy: .now)
       }
-      // Give up if the endpoint stays unavailable.
-      guard downtime < .seconds(60) else { return }
+      let late = requestTime - timing.responded - timing.timeToLive
+      if isPresent == true, late > Self.expiryTolerance {
+        isOverdue = true
+        if late - downtime > Self.expiryTolerance {
+          return recordViolation("\(timing.key) lives \(late - downtime) too long")
+        }
+      }
+      guard downtime < .seconds(60) else {
+        return recordViolation("\(timing.key) could not be read for \(downtime)")
+      }
       try? await Task.sleep(for: Self.pause)
     }
   }

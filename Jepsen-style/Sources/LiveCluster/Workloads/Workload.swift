@@ -1,4 +1,5 @@
 internal import Determinism
+internal import Exemptions
 internal import Properties
 
 /// The operations that clients perform and the property that their history must satisfy.
@@ -10,10 +11,12 @@ protocol Workload: Sendable {
   func finalReads() -> [@Sendable (WorkloadClient) async -> Bool]
   /// Violations that the workload detected itself, because the history checker cannot see them.
   var problems: [String] { get }
+  var exemptions: LiveExemptionTally { get }
 }
 
 extension Workload {
   var problems: [String] { [] }
+  var exemptions: LiveExemptionTally { LiveExemptionTally() }
 }
 
 /// The workloads that can be selected on the command line.
