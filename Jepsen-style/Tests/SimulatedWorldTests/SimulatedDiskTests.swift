@@ -2,6 +2,7 @@ import BinaryCodec
 import Determinism
 import Faults
 import SimulatedStorage
+import SimulatedWorld
 import TestTraits
 import Testing
 import WriteAheadLog
