@@ -269,7 +269,7 @@ let harnessTargets: [Target] = [
     "Jepsen-style/Sources/SimulatedHosts",
     base + [
       "AddressHosting", "ClientProtocol", "GuardCore", "GuardProtocol", "NetworkTypes",
-      "UnitSupervision", "VirtualIP",
+      "UnitSupervision", "VirtualIP", "Exemptions",
     ]),
   library(
     "Jepsen-style/Sources/SimulatedWorld",
@@ -277,7 +277,7 @@ let harnessTargets: [Target] = [
       "ClientProtocol", "EntryFormat", "RaftCore", "WriteAheadLog", "KeyValueStore",
       "ClientServices", "PeerProtocol", "NetworkTypes", "VirtualIP", "Replica", "Faults",
       "Histories", "Properties", "AddressHosting", "GuardProtocol", "SimulatedHosts",
-      "SimulatedStorage",
+      "SimulatedStorage", "Exemptions",
     ]),
   library(
     "Jepsen-style/Sources/LiveCluster",
@@ -434,7 +434,7 @@ let testTargets: [Target] = [
     "Jepsen-style/Tests/SimulatedWorldTests",
     base + [
       "ClientProtocol", "WriteAheadLog", "Faults", "Histories", "Properties", "SimulatedWorld",
-      "Replica", "SimulatedStorage",
+      "Replica", "SimulatedStorage", "Exemptions",
     ]),
   tests("Jepsen-style/Tests/MutantsTests", ["Mutants"]),
   tests("Jepsen-style/Tests/SmallWorldsTests", ["SmallWorlds"]),

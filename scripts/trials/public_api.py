@@ -93,6 +93,9 @@ class PublicAPI:
         # A caller depends only on the existence of a default argument.
         if symbol["kind"]["identifier"] != "swift.typealias":
             text = re.sub(r" = (\([^()]*\)|[^,()])+", " = default", text)
+        # A caller cannot tell a stored property from one with a getter and a setter.
+        if symbol["kind"]["identifier"] == "swift.property":
+            text = re.sub(r"\{\s*get\s+set\s*\}", "", text)
         return " ".join(text.split()).removeprefix("indirect ")
 
     def _with_new_names(self, line: str) -> str:

@@ -7,11 +7,19 @@ package struct ExemptionReport: Hashable, Sendable {
 
   /// - Parameter opportunities: How many of the ceiling's unit occurred.
   package init<Key: Exemption>(_ counts: Counts<Key>, opportunities: (Key) -> Int) {
+    self.init(counts, opportunities: opportunities, ceiling: { $0.ceiling })
+  }
+
+  /// For exemptions whose ceilings depend on the workload.
+  package init<Key: Exemption>(
+    _ counts: Counts<Key>, opportunities: (Key) -> Int, ceiling: (Key) -> Ceiling
+  ) {
     for key in Key.allCases {
       let total = opportunities(key)
       guard total > 0 || counts[key] > 0 else { continue }
-      let limit = key.ceiling.limit(in: total)
-      let line = "\(key.rawValue): \(counts[key]) in \(total) \(key.ceiling.unit), ceiling \(limit)"
+      let limit = ceiling(key).limit(in: total)
+      let line =
+        "\(key.rawValue): \(counts[key]) in \(total) \(ceiling(key).unit), ceiling \(limit)"
       lines.append(line)
       if counts[key] > limit {
         failures.append("exemption above its ceiling: \(line). \(key.reason)")

@@ -27,6 +27,7 @@ struct ReplayCommand: ParsableCommand {
     let report = quiet ? simulation.run() : simulation.run { Self.printLine($0) }
     let hash = String(report.hash, radix: 16)
     print("\(simulation.replay): hash \(hash), \(report.tally.events) events")
+    if !quiet { print("reached: \(report.tally.reached.joined(separator: ", "))") }
     if let violation = report.violation {
       print(violation.description)
       throw ExitCode(1)

@@ -46,8 +46,9 @@ struct RunCommand: ParsableCommand {
     commandName: "run",
     abstract: "Runs seeds; exit status 1 when one of them breaks a promise.",
     discussion: """
-      A seed that fails is printed as the line that runs it again. The summary counts every class \
-      of faults that was injected: what was not injected was not tested.
+      A seed that fails is printed as the line that runs it again. The summary counts the faults, \
+      the situations that the checks need, and the checks' exemptions. A batch also fails if a \
+      situation is below its floor, or an exemption above its ceiling.
       """)
 
   @Option(help: "How many.")
@@ -59,7 +60,7 @@ struct RunCommand: ParsableCommand {
   @Flag(help: "Begin with a seed that nobody chose, and print it.")
   var fresh = false
 
-  @Option(help: "A file of seeds that once found a bug: \"seed nodes profile\" a line.")
+  @Option(help: "A file of seeds and what each must reach: \"seed nodes profile names\" a line.")
   var regression: String?
 
   @Option(help: "How many run side by side.")
@@ -71,9 +72,10 @@ struct RunCommand: ParsableCommand {
   @Flag(help: "Print a hash over the final hashes of all seeds: equal in every build.")
   var hash = false
 
-  @OptionGroup var world: SimulationOptions
+  @Flag(help: "Print each seed's situations and exemptions, as a line for --regression.")
+  var printReached = false
 
-  private static let seedsForFullCoverage = 500
+  @OptionGroup var world: SimulationOptions
 
   func validate() throws {
     guard !(fresh && from != nil) else { throw ValidationError("--fresh chooses --from itself") }
@@ -87,30 +89,25 @@ struct RunCommand: ParsableCommand {
       // A run that is killed must still say which seeds it ran.
       fflush(nil)
     }
-    var simulations = try regression.map { try RegressionSeeds.read($0) } ?? []
-    if regression == nil || from != nil || fresh {
-      simulations += (0..<seeds).map { world.simulation(first &+ $0) }
-    }
-    let progress = ProgressLine(total: simulations.count)
-    let run = SimulationBatch(simulations, jobs: jobs, keepGoing: keepGoing) { done, report in
+    let regressions = try regression.map { try RegressionSeeds.read($0) } ?? []
+    let count = regression == nil || from != nil || fresh ? seeds : 0
+    let simulations = (0..<count).map { world.simulation(first &+ $0) }
+    let progress = ProgressLine(total: regressions.count + simulations.count)
+    let run = SimulationBatch(simulations, after: regressions, jobs: jobs, keepGoing: keepGoing) {
+      [printReached] done, outcome in
       progress.show(done)
-      guard let violation = report.violation else { return }
+      guard printReached || outcome.failure != nil else { return }
       progress.clear()
-      let reason = violation.description.split(separator: "\n").first ?? ""
-      print("\(report.replay)    # \(reason)")
+      if printReached { print(RegressionSeed.line(for: outcome.simulation, outcome.statistics)) }
+      if let reason = outcome.failure?.split(separator: "\n").first {
+        print("\(outcome.simulation.replay)    # \(reason)")
+      }
       // Flush now, because a later crash would lose buffered output.
       fflush(nil)
     }
     progress.clear()
     print(run.summary)
     if hash { print("hash \(String(run.hash, radix: 16))") }
-    if run.failed > 0 { throw ExitCode(1) }
-    // Fail on incomplete coverage: with this many seeds, the `swarm` profile should have injected
-    // every class of fault at least once.
-    if world.profile == .swarm, simulations.count >= Self.seedsForFullCoverage,
-      !run.uncoveredFaultClasses.isEmpty
-    {
-      throw ExitCode(1)
-    }
+    if !run.passed { throw ExitCode(1) }
   }
 }

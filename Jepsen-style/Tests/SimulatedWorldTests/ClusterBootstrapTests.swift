@@ -1,4 +1,5 @@
 import Determinism
+import Exemptions
 import RaftTypes
 import Replica
 import SimulatedStorage
@@ -54,12 +55,19 @@ struct ClusterBootstrapTests {
   @Test("crashes, wipes, partitions and stale responses never create a second cluster")
   func seeds() throws {
     var (revised, wiped) = (0, 0)
+    var exemptions = Counts<SimulatorExemption>()
     for seed in UInt64(1)...3000 {
       var simulation = BootstrapSimulation(seed: seed)
       try simulation.run()
       if simulation.proposals > 1 { revised += 1 }
       if simulation.wipes > 0 { wiped += 1 }
+      exemptions += simulation.exemptions
     }
     #expect(revised > 300 && wiped > 1500, "the faults must strike while founding is in progress")
+    let report = ExemptionReport(
+      exemptions, opportunities: { $0 == .foundersLostMajority ? 3000 : 0 },
+      ceiling: { $0.ceiling(for: .other) })
+    print(report.lines.joined(separator: "\n"))
+    #expect(report.failures == [])
   }
 }

@@ -42,24 +42,4 @@ struct CoordinationTests {
       statistics.serviceLocks > 0 && statistics.sessionUses > 0 && statistics.leadersObserved > 0)
     #expect(statistics.leaderBatches > 0)
   }
-
-  // Some mutants are killed only in these situations, so the seeds must keep reaching them.
-  @Test("faulty runs reach the situations that random faults alone rarely produce", .optimized)
-  func coverage() throws {
-    var statistics = SimulationStatistics()
-    for seed in 1...100 as ClosedRange<UInt64> {
-      let report = Simulation(seed: seed, nodes: 3, profile: .members).run()
-      #expect(report.violation == nil, "\(seed)")
-      statistics += report.tally
-    }
-    #expect(statistics.movesInterrupted > 0)
-    #expect(statistics.plannedHandovers > 0)
-    #expect(statistics.hungLeaders > 0 && statistics.slowFailovers > 0)
-    #expect(statistics.writesWithoutResponse > 0 && statistics.writesResent > 0)
-    #expect(statistics.barriers > 0)
-    #expect(
-      statistics.staleReadsWithoutLeader > 0
-        && statistics.staleReads > statistics.staleReadsWithoutLeader)
-    #expect(statistics.changesWithFailedNodes > 0 && statistics.demotionsRejected > 0)
-  }
 }

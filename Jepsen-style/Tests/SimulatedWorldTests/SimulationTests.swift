@@ -55,15 +55,7 @@ struct SimulationTests {
     #expect(report.tally.answered > 0)
   }
 
-  @Test("seeds that once found a bug find none", .optimized, arguments: RegressionSeed.seeds)
-  func regressions(_ regression: RegressionSeed) {
-    let simulation = Simulation(
-      seed: regression.seed, nodes: regression.nodes, profile: regression.profile)
-    let report = simulation.run()
-    #expect(report.violation == nil, "\(simulation.replay)")
-  }
-
-  // Full fault coverage is required only of longer runs in release builds (`RunCommand`).
+  // Full fault coverage is required only of longer runs in release builds (`BatchSummary`).
   @Test("a few seeds cover most fault classes", .optimized)
   func coverage() {
     var total = SimulationStatistics()
@@ -85,20 +77,4 @@ struct SimulationTests {
     }
     #expect(isFound)
   }
-}
-
-/// A seed that once found a bug. The bugs are listed in Jepsen-style/regression-seeds.txt.
-struct RegressionSeed: Sendable, CustomTestStringConvertible {
-  let seed: UInt64
-  let nodes: Int
-  let profile: FaultProfile
-
-  var testDescription: String { "seed \(seed), \(nodes) nodes, \(profile.rawValue)" }
-
-  static let seeds = [
-    RegressionSeed(seed: 130, nodes: 3, profile: .disks),
-    RegressionSeed(seed: 1731, nodes: 5, profile: .swarm),
-    RegressionSeed(seed: 1_015_790, nodes: 3, profile: .swarm),
-    RegressionSeed(seed: 3_005_899, nodes: 3, profile: .swarm),
-  ]
 }

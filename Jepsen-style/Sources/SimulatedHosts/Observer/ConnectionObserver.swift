@@ -9,6 +9,8 @@ package final class ConnectionObserver {
 
   package init(on segment: SimulatedSegment) { self.segment = segment }
 
+  package var count: Int { connections.count }
+
   /// The clients use the same ports, so that NAT has to rewrite some.
   package func connect(to service: ServiceAddress) {
     let address = service.address

@@ -1,5 +1,6 @@
 package import ClientProtocol
 package import Determinism
+package import Exemptions
 package import NetworkTypes
 
 /// A client on the segment. It checks *True* by comparing status with the models, and *Harmless*
@@ -13,12 +14,17 @@ package final class ReachabilityObserver {
   private struct Finding {
     let discrepancy: Discrepancy
     let host: Int
+    /// When every sample began to show the discrepancy.
+    let firstSeen: Instant
+    /// The same, but without the time in which an exemption applied.
     let since: Instant
     let guardFrozenSince: Instant?
+    let wasGuardImpaired: Bool
   }
 
   /// The service addresses, as status last showed them.
   package var definitions = SortedMap<IPAddress, ServiceAddress>()
+  package private(set) var exemptions = Counts<SimulatorExemption>()
   private let hosts: [SimulatedHost]
   private let segment: SimulatedSegment
   private var findings: [Finding] = []
@@ -32,17 +38,23 @@ package final class ReachabilityObserver {
     _ claims: [StatusClaim], at now: Instant,
     appliedDefinition: (_ host: Int, IPAddress) -> ServiceAddress?
   ) {
-    let earlier = findings.filter { !wasInterrupted($0) }
+    let earlier = findings
     findings = []
     func record(
       _ discrepancy: Discrepancy, _ host: SimulatedHost, _ text: @autoclosure () -> String
     ) {
-      let since = earlier.first { $0.host == host.index && $0.discrepancy == discrepancy }?.since
-      findings.append(
-        Finding(
-          discrepancy: discrepancy, host: host.index, since: since ?? now,
-          guardFrozenSince: host.vipguard.frozenSince))
-      if now.since(since ?? now) > Limits.statusLag { host.context.reportViolation(text()) }
+      let previous = earlier.first { $0.host == host.index && $0.discrepancy == discrepancy }
+      let finding = Finding(
+        discrepancy: discrepancy, host: host.index, firstSeen: previous?.firstSeen ?? now,
+        since: previous.flatMap { restartsLag($0, on: host) ? nil : $0.since } ?? now,
+        guardFrozenSince: host.vipguard.frozenSince, wasGuardImpaired: host.isGuardImpaired)
+      findings.append(finding)
+      if now.since(finding.since) > Limits.statusLag {
+        host.context.reportViolation(text())
+      } else if now.since(finding.firstSeen) > Limits.statusLag {
+        let isStatus = if case .status = discrepancy { true } else { false }
+        exemptions.add(isStatus ? .standbyGuardRanBriefly : .containersFencedWithoutGuard)
+      }
     }
     for claim in claims {
       guard let host = hosts.first(where: { $0.index == claim.host }) else { continue }
@@ -70,11 +82,14 @@ package final class ReachabilityObserver {
     }
   }
 
-  /// Whether a standby's guard has run between two freezes, too briefly for a sample to see it.
-  private func wasInterrupted(_ finding: Finding) -> Bool {
-    guard case .status(let claim) = finding.discrepancy, claim.kind == .standby,
-      let earlier = finding.guardFrozenSince,
-      let latest = hosts.first(where: { $0.index == finding.host })?.vipguard.frozenSince
+  /// Whether an exemption applies to the time since the sample that made this finding.
+  private func restartsLag(_ finding: Finding, on host: SimulatedHost) -> Bool {
+    guard case .status(let claim) = finding.discrepancy else {
+      return finding.wasGuardImpaired || host.isGuardImpaired
+    }
+    // The guard may have run between two freezes, too briefly for a sample to see it.
+    guard claim.kind == .standby, let earlier = finding.guardFrozenSince,
+      let latest = host.vipguard.frozenSince
     else { return false }
     return latest != earlier
   }
@@ -148,10 +163,7 @@ package final class ReachabilityObserver {
     service.check.map { host.programs.failingChecks.contains($0.probe) } ?? false
   }
 
-  /// The fence fails closed, so it stays while the guard cannot act.
   private func cutsOffContainers(_ host: SimulatedHost, from address: IPAddress) -> Bool {
-    let kernel = host.kernel
-    return !host.isGuardImpaired
-      && (kernel.has(address) || kernel.blocksRoutedTraffic(to: address))
+    host.kernel.has(address) || host.kernel.blocksRoutedTraffic(to: address)
   }
 }

@@ -1,5 +1,6 @@
 internal import ClientProtocol
 internal import Determinism
+internal import Exemptions
 internal import Faults
 internal import KeyValueStore
 internal import NetworkTypes
@@ -72,7 +73,7 @@ extension SimulatedCluster {
       for host in fleet.hosts { fleet.nemesis.inject(fault, on: host, for: .zero) }
       try run(until: now + .seconds(3))
     }
-    guard leader?.process?.view.term == term else { return }
+    guard leader?.process?.view.term == term else { return exempt(.leaderChangedDuringCheck) }
     guard claims == fleet.hosts.map(\.serviceClaims) else {
       throw SimulationViolation("needless failover: a restart of the unit or of systemd causes one")
     }
@@ -83,6 +84,7 @@ extension SimulatedCluster {
         "harm to the segment: \(nodes[host.index].id) sends \(host.kernel.framesSent - before) "
           + "frames in 6 s at rest")
     }
+    reach(.hostsAtRest)
   }
 
   /// Cuts the power of a holder for which status names a standby, and expects a takeover. The
@@ -94,17 +96,19 @@ extension SimulatedCluster {
     }
     let candidates = coveredLines().map(\.entry.service).shuffled(&clientRandom)
     let balanced = candidates.first { !$0.options.balancers.isEmpty && !parameters.staysAtLevel4 }
-    guard let fleet, let target = (balanced ?? candidates.first)?.address else { return }
+    guard let fleet, let target = (balanced ?? candidates.first)?.address else {
+      return noteMissingStandby()
+    }
     let connections = ConnectionObserver(on: fleet.segment)
     if let balanced {
-      connections.connect(to: balanced)
+      try open(connections, to: balanced)
       changeBackends(of: target, mayRemove: false)
       try run(until: now + .seconds(2))
     }
     let covered = coveredLines()
     guard
       let holder = covered.first(where: { $0.entry.service.address == target })?.entry.hold?.node
-    else { return }
+    else { return noteMissingStandby() }
     let addresses = covered.filter { $0.entry.hold?.node == holder }.map(\.entry.service.address)
     note("!!", "status names standbys for \(addresses), so \(holder) loses power")
     crash(node(holder), .power)
@@ -115,8 +119,8 @@ extension SimulatedCluster {
       traceServiceAddresses()
       throw SimulationViolation("untrue standby: none takes over \(addresses) from \(holder)")
     }
-    statistics.standbysTried += 1
-    statistics.connectionsKept += connections.send()
+    reach(.standbyTookOver)
+    try requireForwarding(of: connections)
   }
 
   /// Runs until a condition holds that is too costly to evaluate after every event.

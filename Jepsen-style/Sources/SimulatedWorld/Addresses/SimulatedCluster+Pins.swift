@@ -1,5 +1,6 @@
 internal import ClientProtocol
 internal import Determinism
+internal import Exemptions
 internal import Faults
 internal import KeyValueStore
 internal import NetworkTypes
@@ -17,7 +18,7 @@ extension SimulatedCluster {
     let isPinned = assignment(of: address)?.pin?.isEnding == false
     change(.pin(address, isPinned ? .unpin : .pin))
     guard !isPinned else { return }
-    statistics.pinsRequested += 1
+    reach(.pinRequested)
     guard clientRandom.chance(1, in: 2) else { return }
     // The holder may learn of the pin only after the leader has applied its end.
     schedule(at: now + clientRandom.span(from: .zero, to: settings.electionMost)) {
@@ -33,6 +34,7 @@ extension SimulatedCluster {
       // A node is needed until its removal has committed.
       let isRemoved = possibleMemberships().allSatisfy { $0.members[hold.node] == nil }
       if node(hold.node).isPermanentlyDown || isRemoved {
+        exempt(.pinnedHostDeclaredOff)
         crash(node(hold.node), .power)
         change(.pin(address, .hostIsOff(hold.node)))
       } else if !pin.isEnding {
@@ -45,6 +47,7 @@ extension SimulatedCluster {
   /// quorum, its return, and the end of the pin.
   func checkPinOutlivesQuorum() throws(SimulationViolation) {
     let address = serviceAddresses.pick(&clientRandom).address
+    // A settled address lacks a holder only if there are too few hosts.
     guard let holder = assignment(of: address).map({ node($0.node) }) else { return }
     examinedPin = address
     defer { examinedPin = nil }
@@ -62,11 +65,13 @@ extension SimulatedCluster {
     let mayBeRejected = isForced && isPin(committed, unknownTo: keeper)
     let outageEnd = now + addressTiming.sublease * 2 + .seconds(4)
     try expect("the outage never ends", while: keeper, serves: address) { now >= outageEnd }
+    reach(.pinMetOutage)
     if clientRandom.chance(1, in: 4) {
       return try checkReboot(of: keeper, address, isForced: isForced)
     }
     try restoreQuorum(around: keeper, isLate: isForced)
     if mayBeRejected {
+      exempt(.forcedPinSuperseded)
       return try expect("neither pin of \(address) serves") {
         pinState(of: address) == .pinned && fleet?.isReachable(address) == true
       }
@@ -78,7 +83,7 @@ extension SimulatedCluster {
     try expect("\(address) stays pinned", while: keeper, serves: address) {
       leader?.process?.replica.serviceOverview != nil && assignment(of: address)?.pin == nil
     }
-    if isForced { statistics.forcedPinsAdopted += 1 } else { statistics.pinsKept += 1 }
+    reach(isForced ? .forcedPinAdopted : .pinKept)
   }
 
   /// Whether another host has a pin that is later than the survivor's log. The operator's word that
@@ -149,7 +154,7 @@ extension SimulatedCluster {
         ? fleet?.isReachable(address) == true
         : pinState(of: address) == .pinned && outage(of: address, on: keeper) == nil
     }
-    statistics.pinnedHostsRebooted += 1
+    reach(.pinnedHostRebooted)
   }
 
   private func expect(

@@ -1,5 +1,6 @@
 internal import ClientProtocol
 internal import Determinism
+internal import Exemptions
 internal import Faults
 internal import KeyValueStore
 internal import NetworkTypes
@@ -70,14 +71,14 @@ extension SimulatedCluster {
       return state() != before
         || roamingOwner == target && fleet.holders(of: roaming) == fleet.holders(of: target)
     }
-    guard leader?.process?.view.term == term else { return }
+    guard leader?.process?.view.term == term else { return exempt(.leaderChangedDuringCheck) }
     guard hasEnded else {
       throw SimulationViolation("stuck redefinition: \(roaming) does not join \(target)")
     }
     guard state() == before else {
       throw SimulationViolation("needless interruption: a new group or stop timeout causes one")
     }
-    statistics.redefinitionsAtRest += 1
+    reach(.redefinitionAtRest)
   }
 
   private func nextRoamingOwner() -> IPAddress {

@@ -1,5 +1,6 @@
 internal import ClientProtocol
 internal import Determinism
+internal import Exemptions
 internal import Faults
 internal import KeyValueStore
 internal import NetworkTypes
@@ -55,7 +56,9 @@ extension SimulatedCluster {
       entry.hold == nil && entry.past.isEmpty && nodes.contains(where: \.isPermanentlyDown)
     var service = entry.service
     service.nodes = isWaiting ? nodes.filter { !$0.isPermanentlyDown }.map(\.id) : []
-    if service != entry.service { change(.define(service)) }
+    guard service != entry.service else { return }
+    if isWaiting { exempt(.firstTakeoverAwaitsDeadNode) }
+    change(.define(service))
   }
 
   /// Tries to define one IP of an existing address group as a separate service address, which the
@@ -120,7 +123,7 @@ extension SimulatedCluster {
     killGuard(of: holder, for: .milliseconds(20))
     try run(until: now + settings.electionLeast) { assignment()?.isRecalled == true }
     if assignment()?.isRecalled == true, sendOperatorRequest(leader, .transferLeadership(to: nil)) {
-      statistics.movesInterrupted += 1
+      reach(.moveInterrupted)
     }
     try run(until: now + settings.electionMost * 2)
     return true
@@ -243,22 +246,27 @@ extension SimulatedCluster {
 
   /// Checks that a flapping health check does not move any address.
   func checkAddressesAreStable() throws(SimulationViolation) {
-    guard parameters.services > 0, let leader, let term = leader.process?.view.term else { return }
+    guard parameters.services > 0 else { return }
+    guard let leader, let term = leader.process?.view.term else {
+      return exempt(.noLeaderAtStartOfCheck)
+    }
     let excused = serviceAddresses.filter(mayFailBackendChecks).map(\.address)
-    let assignments = {
-      leader.process?.replica.state.store.services.entries.values
-        .filter { !excused.contains($0.service.address) }.map(\.hold?.number)
-    }
-    let before = assignments()
+    let entries = { leader.process?.replica.state.store.services.entries }
+    let before = entries()
     try flapChecks(at: leader)
-    guard self.leader === leader, leader.process?.view.term == term else { return }
-    let after = assignments()
-    // If only witnesses are left, the assignments of dead holders may still be expiring.
-    let haveExpired =
-      !nodes.contains { canServe($0.id) }
-      && zip(before ?? [], after ?? []).allSatisfy { $0 == $1 || $1 == nil }
-    guard before == after || haveExpired else {
-      throw SimulationViolation("service addresses move although nothing happens")
+    guard self.leader === leader, leader.process?.view.term == term, let before,
+      let after = entries()
+    else { return exempt(.leaderChangedDuringCheck) }
+    for address in Array(before.keys) + Array(after.keys)
+    where before[address]?.hold?.number != after[address]?.hold?.number {
+      if excused.contains(address) {
+        exempt(.backendChecksAfterOverlap)
+      } else if after[address]?.hold == nil, !nodes.contains(where: { canServe($0.id) }) {
+        exempt(.assignmentsExpireBesideWitness)
+      } else {
+        throw SimulationViolation("service addresses move although nothing happens")
+      }
     }
+    reach(.flappingCheckIgnored)
   }
 }

@@ -15,7 +15,7 @@ extension SimulatedCluster {
     switch action {
     case .claim(let term, _) where loopbackHolder ?? node.nodeIndex == node.nodeIndex:
       loopbackHolder = node.nodeIndex
-      statistics.addressMoves += 1
+      reach(.vipClaimed)
       enqueue(.address(.claimed(term)), to: node)
     case .claim(let term, _): enqueue(.address(.refused(term, .busy)), to: node)
     case .release:

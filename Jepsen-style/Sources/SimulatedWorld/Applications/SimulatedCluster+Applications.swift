@@ -2,6 +2,7 @@ internal import BinaryCodec
 internal import ClientProtocol
 internal import ClientServices
 internal import Determinism
+internal import Exemptions
 internal import Faults
 internal import RaftTypes
 internal import Replica
@@ -194,7 +195,7 @@ extension SimulatedCluster {
     }
     applications[index].lock = lock
     applications[index].grants.append(grant)
-    statistics.serviceLocks += 1
+    reach(.serviceLockGranted)
   }
 
   /// The cleanup of an earlier attempt must not delete the key of a client that holds the lock.
@@ -223,7 +224,7 @@ extension SimulatedCluster {
         fail("a\(index) reads \(value) from its session, after writing \(session.value)")
       }
       applications[index].session?.lastUse = startTime
-      statistics.sessionUses += 1
+      reach(.sessionUsed)
     case .failure(let error) where error.code == .notFound:
       applications[index].session = nil
       let idle = now.since(session.lastUse).milliseconds
@@ -258,18 +259,22 @@ extension SimulatedCluster {
       var previous = previous
       for change in changes {
         if change.leader != leader(change.revision.number) { fail("an observer reports \(change)") }
-        if let previous, !maySkip,
+        if let previous,
           let missed = (previous.revision.number..<change.revision.number).first(where: {
             !oracle.responseChecker.store.events(of: $0, for: WatchQuery(range: range)).isEmpty
               && leader($0) != previous.leader
           })
         {
-          fail("an observer misses the change of leader at revision \(missed)")
+          if maySkip {
+            exempt(.observerSkipsAfterOutage)
+          } else {
+            fail("an observer misses the change of leader at revision \(missed)")
+          }
         }
         previous = change
-        statistics.leadersObserved += 1
+        reach(.leaderObserved)
       }
-      if changes.count > 1 { statistics.leaderBatches += 1 }
+      if changes.count > 1 { reach(.leaderBatchObserved) }
       pause { [unowned self, previous] in
         observe(name, with: observer, after: previous, maySkip: maySkip, finish, pause: pause)
       }

@@ -1,6 +1,7 @@
 internal import ClientProtocol
 internal import ClientServices
 internal import Determinism
+internal import Exemptions
 internal import Faults
 internal import KeyValueStore
 internal import RaftCore
@@ -9,7 +10,7 @@ internal import Replica
 
 /// Checks that planned work on a healthy cluster fails no request of clients that never retry.
 final class MaintenanceChecker {
-  private enum Work: CaseIterable { case move, restartLeader, restartFollower, demoteLeader }
+  enum Work: CaseIterable { case move, restartLeader, restartFollower, demoteLeader }
 
   private unowned let world: SimulatedCluster
   private var isSending = true
@@ -23,38 +24,63 @@ final class MaintenanceChecker {
         !listener.hasStuckDrain && world.isAddressSettled
       }
       guard hasEnded else { throw SimulationViolation("maintenance: a stuck drain never ends") }
+      world.exempt(.stuckDrainAwaited)
     }
     self.world = world
   }
 
   /// - Precondition: all faults are healed, and all nodes have converged.
   func run() throws(SimulationViolation) {
-    guard let leader = world.leader, let voters = world.membership?.voters.map(world.node),
-      voters.count >= 3, voters.allSatisfy(\.isUp), world.isAddressSettled,
-      leader.process?.replica.state.core.hasFitSuccessor == true
-    else { return }
+    guard let leader = world.leader, let voters = world.membership?.voters.map(world.node) else {
+      return world.exempt(.noLeaderAtStartOfCheck)
+    }
+    guard voters.count >= 3 else { return }
+    guard voters.allSatisfy(\.isUp) else { return world.exempt(.voterIsUnusable) }
+    guard world.isAddressSettled else { return world.exempt(.vipUnsettledBeforePlannedWork) }
+    guard leader.process?.replica.state.core.hasFitSuccessor == true else {
+      return world.exempt(.noFitSuccessor)
+    }
     let follower = voters.filter { $0 !== leader }.pick(&world.clientRandom)
     let work = Work.allCases.pick(&world.clientRandom)
     world.note("!!", "planned work: \(work), with clients at \(leader.id) and \(follower.id)")
     for node in [nil, nil, leader, follower] { send(to: node) }
     try world.run(until: world.now + world.clientDelay() * 4)
-    switch work {
-    case .move: _ = world.sendOperatorRequest(follower, .transferLeadership(to: nil))
-    case .restartLeader: world.enqueue(.stop, to: leader)
-    case .restartFollower: world.enqueue(.stop, to: follower)
-    case .demoteLeader: world.requestChange(.demote(leader.id), of: leader)
-    }
-    try world.runReadyNodes()
-    try world.finishRestarts(of: voters)
-    let hasMoved = try world.poll(until: world.now + world.timeout + .seconds(3)) {
-      (work == .restartFollower || world.leader !== leader) && world.isAddressSettled
+    try complete(work, under: leader) { () throws(SimulationViolation) in
+      switch work {
+      case .move: _ = world.sendOperatorRequest(follower, .transferLeadership(to: nil))
+      case .restartLeader: world.enqueue(.stop, to: leader)
+      case .restartFollower: world.enqueue(.stop, to: follower)
+      case .demoteLeader: world.requestChange(.demote(leader.id), of: leader)
+      }
+      try world.runReadyNodes()
+      try world.finishRestarts(of: voters)
     }
     isSending = false
     try world.run(until: world.now + Self.timeout) { self.pending == 0 }
     if let failure = failure ?? (pending > 0 ? "a request is never answered" : nil) {
       throw SimulationViolation("maintenance: during \(work), \(failure)")
     }
-    if hasMoved { world.statistics.plannedHandovers += 1 }
+    world.reach(.plannedHandover)
+  }
+
+  /// Performs the work until leadership has moved, where it must, and the VIP serves again.
+  func complete(
+    _ work: Work, under leader: SimulatedNode, by perform: () throws(SimulationViolation) -> Void
+  ) throws(SimulationViolation) {
+    let term = leader.process?.view.term
+    for attempt in 0..<3 {
+      if attempt > 0 { world.exempt(.plannedWorkRepeated) }
+      try perform()
+      let hasMoved = try world.poll(until: world.now + world.timeout + .seconds(3)) {
+        (work == .restartFollower || world.leader !== leader) && world.isAddressSettled
+      }
+      if hasMoved { return }
+      guard world.isAddressSettled else {
+        throw SimulationViolation("maintenance: after \(work), no leader serves the VIP")
+      }
+      if leader.process?.view.term != term { return world.exempt(.leaderReturnsAfterHandover) }
+    }
+    throw SimulationViolation("maintenance: \(work) never moves the leadership")
   }
 
   private static let timeout = TimeSpan.seconds(30)
@@ -90,10 +116,11 @@ final class MaintenanceChecker {
       context.end()
       answered()
       pending -= 1
-      if case .failed(let error) = reply.body,
-        !isRead || !isFromLaggingNode(error, node, appliedAtStart: applied)
-      {
-        return fail("a request at \(address) fails: \(error)")
+      if case .failed(let error) = reply.body {
+        guard isRead, isFromLaggingNode(error, node, appliedAtStart: applied) else {
+          return fail("a request at \(address) fails: \(error)")
+        }
+        world.exempt(.laggingReaderStops)
       }
       next()
     }

@@ -25,8 +25,7 @@ struct MemoryLimitChecker {
     }
   }
 
-  func mayAppend(_ command: Bytes) -> Bool {
-    guard isAtLimit, !SafetyOracle.values(in: command).isEmpty else { return true }
+  func wasReceivedBelowLimit(_ command: Bytes) -> Bool {
     let submitted = try? Command(decoding: command).asSubmitted
     let forwarded = forwardedCalls.compactMap { call -> Bytes? in
       if case .write(let command)? = try? ClientCall(decoding: call).request {

@@ -1,6 +1,7 @@
 internal import BinaryCodec
 internal import ClientProtocol
 internal import Determinism
+internal import Exemptions
 internal import RaftCore
 internal import RaftTypes
 
@@ -31,6 +32,7 @@ struct SafetyOracle {
   /// The highest log index in any client response.
   private(set) var acknowledged = LogIndex.zero
   private(set) var elections = 0
+  private(set) var exemptions = Counts<SimulatorExemption>()
   /// Terms whose election was started by a leadership transfer.
   private var transfers: Set<Term> = []
 
@@ -211,9 +213,13 @@ struct SafetyOracle {
     // The new leader must have the recent entries that were committed in terms before its own. It
     // need not have entries committed in later terms, because a paused candidate may resume and win
     // its election after the cluster has moved to a newer term.
-    for offset in committedPositions.indices.suffix(64) where commitTerms[offset] < node.term {
+    for offset in committedPositions.indices.suffix(64) {
       let position = committedPositions[offset]
       guard position.index <= node.log.base.index || node.log.holds(position) else {
+        guard commitTerms[offset] < node.term else {
+          exemptions.add(.candidateWinsPastTerm)
+          continue
+        }
         throw SimulationViolation(
           "leader completeness: \(node.id) leads \(node.term) without \(position)")
       }

@@ -28,7 +28,7 @@ extension SimulatedCluster {
     if view.isLeader, !old.isLeader || view.term != old.term {
       try oracle.recordLeader(replica.state.core)
     }
-    if view.isLeader, !old.isLeader, isWitness(node(id)) { statistics.witnessTerms += 1 }
+    if view.isLeader, !old.isLeader, isWitness(node(id)) { reach(.witnessElected) }
     if view.holdsAddress, !old.holdsAddress { try checkHolder(&replica) }
     transcript.mix(view.term.number << 32 ^ view.commit.number << 8 ^ id.number)
     transcript.mix(
@@ -95,16 +95,11 @@ extension SimulatedCluster {
 
   /// Checks that a node does not consider itself the VIP holder while another node holds the VIP.
   /// It is not an error if no node holds it, because the kernel may expire the VIP just before the
-  /// process releases it. The check is skipped if clock drift exceeds the assumed limit.
+  /// process releases it. The exemptions for two holders apply.
   func checkAddress(_ node: SimulatedNode, _ view: ObservedNodeState) throws(SimulationViolation) {
     guard view.holdsAddress else { return }
     if let fleet {
-      let observer = fleet.exclusivity
-      guard !observer.toleratesOverlaps,
-        fleet.hosts.contains(where: {
-          $0 !== node.host && observer.isAccountable($0, for: HostFleet.vip)
-        })
-      else { return }
+      guard fleet.exclusivity.hasRival(of: node.host, for: HostFleet.vip) else { return }
     } else if loopbackHolder ?? node.nodeIndex == node.nodeIndex {
       return
     }

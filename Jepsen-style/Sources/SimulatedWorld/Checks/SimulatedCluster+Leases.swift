@@ -1,4 +1,5 @@
 internal import Determinism
+internal import Exemptions
 internal import PeerProtocol
 internal import RaftCore
 internal import RaftTypes
@@ -20,15 +21,14 @@ extension SimulatedCluster {
   private func checkLease(
     _ node: SimulatedNode, _ view: ObservedNodeState, _ from: Instant
   ) throws(SimulationViolation) {
-    // Check the lease only under a committed configuration. While the membership is changing, the
-    // previous voters may have confirmed the lease.
     guard let core = node.process?.replica.state.core, let membership = core.membership,
-      let configured = core.configurations.effectiveIndex, configured <= view.commit
+      let configured = core.configurations.effectiveIndex
     else { return }
     for voterSet in membership.voterSets {
       guard let confirmedAt = node.contacts.lastConfirmedRoundTime(by: voterSet, for: node.id)
       else { continue }
       guard from <= node.clock.local(confirmedAt) else {
+        if configured > view.commit { return exempt(.confirmedByFormerVoters) }
         throw SimulationViolation(
           "\(node.id) in \(view.term) counts its lease from later than it asked")
       }
@@ -41,25 +41,25 @@ extension SimulatedCluster {
   private func checkPreviousLeaderContact(_ node: SimulatedNode, _ view: ObservedNodeState)
     throws(SimulationViolation)
   {
-    // Voters report elapsed time by their own clocks, so this check needs bounded drift.
-    guard isClockDriftBounded, let core = node.process?.replica.state.core,
+    guard let core = node.process?.replica.state.core,
       case .leader(let leadership) = core.role, let membership = core.membership
     else { return }
     for voterSet in membership.voterSets {
-      let coveredVoters = nodes.filter { voter in
-        guard voterSet.contains(voter.id), voter.hasVoted(for: node.id, in: view.term) else {
-          return false
-        }
-        // Ignore the voter's contact with leaders of this or a later term. Such contact is possible
-        // because a paused candidate may count its votes after the voters have started following a
-        // newer leader.
-        guard let contact = voter.contacts.lastLeaderContact, contact.term < view.term else {
-          return true
-        }
-        return node.clock.local(voter.clock.simulationTime(contact.at)) <= leadership.heard
-          + Self.rounding
+      let voters = nodes.filter {
+        voterSet.contains($0.id) && $0.hasVoted(for: node.id, in: view.term)
       }
-      guard coveredVoters.count > voterSet.count / 2 else {
+      let uncovered = voters.compactMap { voter -> Term? in
+        guard let contact = voter.contacts.lastLeaderContact else { return nil }
+        let heard = node.clock.local(voter.clock.simulationTime(contact.at))
+        return heard <= leadership.heard + Self.rounding ? nil : contact.term
+      }
+      if voters.count - uncovered.count > voterSet.count / 2 { continue }
+      // A paused candidate may count its votes after the voters have begun to follow a newer leader.
+      if voters.count - uncovered.count(where: { $0 < view.term }) > voterSet.count / 2 {
+        exempt(.candidateWinsPastTerm)
+      } else if !isClockDriftBounded {
+        exempt(.leaderContactUnderClockDrift)
+      } else {
         throw SimulationViolation(
           "\(node.id) leads \(view.term) and forgets whom its voters of \(voterSet) have heard")
       }

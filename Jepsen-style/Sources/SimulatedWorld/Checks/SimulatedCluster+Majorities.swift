@@ -1,4 +1,5 @@
 internal import Determinism
+internal import Exemptions
 internal import RaftCore
 internal import RaftTypes
 internal import Replica
@@ -52,9 +53,12 @@ extension SimulatedCluster {
       return since + settings.electionMost * 11 / 10 < now || since < requestedAt ?? since
     }
     if nodes.contains(where: { $0.unresponsiveSince != nil }) {
-      statistics.changesWithFailedNodes += 1
+      reach(.changeBesideFailedNode)
     }
-    guard membership.voters.count - failed.count < Quorum.size(of: membership.voters.count) else {
+    let majority = Quorum.size(of: membership.voters.count)
+    guard membership.voters.count - failed.count < majority else {
+      let responsive = membership.voters.count { node($0).unresponsiveSince == nil }
+      if responsive < majority { exempt(.voterFailedJustBeforeChange) }
       return
     }
     throw SimulationViolation(
@@ -145,13 +149,13 @@ extension SimulatedCluster {
       }
     }
     guard index > replica.state.core.snapshot?.position.index ?? .zero,
-      index > replica.state.core.log.base.index,
-      node(id).process?.damagedSnapshots.contains(index) == false
+      index > replica.state.core.log.base.index, let process = node(id).process
     else { return }
     switch replica.state.core.log.slot(at: index) {
     case .entry(let entry)? where entry.isConfiguration: break
     case .onDisk?: break
     case .entry?, .faulty?, nil:
+      if process.damagedSnapshots.contains(index) { return exempt(.configurationOfDamagedSnapshot) }
       throw SimulationViolation(
         "configuration: \(id) follows that of \(index), which is not in its log")
     }

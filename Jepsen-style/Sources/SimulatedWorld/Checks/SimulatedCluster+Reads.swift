@@ -1,5 +1,6 @@
 internal import ClientProtocol
 internal import Determinism
+internal import Exemptions
 internal import Faults
 internal import RaftCore
 internal import RaftTypes
@@ -13,18 +14,17 @@ extension SimulatedCluster {
   func checkRead(of client: Int, _ attempt: UInt64, by node: SimulatedNode)
     throws(SimulationViolation)
   {
-    // Skip the check while the latest configuration is uncommitted, because the voters of the
-    // previous configuration may have confirmed this read.
     guard let view = node.process?.view, view.isLeader, !clients[client].usesLeaseReads,
       clients[client].attempt == attempt, let arrival = clients[client].arrivalAtLeader,
       arrival.term == view.term,
       let configured = node.process?.replica.state.core.configurations.effectiveIndex,
-      configured <= view.commit, let membership = node.process?.replica.state.core.membership
+      let membership = node.process?.replica.state.core.membership
     else { return }
     for voterSet in [membership.voters] + (membership.outgoing.map { [$0] } ?? []) {
       guard let confirmedAt = node.contacts.lastConfirmedRoundTime(by: voterSet, for: node.id)
       else { continue }
       guard confirmedAt >= arrival.at else {
+        if configured > view.commit { return exempt(.confirmedByFormerVoters) }
         throw SimulationViolation(
           "\(node.id) in \(view.term) answers a read that no later round proves")
       }
@@ -38,11 +38,11 @@ extension SimulatedCluster {
   {
     if view.isLeader, view.term > old.term || !old.isLeader { try checkOlderLeases(node, view) }
     guard view.leaseReads > old.leaseReads else { return }
-    statistics.leaseReads += Int(view.leaseReads - old.leaseReads)
+    reach(.leaseRead, times: Int(view.leaseReads - old.leaseReads))
     let other = nodes.first { other in
       other.process.map { $0.view.isLeader && $0.view.term > old.term } ?? false
     }
-    guard let other, isClockDriftBounded else { return }
+    guard let other else { return }
     throw SimulationViolation(
       "\(node.id) answers from a lease in \(old.term), and \(other.id) leads later")
   }
@@ -52,7 +52,7 @@ extension SimulatedCluster {
   private func checkOlderLeases(_ node: SimulatedNode, _ view: ObservedNodeState)
     throws(SimulationViolation)
   {
-    guard parameters.leaseReads != .none, isClockDriftBounded else { return }
+    guard parameters.leaseReads != .none else { return }
     for other in nodes {
       guard let process = other.process, process.view.isLeader, process.view.term < view.term,
         let until = process.replica.state.core.leaseReadsUntil, other.clock.local(now) < until

@@ -1,6 +1,7 @@
 internal import BinaryCodec
 internal import ClientProtocol
 internal import Determinism
+internal import Exemptions
 internal import PeerProtocol
 internal import RaftTypes
 internal import Replica
@@ -11,8 +12,9 @@ struct WriteOutcomeChecker {
   private struct Write {
     let command: Command
     let deadline: Instant
-    /// Whether nothing but the deadline excuses an unknown outcome.
-    var mustBeKnown: Bool
+    /// Whether the feature level promises a known outcome for this command.
+    let mustBeKnown: Bool
+    var hasMetSnapshot = false
   }
 
   private var writes: [UInt64: Write] = [:]
@@ -51,23 +53,24 @@ struct WriteOutcomeChecker {
     _ statistics: inout SimulationStatistics
   ) throws(SimulationViolation) {
     for case .installedSnapshot in effects.events {
-      for tag in writes.keys { writes[tag]?.mustBeKnown = false }
+      for tag in writes.keys { writes[tag]?.hasMetSnapshot = true }
     }
     for outbound in effects.frames { count(outbound.frame, &statistics) }
     for response in effects.responses {
       guard let write = writes.removeValue(forKey: response.tag) else { continue }
       let wasUnanswered = unanswered.removeValue(forKey: write.command) != nil
       guard case .failed(let error) = response.reply.body else {
-        if wasUnanswered { statistics.writesWithoutResponse += 1 }
+        if wasUnanswered { statistics.situations.add(.writeWithoutResponse) }
         continue
       }
       if error.outcome == .notApplied { try ledger.recordRejection(write.command) }
-      guard error.outcome == .unknown, now < write.deadline, !effects.stopped else { continue }
-      guard !write.mustBeKnown else {
+      guard error.outcome == .unknown, write.mustBeKnown, now < write.deadline, !effects.stopped
+      else { continue }
+      guard write.hasMetSnapshot else {
         throw SimulationViolation(
           "unknown outcome: \(response.reply.stamp.node) gives up on a write (\(error.message))")
       }
-      if wasUnanswered { statistics.writesHiddenBySnapshot += 1 }
+      statistics.exemptions.add(.outcomeHiddenBySnapshot)
     }
   }
 
@@ -76,9 +79,9 @@ struct WriteOutcomeChecker {
       let command = Command(of: call), command.forwardedID != nil, !command.isRenewal
     else { return }
     if command.operation == .timePasses {
-      statistics.barriers += 1
+      statistics.situations.add(.barrier)
     } else if unanswered.updateValue(message.id, forKey: command.asSubmitted) != nil {
-      statistics.writesResent += 1
+      statistics.situations.add(.writeResent)
     }
   }
 }

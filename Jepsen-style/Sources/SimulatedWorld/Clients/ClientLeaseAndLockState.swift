@@ -41,7 +41,10 @@ struct LeaseExpiryChecker {
 
   /// Forgets when a lease expired. A retried grant can recreate an expired lease under the same ID,
   /// and the old expiry time would make the new lease appear to have expired early.
-  mutating func clearExpiry(_ lease: UInt64) { expiryTimes[lease] = nil }
+  /// - Returns: Whether the lease had expired.
+  mutating func clearExpiry(_ lease: UInt64) -> Bool {
+    expiryTimes.removeValue(forKey: lease) != nil
+  }
 
   mutating func recordExpiry(_ lease: UInt64, at now: Instant) throws(SimulationViolation) {
     expiryTimes[lease] = now

@@ -2,6 +2,7 @@ internal import BinaryCodec
 internal import ClientProtocol
 internal import ClientServices
 internal import Determinism
+internal import Exemptions
 internal import Faults
 internal import Histories
 internal import KeyValueStore
@@ -148,7 +149,7 @@ extension SimulatedCluster {
         throw SimulationViolation("locks: client \(index) gets \(grant), which \(first) has")
       }
       clients[index].coordination.grant = grant
-      statistics.locks += 1
+      reach(.lockGranted)
     case .failed, nil: break
     }
     if case .failed(let error) = reply.body {
@@ -205,8 +206,9 @@ extension SimulatedCluster {
     _ command: Command, _ result: CommandResult, since sent: Instant
   ) throws(SimulationViolation) {
     func note(_ lease: LeaseID, _ timeToLive: UInt64) throws(SimulationViolation) {
-      if oracle.responseChecker.store.leases[lease.number] != nil {
-        leases.clearExpiry(lease.number)
+      if oracle.responseChecker.store.leases[lease.number] != nil, leases.clearExpiry(lease.number)
+      {
+        exempt(.leaseGrantedAgain)
       }
       try leases.recordRenewal(lease.number, timeToLive, since: sent)
     }
@@ -220,7 +222,10 @@ extension SimulatedCluster {
 
   /// Checks that once renewals stop, every lease expires at most one second late.
   func checkLeasesExpire() throws(SimulationViolation) {
-    guard let leader, let term = leader.process?.view.term else { return }
+    guard !oracle.responseChecker.store.leases.isEmpty else { return }
+    guard let leader, let term = leader.process?.view.term else {
+      return exempt(.noLeaderAtStartOfCheck)
+    }
     let startTime = now
     // Allow for slow clocks and commit latency.
     let margin =
@@ -238,19 +243,22 @@ extension SimulatedCluster {
       try run(until: now + .seconds(10)) {
         leader.process?.replica.state.store.appliedIndex ?? lastIndex >= lastIndex
       }
-      guard self.leader === leader, leader.process?.view.term == term else { return }
+      guard self.leader === leader, leader.process?.view.term == term else {
+        return exempt(.leaderChangedDuringCheck)
+      }
       // A dictionary's order differs between processes, and a replay must report the same lease.
       let overdue = oracle.responseChecker.store.leases.filter { deadline($0.value) <= due }
       if let late = overdue.min(by: { $0.key < $1.key }) {
         throw SimulationViolation("leases: \(late.key) of \(late.value.timeToLive) ms does not end")
       }
     }
+    reach(.lastLeasesExpired)
   }
 
   /// Checks that each lease expired by the newly committed entries lasted for its full TTL.
   func checkExpired() throws(SimulationViolation) {
     for lease in oracle.responseChecker.takeExpired() {
-      statistics.leasesEnded += 1
+      reach(.leaseExpired)
       try leases.recordExpiry(lease, at: now)
     }
   }

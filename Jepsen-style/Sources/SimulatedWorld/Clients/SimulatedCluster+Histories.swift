@@ -44,7 +44,7 @@ extension SimulatedCluster {
     }
     switch outcome {
     case .ok: statistics.answered += 1
-    case .unknown: statistics.unknown += 1
+    case .unknown: reach(.unknownOutcome)
     case .failed: break
     }
     let process = HistoryProcess.client(Int64(index))

@@ -29,8 +29,8 @@ extension SimulatedCluster {
       runCheck { () throws(SimulationViolation) in
         try oracle.responseChecker.check(query, page, reply.stamp)
       }
-      statistics.staleReads += 1
-      if node.process?.view.leader == nil { statistics.staleReadsWithoutLeader += 1 }
+      reach(.staleReadAfterStart)
+      if node.process?.view.leader == nil { reach(.staleReadWithoutLeader) }
     }
   }
 

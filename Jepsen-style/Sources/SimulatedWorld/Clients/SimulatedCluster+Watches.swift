@@ -1,6 +1,7 @@
 internal import ClientProtocol
 internal import ClientServices
 internal import Determinism
+internal import Exemptions
 internal import Faults
 internal import RaftTypes
 internal import Replica
@@ -26,7 +27,7 @@ extension SimulatedCluster {
     guard node.isUp, node.pausedUntil == nil else {
       return scheduleReconnect(index, in: .milliseconds(50))
     }
-    if watchers[index].deliveredRevision != nil { statistics.watchesResumed += 1 }
+    if watchers[index].deliveredRevision != nil { reach(.watchResumed) }
     watchers[index].nodeIndex = node.nodeIndex
     watchers[index].hasStarted = false
     watchers[index].partialEvents = []
@@ -120,7 +121,9 @@ extension SimulatedCluster {
     watchers[index].partialEvents += revision.events
     guard !revision.isPart else { return }
     var expected = oracle.responseChecker.store.events(of: number, for: watchers[index].query)
-    if number <= oracle.responseChecker.store.compacted {
+    let isCompacted = number <= oracle.responseChecker.store.compacted
+    if isCompacted, watchers[index].partialEvents != expected {
+      exempt(.previousValuesCompacted)
       // Compare the events without the keys' previous values, because compaction may already have
       // removed those values.
       expected = expected.map { KeyEvent($0.kind) }
@@ -134,7 +137,7 @@ extension SimulatedCluster {
     }
     watchers[index].partialEvents = []
     watchers[index].deliveredRevision = number
-    statistics.revisionsWatched += 1
+    reach(.revisionWatched)
   }
 
   /// Advances the watcher to `revision`, checking that it missed no matching event.

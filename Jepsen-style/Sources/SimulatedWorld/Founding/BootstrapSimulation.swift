@@ -1,5 +1,6 @@
 internal import BinaryCodec
 internal import Determinism
+internal import Exemptions
 internal import Faults
 internal import RaftTypes
 internal import Replica
@@ -60,6 +61,7 @@ struct BootstrapSimulation {
   private var trusted: [ClusterID: [DiskIncarnation]] = [:]
   private var commitments: [ClusterID: Set<DiskIncarnation>] = [:]
   private(set) var wipes = 0
+  private(set) var exemptions = Counts<SimulatorExemption>()
 
   var proposals: Int { trusted.count }
 
@@ -85,7 +87,10 @@ struct BootstrapSimulation {
       machines[index].disk.restart()
     }
     for _ in 0..<100 {
-      if isSettled { return }
+      if isSettled {
+        if !machines.indices.allSatisfy(canVote) { exemptions.add(.foundersLostMajority) }
+        return
+      }
       for _ in 0..<100 { try step(isFaultFree: true) }
     }
     throw InvariantError(seed: seed, reason: "no cluster was founded")

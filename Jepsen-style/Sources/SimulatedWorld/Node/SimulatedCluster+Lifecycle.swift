@@ -1,5 +1,6 @@
 internal import ClientProtocol
 internal import Determinism
+internal import Exemptions
 internal import Faults
 internal import KeyValueStore
 internal import PeerProtocol
@@ -38,6 +39,7 @@ extension SimulatedCluster {
     process.damagedSnapshots = recovery.damaged.map(\.index)
     process.servedBeforeStart = node.served
     node.process = process
+    if !process.view.isStateValid { reach(.startWithoutState) }
     node.unresponsiveSince = nil
     scheduleStaleReads(afterStartOf: node)
     note("\(node.id)", "starts: \(node.hardState), log \(log.last), \(recovery.notes)")
@@ -92,6 +94,7 @@ extension SimulatedCluster {
       throw SimulationViolation(
         "\(node.id) had synced \(node.synced), after the crash its log ends at \(log.last)")
     }
+    if log.last < node.synced { exempt(.interruptedOverwrite) }
     let hardState = recovery.ballot
     guard
       hardState.term > node.hardState.term || hardState == node.hardState

@@ -146,11 +146,11 @@ extension SimulatedCluster {
   }
 
   private func count(_ readRequest: LogReadRequest, _ entries: [Entry]) {
-    if entries.isEmpty { statistics.vainRecalls += 1 }
+    if entries.isEmpty { reach(.emptyLogRead) }
     switch readRequest.purpose {
-    case .replication: statistics.recalledToReplicate += entries.count
-    case .repair: statistics.recalledToRepair += entries.count
-    case .application: statistics.recalledToApply += entries.count
+    case .replication: reach(.entryReadForFollower, times: entries.count)
+    case .repair: reach(.entryReadForRepair, times: entries.count)
+    case .application: reach(.entryReadToApply, times: entries.count)
     }
   }
 }

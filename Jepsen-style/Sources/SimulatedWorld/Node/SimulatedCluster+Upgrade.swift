@@ -57,6 +57,6 @@ extension SimulatedCluster {
     }
     guard initialLevel < level, !isLevelRaised else { return }
     isLevelRaised = true
-    statistics.raised += 1
+    reach(.levelRaised)
   }
 }

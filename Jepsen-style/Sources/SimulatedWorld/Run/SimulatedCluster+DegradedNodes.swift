@@ -1,4 +1,5 @@
 internal import Determinism
+internal import Exemptions
 internal import Faults
 internal import RaftCore
 internal import RaftTypes
@@ -12,7 +13,8 @@ extension SimulatedCluster {
 
   func requireProgressBesideDegradedNodes(_ quorum: [SimulatedNode]) throws(SimulationViolation) {
     let degraded = nodes.filter { node in !quorum.contains { $0 === node } }
-    guard !degraded.isEmpty, !isChangingMembers else { return }
+    guard !degraded.isEmpty else { return }
+    guard !isChangingMembers else { return exempt(.membershipIsChanging) }
     note("!!", "heals \(quorum.map(\.id)); the others keep running, degraded")
     try heal(nodes)
     // A connection needs both directions to open, and then survives the loss of one.
@@ -27,8 +29,8 @@ extension SimulatedCluster {
       let awaited = nodesAwaited(healthy: quorum)
       let (committed, backlog) = (oracle.lastCommitted, missingEntries(of: awaited))
       guard let found = try observeStability(probe, quorum) else {
-        statistics.degradedPeriods += 1
-        if let hungLeader, hungLeader !== leader { statistics.hungLeaders += 1 }
+        reach(.servedBesideDegradedNodes)
+        if let hungLeader, hungLeader !== leader { reach(.hungLeaderReplaced) }
         return
       }
       note("!!", found)
@@ -36,20 +38,26 @@ extension SimulatedCluster {
       // With the smallest append limit, a leader reads one entry at a time from its slow disk. The
       // next commit may have to wait until a follower has caught up in this way, or has
       // received a snapshot in the smallest chunks.
+      let hasMoreEntries = missingEntries(of: awaited) < backlog
       let isCatchingUp = progress.record(
-        hasMoreEntries: missingEntries(of: awaited) < backlog,
-        snapshotBytes: snapshotBytes(awaited))
-      // With that limit, clients can also outpace replication. The probe's writes are committed
-      // only after the entries that were already waiting.
-      let isWaitingLegitimately =
-        oracle.lastCommitted == committed ? isCatchingUp : oracle.lastCommitted < inherited
-      if !isWaitingLegitimately { attempts += 1 }
+        hasMoreEntries: hasMoreEntries, snapshotBytes: snapshotBytes(awaited))
+      if oracle.lastCommitted == committed, isCatchingUp {
+        let follower: SimulatorExemption =
+          awaited.count > quorum.count ? .degradedFollowerAwaited : .healthyFollowerAwaited
+        exempt(hasMoreEntries ? follower : .snapshotTransferAwaited)
+      } else if oracle.lastCommitted != committed, oracle.lastCommitted < inherited {
+        // With that limit, clients can also outpace replication.
+        exempt(.backlogAwaited)
+      } else {
+        // The faults begin with the first period, which may therefore contain an election.
+        if attempts > 0 { exempt(.unstablePeriodRepeated) }
+        attempts += 1
+      }
     }
-    // A promotion or a disk replacement can take the majority from the healthy nodes, and corrupt
-    // entries may have their only intact copies on the others.
-    guard possibleMemberships().allSatisfy({ isQuorum(quorum, of: $0) }),
-      quorum.allSatisfy(isIntact)
-    else { return }
+    guard possibleMemberships().allSatisfy({ isQuorum(quorum, of: $0) }) else {
+      return exempt(.healthyNodesLostMajority)
+    }
+    guard quorum.allSatisfy(isIntact) else { return exempt(.healthyNodeIsCorrupt) }
     throw SimulationViolation(
       "liveness: beside the degraded nodes \(degraded.map(\.id)), \(problem)"
         + nodes.map { "\n  " + describe($0) }.joined())
@@ -138,7 +146,9 @@ extension SimulatedCluster {
     }
     guard let leader else { return "there is no leader" }
     guard leader === first, leader.process?.view.term == term else { return "the leader changes" }
-    guard let membership = leader.process?.replica.state.core.membership else { return nil }
+    guard let membership = leader.process?.replica.state.core.membership else {
+      return "the leader has no configuration"
+    }
     // Raft keeps a leader that any majority follows. That majority may need a slow disk, and may
     // leave out healthy nodes. A follower that lags is served from the leader's disk.
     let followers = nodes.filter {
@@ -146,14 +156,21 @@ extension SimulatedCluster {
         && membership.members[$0.id] != nil && isIntact($0)
         && (!leader.isDiskDegraded || $0.logEnd.index >= oracle.lastCommitted)
     }
-    guard isQuorum(followers, of: membership) else {
-      return oracle.lastCommitted > committed ? nil : "nothing is committed"
+    let needsDegradedNodes = !isQuorum(followers, of: membership)
+    if needsDegradedNodes, oracle.lastCommitted == committed { return "nothing is committed" }
+    let lagging = followers.first { node in
+      quorum.contains { $0 === node } && node.process?.view.applied ?? .zero <= committed
     }
-    guard acknowledged > 0 else { return "no write is acknowledged" }
-    for node in followers where quorum.contains(where: { $0 === node }) {
-      guard node.process?.view.applied ?? .zero > committed else { return "\(node.id) lags" }
+    var problem = acknowledged == 0 ? "no write is acknowledged" : lagging.map { "\($0.id) lags" }
+    if problem == nil, !fencesStayOpen, vipHolders != [leader.nodeIndex] {
+      if isWitness(leader) {
+        exempt(.witnessLeadsBesideDegradedNodes)
+      } else {
+        problem = "the leader lacks the VIP"
+      }
     }
-    let hasVIP = fencesStayOpen || isWitness(leader) || vipHolders == [leader.nodeIndex]
-    return hasVIP ? nil : "the leader lacks the VIP"
+    guard problem != nil, needsDegradedNodes else { return problem }
+    exempt(.leaderNeedsDegradedNodes)
+    return nil
   }
 }

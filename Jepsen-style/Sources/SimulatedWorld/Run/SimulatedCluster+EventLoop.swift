@@ -1,5 +1,6 @@
 internal import ClientProtocol
 internal import Determinism
+internal import Exemptions
 internal import KeyValueStore
 internal import RaftCore
 internal import RaftTypes
@@ -88,7 +89,7 @@ extension SimulatedCluster {
       effects.services, table: effects.serviceTable, updates: effects.balancerUpdates)
     try checkAddress(node, process.view)
     for outbound in effects.frames {
-      try node.checkDurability(of: outbound.frame)
+      if let exemption = try node.checkDurability(of: outbound.frame) { exempt(exemption) }
       try checkVoteTiming(node, outbound.frame)
       try checkForwardedCallID(node, outbound.frame)
     }
@@ -115,8 +116,11 @@ extension SimulatedCluster {
     }
     for event in effects.events {
       note("\(node.id)", "\(event)")
-      if case .installedSnapshot = event { statistics.installs += 1 }
-      if case .wroteSnapshot = event { statistics.snapshots += 1 }
+      if case .installedSnapshot = event { reach(.snapshotInstalled) }
+      if case .wroteSnapshot = event { reach(.snapshotWritten) }
+      if case .discarded(let entries) = event, entries.reason == .torn {
+        reach(.tornWriteDiscarded)
+      }
       if case .changedLevel(let level) = event { try checkLevel(level, at: node) }
       if case .refusedSnapshot(let position, let reason) = event {
         throw SimulationViolation("\(node.id) refuses the snapshot \(position): \(reason)")

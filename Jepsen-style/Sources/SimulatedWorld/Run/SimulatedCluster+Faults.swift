@@ -1,5 +1,6 @@
 internal import ClientProtocol
 internal import Determinism
+internal import Exemptions
 internal import Faults
 internal import RaftCore
 internal import RaftTypes
@@ -99,8 +100,12 @@ extension SimulatedCluster {
     for case .log(let write) in jobs {
       guard case .append(let entries) = write.change else { continue }
       for entry in entries where entry.term == process.view.term {
-        guard case .command(let bytes) = entry.payload, !process.memoryChecker.mayAppend(bytes)
+        guard case .command(let bytes) = entry.payload, !SafetyOracle.values(in: bytes).isEmpty
         else { continue }
+        if process.memoryChecker.wasReceivedBelowLimit(bytes) {
+          exempt(.putAcceptedBelowMemoryLimit)
+          continue
+        }
         throw SimulationViolation(
           "memory: \(node.id) appends \(entry.position), a put that it received at its limit")
       }

@@ -1,5 +1,6 @@
 internal import ClientProtocol
 internal import Determinism
+internal import Exemptions
 internal import Faults
 internal import Histories
 internal import KeyValueStore
@@ -30,21 +31,14 @@ extension SimulatedCluster {
       try requireProgressBesideDegradedNodes(pickQuorum(isMinimal: true))
     }
     var quorum = try healQuorum()
+    if !canElect(quorum) { quorum = try reinforce(.quorumCannotElect) }
     if !canElect(quorum) {
-      statistics.reinforced += 1
-      quorum = try restartRemainingNodes()
-    }
-    // A node with corrupt entries needs time to query its peers for them.
-    if !canElect(quorum) { try run(until: now + timeout) { self.canElect(quorum) } }
-    guard canElect(quorum) else {
-      let report = "blocked" + quorum.map { "\n  " + describe($0) }.joined()
-      // Crashes alone must never do this, whatever they tear.
-      guard parameters.weights.hasDecay || nodes.contains(where: hasUnreliableDisk) else {
-        throw SimulationViolation("liveness: \(report)")
+      try run(until: now + timeout) { self.canElect(quorum) }
+      guard canElect(quorum) else {
+        try requireDiskFaultsToBlock(quorum)
+        return try checkHistories()
       }
-      note("!!", report)
-      statistics.blocked += 1
-      return try checkHistories()
+      exempt(.repairAwaited)
     }
     let probe = makeProbe()
     try requireEventually("no write", of: &quorum) { (subset, end) throws(SimulationViolation) in
@@ -59,6 +53,7 @@ extension SimulatedCluster {
       (_, end) throws(SimulationViolation) in
       try self.poll(until: end + Self.gracePeriod) { self.isAddressSettled }
     }
+    if leader.map(isWitness) == true { exempt(.onlyWitnessSurvives) }
     try healServices()
     try requireServiceAddressesSettled(of: &quorum)
     if try interruptMove() { try requireServiceAddressesSettled(of: &quorum) }
@@ -79,15 +74,42 @@ extension SimulatedCluster {
     try checkLeasesExpire()
     try readAllKeys(probe, quorum)
     try checkHistories()
-    guard parameters.examinesHosts else { return try checkHealedCluster() }
-    for node in nodes { node.host?.programs.isHookBroken = false }
-    quorum = try restartRemainingNodes()
-    try heal(quorum)
-    try requireServiceAddressesSettled(of: &quorum)
-    if parameters.pinsAddresses {
-      try checkPinOutlivesQuorum()
-      return try requireServiceAddressesSettled(of: &quorum)
+    if parameters.examinesHosts { return try examineHosts() }
+    // A third of the runs end with planned work, and a sixth with a failover on slow disks.
+    guard !fencesStayOpen else { return }
+    if clientRandom.chance(1, in: 2) { try checkHealedCluster() }
+    // These scenarios take long, and concern few seeds.
+    let isBalanced = serviceAddresses.contains { !$0.options.balancers.isEmpty }
+    guard parameters.pinsAddresses || isBalanced && !parameters.staysAtLevel4, isClockDriftBounded
+    else { return }
+    for node in nodes { repairDisk(of: node) }
+    // A pin's scenario has three endings, and a few hundred seeds must reach each.
+    if parameters.pinsAddresses { for _ in 0..<2 { try checkPins() } }
+    if isBalanced { try checkFailovers() }
+  }
+
+  /// Accepts that these nodes cannot elect a leader only if disks were corrupted or lost. Crashes
+  /// alone must never block an election, whatever they tear.
+  func requireDiskFaultsToBlock(_ subset: [SimulatedNode]) throws(SimulationViolation) {
+    let report = "blocked" + subset.map { "\n  " + describe($0) }.joined()
+    guard parameters.weights.hasDecay || nodes.contains(where: hasUnreliableDisk) else {
+      throw SimulationViolation("liveness: \(report)")
     }
+    note("!!", report)
+    exempt(.electionBlockedByDiskFaults)
+  }
+
+  private func reinforce(_ exemption: SimulatorExemption) throws(SimulationViolation)
+    -> [SimulatedNode]
+  {
+    exempt(exemption)
+    statistics.reinforced += 1
+    return try restartRemainingNodes()
+  }
+
+  private func examineHosts() throws(SimulationViolation) {
+    if parameters.pinsAddresses { return try checkPins() }
+    var quorum = try healAllHosts()
     try checkHostsAtRest()
     try checkStopHandsOver()
     try requireServiceAddressesSettled(of: &quorum)
@@ -95,14 +117,37 @@ extension SimulatedCluster {
     if let span = fleet?.nemesis.injectLastingFaults() { try run(until: now + span) }
   }
 
-  /// Ends a third of the runs with planned work, and a sixth with a failover on slow disks.
+  private func checkPins() throws(SimulationViolation) {
+    var quorum = try healAllHosts()
+    try checkPinOutlivesQuorum()
+    try requireServiceAddressesSettled(of: &quorum)
+  }
+
+  private func checkFailovers() throws(SimulationViolation) {
+    var quorum = try healAllHosts()
+    try checkStopHandsOver()
+    try requireServiceAddressesSettled(of: &quorum)
+    try checkStandbyTakesOver()
+  }
+
+  private func healAllHosts() throws(SimulationViolation) -> [SimulatedNode] {
+    for node in nodes { node.host?.programs.isHookBroken = false }
+    var quorum = try restartRemainingNodes()
+    try heal(quorum)
+    // Outside `hosts`, a node that returns may be far behind, or need a repair.
+    if !parameters.examinesHosts { _ = try waitForConvergence() }
+    try requireServiceAddressesSettled(of: &quorum)
+    return quorum
+  }
+
   private func checkHealedCluster() throws(SimulationViolation) {
-    guard !fencesStayOpen, clientRandom.chance(1, in: 2) else { return }
     try heal(restartRemainingNodes())
     guard try waitForConvergence() else { return }
     // A node that has just started does not vote yet.
-    try run(until: max(now + settings.electionMost * 2, network.lastArrival ?? now))
-    guard !isChangingMembers else { return }
+    let (votesAt, lastArrival) = (now + settings.electionMost * 2, network.lastArrival ?? now)
+    if lastArrival > votesAt { exempt(.delayedFrameAwaited) }
+    try run(until: max(votesAt, lastArrival))
+    guard !isChangingMembers else { return exempt(.membershipIsChanging) }
     if clientRandom.chance(1, in: 3) { return try requireFailoverOnSlowDisks() }
     try MaintenanceChecker(self).run()
   }
@@ -134,9 +179,10 @@ extension SimulatedCluster {
     _ attempt: ([SimulatedNode], Instant) throws(SimulationViolation) -> Bool
   ) throws(SimulationViolation) {
     if try succeeds(among: quorum, attempt) { return }
-    if lostMajorityToReconfiguration(quorum) || hasLostMembership(quorum) {
-      statistics.reinforced += 1
-      quorum = try restartRemainingNodes()
+    let lostMembership: SimulatorExemption? =
+      hasLostMembership(quorum) ? .quorumLostMembership : nil
+    if let exemption = reconfigurationThatTookMajority(quorum) ?? lostMembership {
+      quorum = try reinforce(exemption)
       if try succeeds(among: quorum, attempt) { return }
     }
     throw SimulationViolation(
@@ -152,10 +198,13 @@ extension SimulatedCluster {
     _ attempt: ([SimulatedNode], Instant) throws(SimulationViolation) -> Bool
   ) throws(SimulationViolation) -> Bool {
     var progress = CatchUpProgress()
+    _ = hasAdvanced(quorum, since: &progress)
     for _ in 0..<Self.attempts {
       let awaitsDisk = now < degradedSyncEnd
       if try attempt(quorum, now + timeout) { return true }
-      guard hasAdvanced(quorum, since: &progress) || awaitsDisk else { return false }
+      let isCatchingUp = hasAdvanced(quorum, since: &progress)
+      guard isCatchingUp || awaitsDisk else { return false }
+      exempt(isCatchingUp ? .catchUpAwaited : .degradedSyncAwaited)
     }
     return false
   }
@@ -171,12 +220,11 @@ extension SimulatedCluster {
   // Whether the healed nodes in `quorum` are no longer a majority because of a membership change
   // that was in progress when they were chosen. This is not a bug: the change may have removed a
   // healthy voter, or promoted a learner that has since crashed.
-  private func lostMajorityToReconfiguration(_ quorum: [SimulatedNode]) -> Bool {
-    guard crashedPromotableLearner || membershipRequests.contains(where: { safetyEnded < $0.until })
-    else {
-      return false
-    }
-    return !possibleMemberships().allSatisfy { isQuorum(quorum, of: $0) }
+  private func reconfigurationThatTookMajority(_ quorum: [SimulatedNode]) -> SimulatorExemption? {
+    if possibleMemberships().allSatisfy({ isQuorum(quorum, of: $0) }) { return nil }
+    if crashedPromotableLearner { return .quorumLostToPromotion }
+    return membershipRequests.contains { safetyEnded < $0.until }
+      ? .quorumLostToReconfiguration : nil
   }
 
   // Whether no leader can be elected because corruption has destroyed a node's configuration entry,
@@ -319,17 +367,36 @@ extension SimulatedCluster {
   // Adds a final read of every key to the history, so that lost writes are detected.
   private func readAllKeys(_ probe: Int, _ quorum: [SimulatedNode]) throws(SimulationViolation) {
     for key in 0..<parameters.keys {
-      let task = SimulatedClient.OperationKind.read(key: key)
-      begin(task, client: probe)
-      recordInvocation(task, client: probe)
-      clients[probe].leaderHint = quorum[Int(key) % quorum.count].nodeIndex
-      sendAttempt(probe)
-      // Allow for the client's whole retry period plus its last attempt.
-      try run(until: now + parameters.clientTimeout * 6) { self.clients[probe].operation == nil }
-      guard clients[probe].operation == nil else {
-        throw SimulationViolation("liveness: no answer to \(task) among \(quorum.map(\.id))")
+      var targets = quorum
+      for attempt in 1... {
+        let target = targets[(Int(key) + attempt - 1) % targets.count]
+        if try read(key, probe, at: target) { break }
+        guard attempt < 5 else {
+          throw SimulationViolation("liveness: no read of \(key) succeeds at \(quorum.map(\.id))")
+        }
+        let members = quorum.filter { membership?.members[$0.id] != nil }
+        if members.contains(where: { $0 === target }) { exempt(.finalReadRepeated) }
+        if !members.isEmpty { targets = members }
+        try run(until: now + settings.electionMost)
       }
     }
+  }
+
+  /// - Returns: Whether the read succeeded.
+  private func read(_ key: UInt64, _ probe: Int, at node: SimulatedNode) throws(SimulationViolation)
+    -> Bool
+  {
+    let task = SimulatedClient.OperationKind.read(key: key)
+    begin(task, client: probe)
+    recordInvocation(task, client: probe)
+    clients[probe].leaderHint = node.nodeIndex
+    sendAttempt(probe)
+    // Allow for the client's whole retry period plus its last attempt.
+    try run(until: now + parameters.clientTimeout * 6) { self.clients[probe].operation == nil }
+    guard clients[probe].operation == nil else {
+      throw SimulationViolation("liveness: no answer to \(task) at \(node.id)")
+    }
+    return clients[probe].lastOperationSucceeded
   }
 
   private func checkHistories() throws(SimulationViolation) {

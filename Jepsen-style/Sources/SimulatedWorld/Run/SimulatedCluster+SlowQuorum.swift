@@ -1,5 +1,6 @@
 internal import ClientProtocol
 internal import Determinism
+internal import Exemptions
 internal import Faults
 internal import KeyValueStore
 internal import RaftCore
@@ -13,13 +14,16 @@ extension SimulatedCluster {
 
   /// - Precondition: all faults are healed, and all nodes have converged.
   func requireFailoverOnSlowDisks() throws(SimulationViolation) {
-    guard let leader, let term = leader.process?.view.term, let membership else { return }
+    guard let leader, let term = leader.process?.view.term, let membership else {
+      return exempt(.noLeaderAtStartOfCheck)
+    }
     var survivors = membership.voters.map(node).filter { $0 !== leader && $0.isUp }
       .shuffled(&diskRandom)
     if diskRandom.chance(2, in: 3) {
       survivors = Array(survivors.prefix(Quorum.size(of: membership.voters.count)))
     }
-    guard isQuorum(survivors, of: membership) else { return }
+    guard membership.voters.count >= 3 else { return }
+    guard isQuorum(survivors, of: membership) else { return exempt(.voterIsUnusable) }
     let slowest = slowDown(survivors + [leader])
     let departure = Departure.allCases.pick(&diskRandom)
     note("!!", "\(leader.id) leaves by \(departure); \(survivors.map(\.id)) must go on")
@@ -51,7 +55,7 @@ extension SimulatedCluster {
         "liveness: nothing is committed on slow disks"
           + nodes.map { "\n  " + describe($0) }.joined())
     }
-    statistics.slowFailovers += 1
+    reach(.slowFailover)
   }
 
   /// Slows the first disk, all alike or each differently, and returns the longest added delay.

@@ -1,5 +1,6 @@
 internal import ClientProtocol
 internal import Determinism
+internal import Exemptions
 internal import Faults
 internal import RaftCore
 internal import RaftTypes
@@ -24,12 +25,14 @@ extension SimulatedCluster {
     // catching up.
     guard diskRandom.chance(1, in: 2) else { return try checkReportedFaultTolerance(probe) }
     guard try waitForConvergence() else { return }
-    statistics.offices += 1
+    reach(.stableLeaderConverged)
     try checkReportedFaultTolerance(probe)
   }
 
   private func writeUnderStableLeader(_ probe: Int) throws(SimulationViolation) {
-    guard let leader, let term = leader.process?.view.term else { return }
+    guard let leader, let term = leader.process?.view.term else {
+      return exempt(.leaderLostWithoutElections)
+    }
     // Keep retrying while the cluster makes progress. The nodes may first have to reconnect, which
     // can take longer than a short election timeout.
     let isWritten = try succeeds(among: nodes.filter(\.isUp)) {
@@ -37,25 +40,36 @@ extension SimulatedCluster {
       try self.write(probe, end, liveNodes)
     }
     if isWritten { return }
-    guard self.leader === leader, leader.process?.view.term == term else { return }
+    guard self.leader === leader, leader.process?.view.term == term else {
+      return exempt(.leaderLostWithoutElections)
+    }
     throw SimulationViolation(
       "in office: \(leader.id) leads \(term), and nothing is written" + nodeDescriptions)
   }
 
-  /// Waits for all running nodes to converge, and returns whether they did. Throws if replication
-  /// stalls while the leader stays the same. Returns false if the leader is lost; the later
-  /// liveness phase checks that a new one is elected.
+  /// Waits for all running nodes to converge, for as long as they keep catching up.
+  /// - Returns: False if there is no leader, and an exemption says why none can be elected.
   func waitForConvergence() throws(SimulationViolation) -> Bool {
     var progress = CatchUpProgress()
+    _ = hasAdvanced(nodes, since: &progress)
     for _ in 0..<Self.attempts {
-      let term = leader?.process?.view.term
       try run(until: now + timeout) { self.hasConverged }
       if hasConverged { return true }
-      if hasAdvanced(nodes, since: &progress) { continue }
-      guard let leader, leader.process?.view.term == term else { return false }
+      guard hasAdvanced(nodes, since: &progress) else { break }
+      if leader != nil { exempt(.catchUpAwaited) }
+    }
+    let running = nodes.filter(\.isUp)
+    if let leader {
       throw SimulationViolation(
         "in office: \(leader.id) leads on and does not bring everybody into step: "
-          + (difference(among: nodes.filter(\.isUp)) ?? "they are equal") + nodeDescriptions)
+          + (difference(among: running) ?? "they are equal") + nodeDescriptions)
+    }
+    if !mayCampaign {
+      exempt(.leaderLostWithoutElections)
+    } else if canElect(running) {
+      throw SimulationViolation("liveness: the healed cluster elects no leader" + nodeDescriptions)
+    } else {
+      try requireDiskFaultsToBlock(running)
     }
     return false
   }
@@ -82,13 +96,16 @@ extension SimulatedCluster {
   /// voters, and checks that writes still succeed.
   private func checkReportedFaultTolerance(_ probe: Int) throws(SimulationViolation) {
     mayCampaign = true
-    guard !isChangingMembers, let target = nodes.filter(\.isUp).shuffled(&diskRandom).first,
-      let membership
-    else { return }
+    guard !isChangingMembers else { return exempt(.membershipIsChanging) }
+    guard let target = nodes.filter(\.isUp).shuffled(&diskRandom).first, let membership else {
+      return exempt(.noLeaderAtStartOfCheck)
+    }
     lastStatus = nil
     _ = sendOperatorRequest(target, .clusterStatus)
     try run(until: now + .seconds(2)) { self.lastStatus != nil }
-    guard let status = lastStatus, status.canLose > 0, !isChangingMembers else { return }
+    guard let status = lastStatus else { return exempt(.statusUnanswered) }
+    guard status.canLose > 0 else { return }
+    guard !isChangingMembers else { return exempt(.membershipIsChanging) }
     let voters = nodes.filter { $0.isUp && membership.isVoter($0.id) }
     let lost = Array(voters.shuffled(&diskRandom).prefix(status.canLose))
     note("!!", "\(target.id) says that \(status.canLose) may fail: \(lost.map(\.id)) do")
@@ -96,7 +113,7 @@ extension SimulatedCluster {
       crash(node, .power)
       node.isPermanentlyDown = true
     }
-    statistics.promisesTried += 1
+    reach(.faultToleranceTried)
     let isWritten = try succeeds(among: nodes.filter(\.isUp)) {
       (liveNodes, end) throws(SimulationViolation) in
       try self.write(probe, end, liveNodes)
@@ -115,11 +132,11 @@ extension SimulatedCluster {
   /// Checks that writes still succeed, whether or not the request is accepted.
   private func demoteLiveVoter(_ probe: Int) throws(SimulationViolation) {
     guard let leader, let voters = membership?.voters.filter({ node($0).isUp }), !voters.isEmpty
-    else { return }
+    else { return exempt(.noLeaderAtStartOfCheck) }
     let victim = voters.pick(&diskRandom)
     requestChange(.demote(victim), of: leader)
     try run(until: now + settings.electionMost * 2)
-    if membership?.isVoter(victim) == true { statistics.demotionsRejected += 1 }
+    if membership?.isVoter(victim) == true { reach(.demotionRejected) }
     let isWritten = try succeeds(among: nodes.filter(\.isUp)) {
       (liveNodes, end) throws(SimulationViolation) in
       try self.write(probe, end, liveNodes)

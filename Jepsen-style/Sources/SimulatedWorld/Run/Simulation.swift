@@ -1,4 +1,5 @@
 internal import Determinism
+internal import Exemptions
 public import Faults
 public import Histories
 internal import SimulatedHosts
@@ -83,14 +84,19 @@ public struct Simulation: Hashable, Sendable {
   private func report(_ world: SimulatedCluster, _ violation: SimulationViolation?) -> Report {
     var statistics = world.statistics
     statistics.events = world.transcript.events
-    statistics.elections = world.oracle.elections
-    for host in world.fleet?.hosts ?? [] {
-      statistics.addressMoves += host.vipClaims
-      statistics.serviceMoves += host.serviceClaims
-      statistics.unitStarts += host.unitStarts
-      statistics.failedHooks += host.programs.failedHooks
+    statistics.situations[.election] = world.oracle.elections
+    statistics.exemptions += world.oracle.exemptions
+    if let fleet = world.fleet {
+      for host in fleet.hosts {
+        statistics.situations[.vipClaimed] += host.vipClaims
+        statistics.situations[.serviceAddressClaimed] += host.serviceClaims
+        statistics.situations[.unitStarted] += host.unitStarts
+        statistics.situations[.hookFailed] += host.programs.failedHooks
+      }
+      statistics.situations[.hostFault] = fleet.nemesis.injected.count
+      statistics.exemptions += fleet.exclusivity.exemptions
+      statistics.exemptions += fleet.reachability.exemptions
     }
-    statistics.hostFaults = world.fleet?.nemesis.injected.count ?? 0
     statistics.rivalHolders = world.fleet?.exclusivity.overlaps ?? 0
     statistics.simulated = world.now.nanoseconds
     statistics.faults += world.network.counts
