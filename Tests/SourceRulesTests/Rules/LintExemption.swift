@@ -15,5 +15,8 @@ struct LintExemption: Sendable {
     LintExemption(
       path: "Tests/TestTraits/RealTimeTrait.swift", rule: "no sleep in tests",
       reason: "it measures the processor time of other tests over an interval"),
+    LintExemption(
+      path: "Jepsen-style/Sources/Exemptions/SimulatorExemption.swift", rule: "function length",
+      reason: "its switches are tables, and the compiler checks that they are complete"),
   ]
 }
