@@ -54,7 +54,7 @@ extension SimulatedCluster {
         return heard <= leadership.heard + Self.rounding ? nil : contact.term
       }
       if voters.count - uncovered.count > voterSet.count / 2 { continue }
-      // A paused candidate may count its votes after the voters have begun to follow a newer leader.
+      // A paused candidate may count its votes after the voters have followed a newer leader.
       if voters.count - uncovered.count(where: { $0 < view.term }) > voterSet.count / 2 {
         exempt(.candidateWinsPastTerm)
       } else if !isClockDriftBounded {
