@@ -280,10 +280,13 @@ let harnessTargets: [Target] = [
       "SimulatedStorage", "Exemptions",
     ]),
   library(
+    "Jepsen-style/Sources/ClusterHarness",
+    ["RaftTypes", "EntryFormat", "WriteAheadLog", "PosixStorage"]),
+  library(
     "Jepsen-style/Sources/LiveCluster",
     base + [
       "ClientProtocol", "EntryFormat", "JSONText", "WriteAheadLog", "PosixStorage", "Certificates",
-      "KeyValueClient", "Faults", "Histories", "Properties", "Exemptions",
+      "KeyValueClient", "Faults", "Histories", "Properties", "Exemptions", "ClusterHarness",
     ], external: http + tls),
   library("Jepsen-style/Sources/Mutants"),
   .executableTarget(
@@ -328,7 +331,10 @@ let testTargets: [Target] = [
   tests("Tests/LineOutputTests", ["LineOutput"]),
   tests(
     "Tests/LinuxNetworkTests",
-    ["Determinism", "NetworkTypes", "LinuxNetwork", "AddressGuard", "GuardCore", "SimulatedHosts"]),
+    [
+      "Determinism", "NetworkTypes", "LinuxNetwork", "AddressGuard", "GuardCore", "SimulatedHosts",
+      "ClusterHarness",
+    ]),
   tests("Tests/GuardCoreTests", base + ["NetworkTypes", "GuardProtocol", "GuardCore"]),
   tests("Tests/UnitSupervisionTests", base + ["NetworkTypes", "GuardProtocol", "UnitSupervision"]),
   tests(
@@ -339,7 +345,9 @@ let testTargets: [Target] = [
     ["Determinism", "NetworkTypes", "AddressHosting", "AddressRuntime"], external: nio + log),
   tests(
     "Tests/vipguardTests",
-    base + ["NetworkTypes", "GuardProtocol", "LinuxNetwork", "AddressGuard", "vipguard"],
+    base + [
+      "NetworkTypes", "GuardProtocol", "LinuxNetwork", "AddressGuard", "vipguard", "ClusterHarness",
+    ],
     external: ["CProcess"]),
   tests(
     "Tests/ReplicaTests",
@@ -396,17 +404,18 @@ let testTargets: [Target] = [
     base + [
       "ClientProtocol", "RaftCore", "NetworkTypes", "VirtualIP", "GuardProtocol", "Replica",
       "HTTPAPI", "QuoinServer", "Certificates", "KeyValueClient", "NodeConfig", "NodeRuntime",
-      "ClusterBootstrap", "AddressHosting", "AddressRuntime",
+      "ClusterBootstrap", "AddressHosting", "AddressRuntime", "ClusterHarness",
     ], external: nio + log + embedded),
   tests(
-    "Tests/ConformanceTests", ["Certificates", "EtcdAPI", "HTTPAPI", "JSONText", "QuoinServer"],
+    "Tests/ConformanceTests",
+    ["Certificates", "ClusterHarness", "EtcdAPI", "HTTPAPI", "JSONText", "QuoinServer"],
     external: http2 + tls + concurrency + log + [.product(name: "NIOHTTP1", package: "swift-nio")]),
   tests("Tests/kvnodeTests", ["kvnode", "QuoinServer"], external: log),
   tests(
     "Tests/EndToEndTests",
     base + [
       "ClientProtocol", "JSONText", "WriteAheadLog", "PosixStorage", "KeyValueClient", "Histories",
-      "Properties", "HTTPAPI", "EtcdAPI", "kvnode", "kvctl", "Certificates",
+      "Properties", "HTTPAPI", "EtcdAPI", "kvnode", "kvctl", "Certificates", "ClusterHarness",
     ]),
   tests("Tests/RequestCostTests", ["RequestCost"]),
   example("greeting", ["KeyValueClient"]),
@@ -428,7 +437,7 @@ let testTargets: [Target] = [
     "Jepsen-style/Tests/LiveClusterTests",
     base + [
       "ClientProtocol", "Faults", "Histories", "Properties", "LiveCluster", "kvnode", "faultlab",
-      "KeyValueClient", "Exemptions",
+      "KeyValueClient", "Exemptions", "ClusterHarness",
     ], external: arguments),
   tests(
     "Jepsen-style/Tests/SimulatedWorldTests",

@@ -82,9 +82,9 @@ struct LabCommand: AsyncParsableCommand {
     func run() async throws {
       let lab = try LabCommand.existingLab(location)
       for host in lab.plan.hosts {
-        let parts = [lab.vipguard(host), lab.node(host)].map { process in
-          "\(process.name) \(process.pid.map { "\($0)" } ?? "down")"
-            + (process.kernelState == "T" ? " (stopped)" : "")
+        let parts = ["vipguard", "kvnode"].map { name in
+          guard let process = lab.daemon(name, on: host) else { return "\(name) down" }
+          return "\(name) \(process.pid)" + (process.kernelState == "T" ? " (stopped)" : "")
         }
         print("\(TestNetworkTopology.host(host))  \(parts.joined(separator: "  "))")
       }

@@ -6,20 +6,14 @@ import Testing
 
 /// Runs real nodes and guards in network namespaces. Needs root, ip and nft.
 /// `scripts/trials/failover-soak` runs the same test for an hour.
-@Suite("VIP failover", .realTime, .realClusters, .serialized, .timeLimit(.minutes(10)))
+@Suite(
+  "VIP failover", .realTime, .realClusters, .serialized, .timeLimit(.minutes(10)),
+  .enabled(if: NamespaceTestCluster.unavailableReason == nil, "needs root, ip, nft and setpriv"))
 struct FailoverTests {
-  @Test(
-    "each fault: never two holders, nothing left behind, nothing lost",
-    .enabled(
-      if: NamespaceTestCluster.isAvailable, "needs root, ip, nft and setpriv, and no other lab here"
-    ))
+  @Test("each fault: never two holders, nothing left behind, nothing lost")
   func rounds() async throws { try await runEachFault(profile: "lan") }
 
-  @Test(
-    "the same holds with the timeouts of lan-fast",
-    .enabled(
-      if: NamespaceTestCluster.isAvailable, "needs root, ip, nft and setpriv, and no other lab here"
-    ))
+  @Test("the same holds with the timeouts of lan-fast")
   func fastProfile() async throws { try await runEachFault(profile: "lan-fast") }
 
   private func runEachFault(profile: String) async throws {
@@ -36,9 +30,6 @@ struct FailoverTests {
 
   @Test(
     "1,000 idle clients and some writers notice a failover from an unresponsive holder",
-    .enabled(
-      if: NamespaceTestCluster.isAvailable, "needs root, ip, nft and setpriv, and no other lab here"
-    ),
     arguments: ["freeze", "link-down"])
   func openClients(kind: String) async throws {
     try await withLabDirectory { directory, faultlab in
@@ -55,10 +46,7 @@ struct FailoverTests {
   }
 
   @Test(
-    "negative control: guards without fence and expiry are caught with two holders",
-    .enabled(
-      if: NamespaceTestCluster.isAvailable, "needs root, ip, nft and setpriv, and no other lab here"
-    ))
+    "negative control: guards without fence and expiry are caught with two holders")
   func negativeControl() async throws {
     try await withLabDirectory { directory, faultlab in
       let process = try ChildProcess(
@@ -76,9 +64,6 @@ struct FailoverTests {
 
   @Test(
     "service addresses never have two holders, whatever fails",
-    .enabled(
-      if: NamespaceTestCluster.isAvailable, "needs root, ip, nft and setpriv, and no other lab here"
-    ),
     arguments: ["faults --rounds 1 --seed 1", "kinds --kind group --kind hooks"])
   func serviceAddresses(scenario: String) async throws {
     try await withLabDirectory { directory, faultlab in
@@ -92,47 +77,40 @@ struct FailoverTests {
   }
 
   @Test(
-    "a new lab accepts service addresses, and teardown copes with a deleted namespace",
-    .enabled(
-      if: NamespaceTestCluster.isAvailable, "needs root, ip, nft and setpriv, and no other lab here"
-    ))
+    "a new lab accepts service addresses, and teardown copes with a deleted namespace")
   func teardown() async throws {
-    try await withLabDirectory { directory, faultlab in
-      let up = try ChildProcess(
-        [faultlab, "lab", "up", "--data", directory + "/lab"], log: directory + "/log")
-      #expect(
-        await up.exitStatus(within: .seconds(60)) == .exit(0),
-        "\(TextFile.read(directory + "/log"))")
-      // Service addresses need level 2, so this fails in a lab that starts at the first level.
-      let kvctl = try ExecutablePaths.find().path("kvctl")
-      _ = try ExternalCommand.run([
-        "ip", "netns", "exec", TestNetworkTopology.host(1), kvctl, "--endpoints", "10.77.0.11:7379",
-        "address", "add", "10.77.0.200",
-      ])
-      let node = DaemonProcess("kvnode", in: directory + "/lab/h1")
-      let pid = try #require(node.pid)
-      _ = try ExternalCommand.run(["ip", "netns", "delete", TestNetworkTopology.host(1)])
-      try NamespaceTestCluster.down(in: directory + "/lab")
-      #expect(TestNetworkNamespaces.present.isEmpty)
-      // The process may not have been reaped yet; a zombie has an empty command line.
-      #expect(kill(pid, 0) != 0 || TextFile.read("/proc/\(pid)/cmdline").isEmpty)
-      #expect(Directory.names(in: directory + "/lab").isEmpty)
-    }
+    let (directory, programs) = (try TemporaryDirectory(), try ExecutablePaths.find())
+    let script = """
+      set -x
+      "$1" lab up --data "$3"
+      # Service addresses need level 2, so this fails in a lab that starts at the first level.
+      ip netns exec quoin-h1 "$2" --endpoints 10.77.0.11:7379 address add 10.77.0.200
+      pid=$(cat "$3/h1/kvnode.pid")
+      grep -q kvnode /proc/$pid/cmdline
+      ip netns delete quoin-h1
+      "$1" lab down --data "$3"
+      test -z "$(ip netns list)"
+      # The process may not have been reaped yet; a zombie has an empty command line.
+      if grep -qs kvnode /proc/$pid/cmdline; then exit 1; fi
+      test ! -e "$3"
+      """
+    let process = try ChildProcess(
+      NamespaceSandbox.commandPrefix + ["sh", "-ec", script, "sh"]
+        + [programs.path("faultlab"), programs.kvctl, directory.path + "/lab"],
+      log: directory.path + "/log")
+    let status = await process.exitStatus(within: .seconds(90))
+    #expect(status == .exit(0), "\(TextFile.read(directory.path + "/log"))")
   }
 
+  /// Passes `body` a directory, and a script that runs faultlab in a sandbox. The lab's namespaces
+  /// have fixed names, which would otherwise collide with those of any other lab on this machine.
   private func withLabDirectory(_ body: (String, String) async throws -> Void) async throws {
-    let kvnode = try #require(try? ExecutablePaths.find().kvnode, "build kvnode first")
-    var template = Array("/tmp/qlive-failover-XXXXXX".utf8CString)
-    _ = try #require(mkdtemp(&template))
-    let directory = String(
-      decoding: template.dropLast().map(UInt8.init(bitPattern:)), as: UTF8.self)
-    do {
-      try await body(directory, String(kvnode.dropLast("kvnode".count)) + "faultlab")
-    } catch {
-      Issue.record(error)
-    }
-    try NamespaceTestCluster.down(in: directory + "/lab")
-    Directory.empty(directory)
-    rmdir(directory)
+    let directory = try TemporaryDirectory()
+    defer { withExtendedLifetime(directory) {} }
+    let command = NamespaceSandbox.commandPrefix + [try ExecutablePaths.find().path("faultlab")]
+    let (script, words) = (directory.path + "/faultlab", command.map { "'\($0)'" })
+    try TextFile.write("#!/bin/sh\nexec \(words.joined(separator: " ")) \"$@\"\n", to: script)
+    chmod(script, 0o755)
+    try await body(directory.path, script)
   }
 }

@@ -1,4 +1,3 @@
-import Glibc
 import Testing
 
 @testable import LiveCluster
@@ -6,23 +5,18 @@ import Testing
 /// A temporary directory in which one test runs `faultlab live`. It is deleted when the test ends,
 /// unless a run failed: its history and node logs cannot be reproduced from the seed.
 final class FaultTestDirectory {
-  let path: String
-  private let binaryDirectory: String
-  private var hasFailedRun = false
+  private let directory: TemporaryDirectory
 
-  private init(path: String, binaryDirectory: String) {
-    self.path = path
-    self.binaryDirectory = binaryDirectory
-  }
+  var path: String { directory.path }
 
-  static func with(_ body: (FaultTestDirectory) async throws -> Void) async throws {
-    let kvnode = try #require(try? ExecutablePaths.find().kvnode, "build kvnode first")
-    var template = Array("/tmp/qlive-test-XXXXXX".utf8CString)
-    _ = try #require(mkdtemp(&template))
-    let path = String(decoding: template.dropLast().map(UInt8.init(bitPattern:)), as: UTF8.self)
-    let directory = FaultTestDirectory(
-      path: path, binaryDirectory: String(kvnode.dropLast("/kvnode".count)))
-    defer { if !directory.hasFailedRun { Directory.remove(path) } }
+  private init(_ directory: TemporaryDirectory) { self.directory = directory }
+
+  /// - Parameter onDisk: Whether the run needs real syncs, as faults of the nodes do.
+  static func with(onDisk: Bool = true, _ body: (FaultTestDirectory) async throws -> Void)
+    async throws
+  {
+    let directory = FaultTestDirectory(try TemporaryDirectory(onDisk: onDisk))
+    defer { withExtendedLifetime(directory) {} }
     try await body(directory)
   }
 
@@ -31,12 +25,12 @@ final class FaultTestDirectory {
   @discardableResult
   func runFaultTest(_ arguments: [String]) async throws -> String {
     let process = try ChildProcess(
-      ["\(binaryDirectory)/faultlab", "live", "--out", path + "/report"] + arguments,
-      log: path + "/log", variables: ["QUOIN_BIN=\(binaryDirectory)"])
+      [try ExecutablePaths.find().path("faultlab"), "live", "--out", path + "/report"] + arguments,
+      log: path + "/log")
     let status = await process.exitStatus(within: .seconds(200))
-    process.terminate()
+    process.killAndWait()
     let text = TextFile.read(path + "/log")
-    if status != .exit(0) { hasFailedRun = true }
+    if status != .exit(0) { directory.keep() }
     #expect(status == .exit(0), "\(text)")
     return text
   }

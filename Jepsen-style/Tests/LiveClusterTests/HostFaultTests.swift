@@ -24,7 +24,7 @@ struct HostFaultTests {
   }
 
   private func run(_ options: String, exitsWith code: Int32, printing text: String) async throws {
-    try await FaultTestDirectory.with { directory in
+    try await FaultTestDirectory.with(onDisk: false) { directory in
       let process = try ChildProcess(
         [
           try ExecutablePaths.find().path("faultlab"), "addresses", "hosts", "--data",

@@ -22,7 +22,7 @@ package struct AddressConflictScenario {
       try await Task.sleep(for: .milliseconds(250))
       try lab.requireSingleHolders()
     }
-    for process in load { process.terminate() }
+    for process in load { process.killAndWait() }
     try lab.require(
       "its owner has answered every ping",
       lab.observer.holder(of: address) == owner

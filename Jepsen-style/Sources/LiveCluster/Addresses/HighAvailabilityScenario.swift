@@ -139,7 +139,7 @@ package struct HighAvailabilityScenario {
       }
       try lab.kvctl("address ls")
       dead.append(try await holder(except: dead))
-      lab.lab.node(dead[dead.count - 1]).kill()
+      lab.lab.node(dead[dead.count - 1])?.killAndWait()
     }
     try await lab.wait("the address is released") { holder == nil }
     try await expectStable("after a third failure, nobody takes the address") { holder == nil }
@@ -156,7 +156,7 @@ package struct HighAvailabilityScenario {
     let output = lab.lab.hostDirectory(1) + "/endpoints"
     let watch = try ChildProcess(
       lab.kvctlCommand("endpoints web --watch"), log: output, group: lab.reaper.group)
-    defer { watch.terminate() }
+    defer { watch.killAndWait() }
     func expectListed(_ expected: some Sequence<String>) async throws {
       let line = expected.joined(separator: " ")
       try await expectEventually("kvctl endpoints --watch prints \(line)") {

@@ -18,7 +18,7 @@ package struct IdleAddressesScenario {
     let (before, term) = (try await lab.client.serviceAddresses(), try await lab.leadership().term)
     let startTime = BootClock.now
     let measured = try await measure(for: duration, before)
-    for process in load { process.terminate() }
+    for process in load { process.killAndWait() }
     let moves = Self.moves(from: before, to: try await lab.client.serviceAddresses())
     let elections = try await lab.leadership().term - term
     lab.emit("\(moves) moves of service addresses and \(elections) elections in \(duration)")
@@ -47,14 +47,14 @@ package struct IdleAddressesScenario {
   private func prepare(onOneNode: Bool) async throws {
     lab.observer.watch([])
     for host in hosts {
-      try TestNetworkNamespaces.run(
-        "ip address add 10.77.2.1\(host)/23 dev eth0", in: TestNetworkTopology.host(host))
-      try TestNetworkNamespaces.run(
+      try NetworkNamespace(named: TestNetworkTopology.host(host)).sh(
+        "ip address add 10.77.2.1\(host)/23 dev eth0")
+      try TestNetworkTopology.bridges.sh(
         """
         nft 'table netdev frames { counter h\(host) { }; chain h\(host) {
           type filter hook ingress device \(TestNetworkTopology.publicPort(host)) priority 0
           ether type arp counter name h\(host); }; }'
-        """, in: TestNetworkTopology.bridgeNamespace)
+        """)
     }
     // The leader has the most work of its own, so it is the worst case for a single holder.
     let leader = try await lab.leadership().leader
@@ -110,15 +110,15 @@ package struct IdleAddressesScenario {
   }
 
   private func processorTimes(_ host: Int) throws -> [Duration] {
-    let times = [lab.lab.node(host), lab.lab.vipguard(host)].compactMap(\.processorTime)
+    let times = [lab.lab.node(host), lab.lab.vipguard(host)].compactMap { $0?.processorTime }
     try lab.require("kvnode and vipguard run on host \(host)", times.count == 2)
     return times
   }
 
   private func arpFrames() throws -> [Double] {
     let counts = NftablesRules.packets(
-      try TestNetworkNamespaces.run(
-        "nft list counters table netdev frames", in: TestNetworkTopology.bridgeNamespace))
+      try TestNetworkTopology.bridges.sh(
+        "nft list counters table netdev frames"))
     return try hosts.map {
       guard let count = counts["h\($0)"] else {
         throw HarnessError("no ARP counter for host \($0)")

@@ -7,7 +7,7 @@ enum PacketSocket {
 
   /// Returns a raw socket on the namespace's eth0.
   static func open(in namespace: String, etherType: UInt16) throws(HarnessError) -> Int32 {
-    let (descriptor, interface) = try TestNetworkNamespaces.withThread(in: namespace) {
+    let (descriptor, interface) = try NetworkNamespace(named: namespace).withThread {
       (
         socket(AF_PACKET, Int32(SOCK_RAW.rawValue | SOCK_CLOEXEC.rawValue), 0),
         if_nametoindex("eth0")

@@ -26,7 +26,7 @@ package final class ServiceAddressTestHarness {
     async throws
   {
     (self.lab, self.emit) = (lab, emit)
-    reaper = try ProcessGroupReaper(log: lab.hostDirectory(1) + "/janitor.log")
+    reaper = try ProcessGroupReaper()
     client = KeyValueClient(
       ClientConfiguration(
         endpoints: lab.plan.hosts.map(TestNetworkTopology.node), deadline: .seconds(10),
@@ -37,7 +37,7 @@ package final class ServiceAddressTestHarness {
       let arguments = [program, "addresses", "service", "\(host)", lab.hostDirectory(host)]
       services.append(
         try ChildProcess(
-          TestNetworkNamespaces.enter(TestNetworkTopology.host(host)) + arguments,
+          NetworkNamespace(named: TestNetworkTopology.host(host)).commandPrefix + arguments,
           log: lab.hostDirectory(host) + "/service.log",
           group: reaper.group))
     }
@@ -87,7 +87,7 @@ package final class ServiceAddressTestHarness {
   }
 
   func kvctlCommand(_ arguments: String) -> [String] {
-    let endpoints = lab.plan.hosts.filter { lab.node($0).isRunning }.map {
+    let endpoints = lab.plan.hosts.filter { lab.node($0) != nil }.map {
       "\(TestNetworkTopology.node($0))"
     }
     return [lab.kvctl] + arguments.split(separator: " ").map(String.init)

@@ -21,7 +21,7 @@ struct ClusterSecuritySetup: Sendable {
   /// Creates a CA and issues the nodes' certificates.
   /// - Parameter hosts: The IP addresses to include in every certificate.
   init(
-    _ nodes: [(id: NodeID, data: String)], hosts: [String], encryptsPeers: Bool,
+    _ nodes: [NodeSpec], hosts: [String], encryptsPeers: Bool,
     in directory: String
   ) throws(HarnessError) {
     let modes = TLSModes(clients: .on, members: encryptsPeers ? .on : .off)
@@ -33,19 +33,19 @@ struct ClusterSecuritySetup: Sendable {
 
   /// Creates a CA, issues a certificate to each node, and returns the CA certificate as PEM.
   static func issueCertificates(
-    to nodes: [(id: NodeID, data: String)], hosts: [String], _ modes: TLSModes
+    to nodes: [NodeSpec], hosts: [String], _ modes: TLSModes
   ) throws(HarnessError) -> String {
     var caPEM = ""
     do {
       let (now, ca) = (Date(), try CertificateAuthority(at: Date()))
-      for (id, data) in nodes {
-        let certificates = CertificateDirectory(in: data)
-        try certificates.write(ca, for: .node(id.number, since: 0), hosts: hosts, at: now)
+      for node in nodes {
+        let (id, certificates) = (UInt64(node.id), CertificateDirectory(in: node.data))
+        try certificates.write(ca, for: .node(id, since: 0), hosts: hosts, at: now)
         try certificates.setDesiredModes(modes)
         // Make the certificate valid for ten years, because the `date` fault sets a node's clock
         // past the normal expiry date.
         let identity = try ca.issue(
-          to: .node(id.number, since: 0), hosts: hosts, at: now, validity: 3650 * 86_400)
+          to: .node(id, since: 0), hosts: hosts, at: now, validity: 3650 * 86_400)
         try TextFile.write(try identity.chainText, to: certificates.path + "/node.pem")
         try TextFile.write(identity.keyText, to: certificates.path + "/node.key")
         caPEM = TextFile.read(certificates.caFile)

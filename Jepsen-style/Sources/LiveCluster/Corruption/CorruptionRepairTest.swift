@@ -37,8 +37,9 @@ package struct CorruptionRepairTest: Sendable {
     _ options: FaultTestOptions, megabytes: Int, snapshot: Bool, _ emit: @Sendable (String) -> Void
   ) async throws -> FaultTestResult.Status {
     let ids = (1...UInt64(options.nodes)).map { NodeID($0) }
-    let network = try ProxyNetwork(
-      ids, host: LoopbackSubnet.random().host(1), seed: options.seed)
+    let subnet = try LoopbackSubnet()
+    defer { withExtendedLifetime(subnet) {} }
+    let network = try ProxyNetwork(ids, host: subnet.host(1), seed: options.seed)
     defer { network.close() }
     let home = options.directory + "/nodes"
     Directory.empty(home)

@@ -13,18 +13,19 @@ struct KeepalivedInstance {
     self.directory = directory
   }
 
-  private var process: DaemonProcess { DaemonProcess("keepalived", in: directory + "/h\(host)") }
+  private var stem: String { directory + "/h\(host)/keepalived" }
+  private var process: ChildProcess? { ChildProcess.daemon(at: stem) }
 
   func start() throws(HarnessError) {
     let home = directory + "/h\(host)"
     try Directory.make(home)
     try TextFile.write(configuration, to: home + "/keepalived.conf")
-    try process.start(
-      TestNetworkNamespaces.enter(TestNetworkTopology.host(host)) + [
+    try ChildProcess.startDaemon(
+      NetworkNamespace(named: TestNetworkTopology.host(host)).commandPrefix + [
         Self.program, "--vrrp", "--dont-fork", "--log-console",
         "--use-file", home + "/keepalived.conf", "--pid", home + "/parent.pid", "--vrrp_pid",
         home + "/vrrp.pid",
-      ])
+      ], at: stem)
   }
 
   private static var program: String {
@@ -36,7 +37,7 @@ struct KeepalivedInstance {
   /// The PIDs of keepalived's parent process and its VRRP child.
   var pids: [pid_t] {
     let child = pid_t(TextFile.read(directory + "/h\(host)/vrrp.pid").prefix { $0.isNumber })
-    return [process.pid, child].compactMap(\.self)
+    return [process?.pid, child].compactMap(\.self)
   }
 
   func signal(_ number: Int32) { for pid in pids { kill(pid, number) } }
@@ -45,7 +46,7 @@ struct KeepalivedInstance {
   func remove() {
     signal(SIGCONT)
     let remaining = pids
-    process.stop()
+    process?.stop()
     for pid in remaining { kill(pid, SIGKILL) }
     _ = try? ExternalCommand.run(
       [

@@ -24,7 +24,7 @@ struct KeepalivedScenario {
     for router in routers { try router.start() }
     let log = directory + "/segment.ndjson"
     try TextFile.write("", to: log)
-    let reaper = try ProcessGroupReaper(log: directory + "/janitor.log")
+    let reaper = try ProcessGroupReaper()
     let watch = try VIPObserverProcess(
       lab, address: KeepalivedInstance.address, log: log, group: reaper.group)
     // The first VRRP election takes three advertisement intervals plus the skew time. The router

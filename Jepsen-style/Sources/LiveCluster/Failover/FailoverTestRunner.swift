@@ -34,7 +34,7 @@ package final class FailoverTestRunner {
     random = SeededRandom(seed: seed)
     statusClient = TestClusterStatusClient(lab)
     try Directory.make(directory)
-    reaper = try ProcessGroupReaper(log: directory + "/janitor.log")
+    reaper = try ProcessGroupReaper()
     guard let program = ExecutablePaths.ownPath else { throw HarnessError("/proc is not mounted") }
     let output = directory + "/probes.txt"
     try TextFile.write("", to: output)
@@ -196,7 +196,7 @@ package final class FailoverTestRunner {
   /// Stops all processes and writes the report. The test cluster's network namespaces are left in
   /// place.
   package func finish() async throws -> FailoverReport {
-    prober.terminate()
+    prober.killAndWait()
     if let observer {
       if await observer.stop() == nil { failoverReport.problems.append("the observer saw nothing") }
       failoverReport.overlaps = observer.events.filter { $0.name == "two_holders" }.map(\.at)

@@ -15,7 +15,7 @@ enum HostCleanupCheck {
       found += addresses.filter { !expected.contains($0) }.map { "\(name): address \($0)" }
       found += expected.filter { !addresses.contains($0) }.map { "\(name): lost \($0)" }
       let tables = try ExternalCommand.run(
-        TestNetworkNamespaces.enter(name) + ["nft", "list", "tables"])
+        NetworkNamespace(named: name).commandPrefix + ["nft", "list", "tables"])
       found += tables.split(separator: "\n").map { "\(name): \($0)" }
       let rules = try ExternalCommand.run(["ip", "-n", name, "rule"]).split(separator: "\n")
       // By default, Linux has three routing policy rules: local, main and default.

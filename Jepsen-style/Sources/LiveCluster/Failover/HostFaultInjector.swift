@@ -18,7 +18,7 @@ struct HostFaultInjector {
   /// Injects the fault. For a leadership transfer this does nothing; the caller sends the request.
   func inject() throws(HarnessError) {
     switch kind {
-    case .kill: lab.node(host).signal(SIGKILL)
+    case .kill: lab.node(host)?.signal(SIGKILL)
     case .killBoth: signalAll(SIGKILL)
     case .freeze: signalAll(SIGSTOP)
     case .linkDown: try setLink("down")
@@ -31,17 +31,17 @@ struct HostFaultInjector {
   /// Returns evidence that the fault is active, or nil if there is none.
   func evidence() throws(HarnessError) -> String? {
     switch kind {
-    case .kill: return lab.node(host).isRunning ? nil : "kvnode is gone"
-    case .killBoth: return processes.contains { $0.isRunning } ? nil : "both are gone"
+    case .kill: return lab.node(host) != nil ? nil : "kvnode is gone"
+    case .killBoth: return processes.contains { $0 != nil } ? nil : "both are gone"
     case .freeze:
-      return processes.allSatisfy { $0.kernelState == "T" } ? "all stopped in the kernel" : nil
+      return processes.allSatisfy { $0?.kernelState == "T" } ? "all stopped in the kernel" : nil
     case .linkDown:
       let text = try ExternalCommand.run(
         ["ip", "-n", TestNetworkTopology.host(host), "-o", "link", "show", "dev", "eth0"])
       return text.contains("NO-CARRIER") ? "no carrier" : nil
     case .partition, .oneWay:
       let text = try ExternalCommand.run(
-        TestNetworkNamespaces.enter(TestNetworkTopology.bridgeNamespace) + [
+        TestNetworkTopology.bridges.commandPrefix + [
           "nft", "list", "counters", "table", "netdev", table,
         ])
       let packets = NftablesRules.packets(text).values.reduce(0, +)
@@ -57,7 +57,7 @@ struct HostFaultInjector {
     case .linkDown: try setLink("up")
     case .partition, .oneWay:
       _ = try ExternalCommand.run(
-        TestNetworkNamespaces.enter(TestNetworkTopology.bridgeNamespace) + [
+        TestNetworkTopology.bridges.commandPrefix + [
           "nft", "delete", "table", "netdev", table,
         ])
     case .transfer: break
@@ -68,11 +68,12 @@ struct HostFaultInjector {
   /// several hosts may be partitioned at once.
   private var table: String { "cut\(host)" }
 
-  private var processes: [DaemonProcess] {
-    [lab.vipguard(host), lab.node(host)].filter { lab.plan.hasVIP || $0.name == "kvnode" }
+  /// The host's daemons, with nil for one that is not running.
+  private var processes: [ChildProcess?] {
+    (lab.plan.hasVIP ? [lab.vipguard(host)] : []) + [lab.node(host)]
   }
 
-  private func signalAll(_ number: Int32) { for process in processes { process.signal(number) } }
+  private func signalAll(_ number: Int32) { for process in processes { process?.signal(number) } }
 
   private func setLink(_ state: String) throws(HarnessError) {
     _ = try ExternalCommand.run(
@@ -105,7 +106,7 @@ struct HostFaultInjector {
 
       """
     _ = try ExternalCommand.run(
-      TestNetworkNamespaces.enter(TestNetworkTopology.bridgeNamespace) + [
+      TestNetworkTopology.bridges.commandPrefix + [
         "nft", "-f", "/dev/stdin",
       ], input: script)
   }

@@ -32,7 +32,7 @@ final class LongLivedClientsProcess {
   /// Waits up to two seconds for the remaining clients to be disconnected.
   func disconnects(moved: UInt64) async -> ClientDisconnectDelays {
     _ = await process.exitStatus(within: .seconds(2))
-    process.terminate()
+    process.killAndWait()
     let records = TextFile.read(output).split(separator: "\n").compactMap {
       ClientDisconnect(line: $0)
     }

@@ -23,30 +23,23 @@ struct BackendHost: Sendable {
   }
 
   static func createAll() throws(HarnessError) {
-    try TestNetworkNamespaces.run(
-      "ip link add \(insideBridge) up type bridge", in: TestNetworkTopology.bridgeNamespace)
+    try TestNetworkTopology.bridges.addBridge(insideBridge)
     for host in all { try host.create() }
   }
 
   private func create() throws(HarnessError) {
     let bridge = isDirect ? TestNetworkTopology.publicBridge : Self.insideBridge
-    try TestNetworkNamespaces.run(
-      """
-      ip netns add \(namespace)
-      ip link add backend\(number) up master \(bridge) type veth \
-        peer name eth0 address \(mac) netns \(namespace)
-      ip -n \(namespace) link set lo up
-      ip -n \(namespace) link set eth0 up
-      ip -n \(namespace) address add \(address)/24 dev eth0
-      """, in: TestNetworkTopology.bridgeNamespace)
+    let host = try NetworkNamespace.create(named: namespace)
+    try TestNetworkTopology.bridges.connect(
+      host, port: "backend\(number)", bridge: bridge, mac: mac, addresses: [address + "/24"])
     guard isDirect else { return }
-    try TestNetworkNamespaces.run(
+    try host.sh(
       """
       cd /proc/sys/net
       echo 1 >ipv4/conf/all/arp_ignore; echo 2 >ipv4/conf/all/arp_announce
       echo 1 >ipv4/conf/eth0/arp_notify; echo 1 >ipv6/conf/eth0/ndisc_notify
       ip address add \(ipv6Address)/64 dev eth0 nodad
       for ip in \(sharedAddresses.joined(separator: " ")); do ip address add $ip dev lo; done
-      """, in: namespace)
+      """)
   }
 }

@@ -35,8 +35,7 @@ package struct HostFaultRun {
         hosts: SharedHost.all.count, profile: "lan", isNegativeControl: isNegativeControl)
     else { throw HarnessError("cannot create namespaces: run this as root") }
     let directory = "\(parent)/hosts-\(getpid())"
-    for path in ["/run/netns", directory] { try Directory.make(path) }
-    _ = try ExternalCommand.run(["mount", "-t", "tmpfs", "netns", "/run/netns"])
+    try Directory.make(directory)
     let programs = try ExecutablePaths.find()
     let deployment: any HostDeployment =
       machines.isEmpty

@@ -13,7 +13,7 @@ struct NamespaceDeployment: HostDeployment {
     self.lab.hasPrivateAPI = true
     // The namespaces are private to this run, so no later command could find the daemons.
     let pids = SharedHost.all.map { "$(ip netns pids \($0.namespace))" }.joined(separator: " ")
-    reaper = try ProcessGroupReaper(log: "/dev/null", cleanup: "kill -9 " + pids)
+    reaper = try ProcessGroupReaper(cleanup: "kill -9 " + pids)
   }
 
   /// A unit needs systemd, and a balancer needs the fence.
@@ -41,19 +41,19 @@ struct NamespaceDeployment: HostDeployment {
   }
 
   func signal(_ number: Int32, to daemon: String, on host: Int) {
-    DaemonProcess(daemon, in: lab.hostDirectory(host)).signal(number)
+    lab.daemon(daemon, on: host)?.signal(number)
   }
 
   func kill(_ daemons: [String], on host: Int) {
     // Stopped first, so that neither reacts to the other's death.
     for daemon in daemons { signal(SIGSTOP, to: daemon, on: host) }
-    for daemon in daemons { DaemonProcess(daemon, in: lab.hostDirectory(host)).kill() }
+    for daemon in daemons { lab.daemon(daemon, on: host)?.killAndWait() }
   }
 
   func start(_ host: Int) throws { try lab.start(host) }
 
   func recentLog(of host: Int) -> String {
-    (try? ExternalCommand.run(["tail", "-n", "40", lab.node(host).log, lab.vipguard(host).log]))
-      ?? ""
+    let logs = ["kvnode", "vipguard"].map { "\(lab.hostDirectory(host))/\($0).log" }
+    return (try? ExternalCommand.run(["tail", "-n", "40"] + logs)) ?? ""
   }
 }

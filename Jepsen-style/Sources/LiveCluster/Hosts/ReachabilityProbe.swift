@@ -64,7 +64,7 @@ enum ReachabilityProbe {
     let server = try SocketAddress(ipAddress: path.server, port: Int(listener.port))
     let type = listener.isUDP ? SOCK_DGRAM : SOCK_STREAM
     let flags = SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue
-    let descriptor = try TestNetworkNamespaces.withThread(in: path.namespace) {
+    let descriptor = try NetworkNamespace(named: path.namespace).withThread {
       socket(server.protocol.rawValue, Int32(type.rawValue | flags), 0)
     }
     guard descriptor >= 0 else { throw TextFile.failure("open a socket in", path.namespace) }

@@ -49,7 +49,7 @@ struct SharedHost: Sendable {
 
   @discardableResult
   func run(_ script: String) throws(HarnessError) -> String {
-    try TestNetworkNamespaces.run(script, in: namespace)
+    try NetworkNamespace(named: namespace).sh(script)
   }
 
   func prepare() throws(HarnessError) {
@@ -59,13 +59,13 @@ struct SharedHost: Sendable {
       \(createInsideLink)
       echo 1 >/proc/sys/net/ipv4/ip_forward
       nft '\(Self.firewall)'
-      ip netns add \(container)
-      ip link add pod up type veth peer name eth0 netns \(container)
-      ip address add 172.17.0.1/24 dev pod
-      ip -n \(container) link set eth0 up
-      ip -n \(container) address add 172.17.0.2/24 dev eth0
-      ip -n \(container) route add default via 172.17.0.1
       """)
+    let (host, pod) = (
+      NetworkNamespace(named: namespace), try NetworkNamespace.create(named: container)
+    )
+    try host.connect(pod, port: "pod", addresses: ["172.17.0.2/24"])
+    try host.ip(["address add 172.17.0.1/24 dev pod"])
+    try pod.ip(["route add default via 172.17.0.1"])
   }
 
   /// A script that connects the host to the backends' network.

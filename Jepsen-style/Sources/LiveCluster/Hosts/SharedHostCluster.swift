@@ -18,7 +18,7 @@ final class SharedHostCluster {
 
   init(_ deployment: any HostDeployment, in directory: String, kvctl program: String) async throws {
     (self.deployment, self.directory) = (deployment, directory)
-    reaper = try ProcessGroupReaper(log: "/dev/null")
+    reaper = try ProcessGroupReaper()
     try deployment.createNetwork()
     try Self.connectClients()
     try BackendHost.createAll()
@@ -30,7 +30,7 @@ final class SharedHostCluster {
       + BackendHost.all.map { ($0.namespace, ["\(BackendHost.port)"] + $0.sharedAddresses) }
     servers = try arguments.map { [reaper] in
       try ChildProcess(
-        TestNetworkNamespaces.enter($0) + ["perl", "-e", SharedHost.serverScript] + $1,
+        NetworkNamespace(named: $0).commandPrefix + ["perl", "-e", SharedHost.serverScript] + $1,
         log: directory + "/servers.log", group: reaper.group)
     }
     let (caFile, user) = (try await deployment.install(), ClusterSecuritySetup.user)
@@ -89,14 +89,14 @@ final class SharedHostCluster {
 
   /// Links this process to the private network, and gives the probes their IPv6 addresses.
   private static func connectClients() throws(HarnessError) {
-    let bridges = TestNetworkTopology.bridgeNamespace
-    let script = """
-      ip link add api up type veth peer name priv-api netns \(bridges)
-      ip address add 10.78.0.200/24 dev api
-      ip -n \(bridges) link set priv-api master \(TestNetworkTopology.privateBridge) up
-      ip -n \(TestNetworkTopology.client) address add fd77::200/64 dev eth0 nodad
-      ip -n \(TestNetworkTopology.observer) address add \(HolderProbe.ipv6Address)/64 dev eth0 nodad
-      """
-    _ = try ExternalCommand.run(["sh", "-ec", script])
+    try TestNetworkTopology.bridges.connect(
+      .current(), port: "priv-api", bridge: TestNetworkTopology.privateBridge, interface: "api",
+      addresses: ["10.78.0.200/24"])
+    for (name, address) in [
+      (TestNetworkTopology.client, "fd77::200"),
+      (TestNetworkTopology.observer, HolderProbe.ipv6Address),
+    ] {
+      try NetworkNamespace(named: name).ip(["address add \(address)/64 dev eth0 nodad"])
+    }
   }
 }

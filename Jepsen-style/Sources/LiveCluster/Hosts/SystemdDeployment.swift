@@ -53,7 +53,7 @@ struct SystemdDeployment: HostDeployment {
         "ip", "netns", "attach", TestNetworkTopology.host(host), "\(pid)",
       ])
     }
-    try TestNetworkNamespaces.build(plan)
+    try plan.build()
   }
 
   func install() throws -> String {

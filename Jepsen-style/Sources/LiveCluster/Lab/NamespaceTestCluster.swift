@@ -35,43 +35,27 @@ package struct NamespaceTestCluster: Sendable {
     -> NamespaceTestCluster?
   {
     guard let plan = TestNetworkTopology(text: TextFile.read(directory + "/plan")),
-      TestNetworkNamespaces.present.count == plan.namespaces.count
+      TestNetworkTopology.present.count == plan.namespaces.count
     else { return nil }
     return NamespaceTestCluster(plan, in: directory, programs)
   }
 
   /// The reason why this machine or user cannot run a lab, or nil if it can.
   package static var unavailableReason: String? {
-    guard geteuid() == 0 else { return "the lab makes network namespaces: run it as root" }
-    let needed = ["ip", "nft", "nsenter", "setpriv", "setsid", "unshare"]
-    let missing = needed.filter { !ExternalCommand.exists($0) }
-    guard missing.isEmpty else {
-      return "missing programs: \(missing.joined(separator: ", ")) "
-        + "(Debian: iproute2, nftables, util-linux)"
-    }
-    // Try to create a namespace, because inside a container even root may not be allowed to.
-    guard (try? ExternalCommand.run(["unshare", "--net", "--mount", "true"])) != nil else {
-      return "this root may not make network namespaces: the container needs CAP_SYS_ADMIN"
-    }
-    return nil
+    NetworkNamespace.unavailableReason(needing: ["nft", "setpriv", "setsid"])
   }
 
   var hookDirectory: String { directory + "/programs" }
-  var kvctl: String { programs.path("kvctl") }
+  var kvctl: String { programs.kvctl }
 
-  /// Whether this machine can create a test cluster and is not already running the nodes of another
-  /// one.
-  package static var isAvailable: Bool {
-    guard unavailableReason == nil else { return false }
-    return (try? TestNetworkNamespaces.directoryOfOtherLab(than: "")) == .some(nil)
-  }
+  private var launcher: ClusterLauncher { ClusterLauncher(daemon: programs.kvnode, spec: spec) }
 
-  package func vipguard(_ host: Int) -> DaemonProcess {
-    DaemonProcess("vipguard", in: hostDirectory(host))
+  /// The host's `kvnode` or `vipguard`, if it is running.
+  package func daemon(_ name: String, on host: Int) -> ChildProcess? {
+    ChildProcess.daemon(at: "\(hostDirectory(host))/\(name)")
   }
-  package func node(_ host: Int) -> DaemonProcess {
-    DaemonProcess("kvnode", in: hostDirectory(host))
-  }
+  func vipguard(_ host: Int) -> ChildProcess? { daemon("vipguard", on: host) }
+  func node(_ host: Int) -> ChildProcess? { launcher.process(host) }
   package func hostDirectory(_ host: Int) -> String { "\(directory)/h\(host)" }
 
   /// Creates the lab if necessary and starts any process that is not running.
@@ -82,39 +66,44 @@ package struct NamespaceTestCluster: Sendable {
 
   /// Replaces any earlier lab with new disks and a new network, and starts nothing.
   func create() throws(HarnessError) {
-    if let other = try TestNetworkNamespaces.directoryOfOtherLab(than: directory) {
+    if let other = try directoryOfOtherLab() {
       throw HarnessError("another lab runs, in \(other): take it down first")
     }
     try Self.down(in: directory)
     try Directory.make(directory)
     try Directory.make(hookDirectory)
-    try ClusterBootstrap.write(plan.hosts.map(memberSpec), level: level)
+    try launcher.bootstrap(plan.hosts, level: level)
     // Enable TLS between peers, as in production, because TLS affects how peers detect a dead
     // node.
     _ = try ClusterSecuritySetup.issueCertificates(
-      to: plan.hosts.map(memberSpec).map { ($0.id, $0.data) },
-      hosts: plan.hosts.map(TestNetworkTopology.privateAddress),
+      to: plan.hosts.map(spec), hosts: plan.hosts.map(TestNetworkTopology.privateAddress),
       TLSModes(clients: hasPrivateAPI ? .on : .off, members: .on))
-    try TestNetworkNamespaces.build(plan)
+    try plan.build()
     // Write the `plan` file last. If setup is interrupted, the next command finds no such file
     // and removes the incomplete lab.
     try TextFile.write(plan.text, to: directory + "/plan")
   }
 
-  private func clientEndpoint(_ host: Int) -> Endpoint {
-    hasPrivateAPI ? TestNetworkTopology.privateNode(host) : TestNetworkTopology.node(host)
-  }
-
-  private func memberSpec(_ host: Int) -> ClusterBootstrap.MemberSpec {
-    ClusterBootstrap.MemberSpec(
-      id: NodeID(UInt64(host)), data: hostDirectory(host) + "/data",
-      peer: "\(TestNetworkTopology.privateAddress(host)):\(TestNetworkTopology.peerPort)",
-      client: clientEndpoint(host).description)
+  /// Returns the directory of another lab whose nodes are running, if there is one. Only one lab at
+  /// a time can have the names in /run/netns.
+  private func directoryOfOtherLab() throws(HarnessError) -> String? {
+    for namespace in TestNetworkTopology.present {
+      for pid in try namespace.pids() {
+        let arguments = TextFile.read("/proc/\(pid)/cmdline").split(separator: "\0")
+        guard let file = arguments.last, file.hasSuffix("/kvnode.yaml") else { continue }
+        let home = String(file.dropLast("/h1/kvnode.yaml".count))
+        if home != directory { return home }
+      }
+    }
+    return nil
   }
 
   /// Moves this process into the client's network namespace, which may re-execute the program.
   package func enterClientNamespace() throws(HarnessError) {
-    try TestNetworkNamespaces.enterClientNamespace()
+    let client = NetworkNamespace(named: TestNetworkTopology.client)
+    guard !client.isCurrent else { return }
+    guard client.exists else { throw HarnessError("there is no \(client.path)") }
+    try ExternalCommand.reexecute(under: ["nsenter", "--net=\(client.path)", "--"])
   }
 
   /// Replaces any existing test cluster, waits until the new one is ready, and moves this process
@@ -122,7 +111,7 @@ package struct NamespaceTestCluster: Sendable {
   package func recreateAndEnter() async throws {
     // `enterClientNamespace` re-executes the program, which calls this method again. The second
     // call has nothing to do.
-    guard !TestNetworkNamespaces.isInClientNamespace else { return }
+    guard !NetworkNamespace(named: TestNetworkTopology.client).isCurrent else { return }
     unlink(directory + "/plan")
     try up()
     try await TestClusterReadinessCheck(self).waitUntilReady()
@@ -131,18 +120,17 @@ package struct NamespaceTestCluster: Sendable {
 
   /// Starts the host's vipguard and kvnode unless they are already running.
   package func start(_ host: Int) throws(HarnessError) {
-    let inside = TestNetworkNamespaces.enter(TestNetworkTopology.host(host))
     if plan.hasVIP {
-      let broken = plan.isNegativeControl ? ["--negative-control"] : []
-      try vipguard(host).start(
-        inside + [programs.path("vipguard"), "--socket", socket(host)]
-          + ["--networks", TestNetworkTopology.serviceNetworks] + broken)
+      try ChildProcess.startDaemon(
+        commandPrefix(host) + [programs.vipguard, "--socket", socket(host)]
+          + ["--networks", TestNetworkTopology.serviceNetworks]
+          + (plan.isNegativeControl ? ["--negative-control"] : []),
+        at: hostDirectory(host) + "/vipguard")
     }
-    let file = hostDirectory(host) + "/kvnode.yaml"
-    try TextFile.write(configuration(host), to: file)
+    try spec(host).writeConfiguration()
     // Drop all capabilities, because the node must work without privileges.
-    let unprivileged = ["setpriv", "--bounding-set=-all", "--inh-caps=-all", "--no-new-privs"]
-    try node(host).start(inside + unprivileged + [programs.kvnode, "--config", file])
+    try launcher.start(
+      host, wrapper: ["setpriv", "--bounding-set=-all", "--inh-caps=-all", "--no-new-privs"])
   }
 
   /// Restarts the host's vipguard and kvnode, whatever their state.
@@ -153,8 +141,8 @@ package struct NamespaceTestCluster: Sendable {
 
   /// Stops the host's kvnode and vipguard gracefully.
   package func stop(_ host: Int) {
-    node(host).stop()
-    vipguard(host).stop()
+    node(host)?.stop()
+    vipguard(host)?.stop()
   }
 
   /// Removes the processes, namespaces and directory of any earlier lab.
@@ -162,37 +150,43 @@ package struct NamespaceTestCluster: Sendable {
     for host in 1...9 {
       // Kill by PID file too: a process whose namespace was already deleted keeps running, but `ip
       // netns pids` no longer finds it.
-      for name in ["kvnode", "vipguard"] { DaemonProcess(name, in: "\(directory)/h\(host)").kill() }
+      for name in ["kvnode", "vipguard"] {
+        ChildProcess.daemon(at: "\(directory)/h\(host)/\(name)")?.killAndWait()
+      }
     }
-    try TestNetworkNamespaces.remove()
+    for namespace in TestNetworkTopology.present { try namespace.remove() }
     Directory.empty(directory)
     rmdir(directory)
   }
 
   private func socket(_ host: Int) -> String { hostDirectory(host) + "/vipguard.sock" }
 
-  private func configuration(_ host: Int) -> String {
-    """
-    node:
-      id: \(host)
-      data: "\(hostDirectory(host))/data"
-    listen:
-      client: "\(clientEndpoint(host))"
-      peer: "\(TestNetworkTopology.privateAddress(host)):\(TestNetworkTopology.peerPort)"
-    profile: \(plan.profile)
+  private func commandPrefix(_ host: Int) -> [String] {
+    NetworkNamespace(named: TestNetworkTopology.host(host)).commandPrefix
+  }
 
-    """
-      + (plan.hasVIP
-        ? """
-        vip:
-          mode: interface
-          address: "\(TestNetworkTopology.virtualAddress)/32"
-          interface: eth0
-          guard: "\(socket(host))"
-        addresses:
-          networks: "\(TestNetworkTopology.serviceNetworks)"
-          programs: "\(hookDirectory)"
+  private func spec(_ host: Int) -> NodeSpec {
+    let home = hostDirectory(host)
+    let client =
+      hasPrivateAPI ? TestNetworkTopology.privateNode(host) : TestNetworkTopology.node(host)
+    var spec = NodeSpec(
+      host, data: home + "/data", configurationFile: home + "/kvnode.yaml", stem: home + "/kvnode",
+      client: client.description,
+      peer: "\(TestNetworkTopology.privateAddress(host)):\(TestNetworkTopology.peerPort)")
+    spec.commandPrefix = commandPrefix(host)
+    spec.settings = "profile: \(plan.profile)\n"
+    guard plan.hasVIP else { return spec }
+    spec.settings += """
+      vip:
+        mode: interface
+        address: "\(TestNetworkTopology.virtualAddress)/32"
+        interface: eth0
+        guard: "\(socket(host))"
+      addresses:
+        networks: "\(TestNetworkTopology.serviceNetworks)"
+        programs: "\(hookDirectory)"
 
-        """ : "")
+      """
+    return spec
   }
 }

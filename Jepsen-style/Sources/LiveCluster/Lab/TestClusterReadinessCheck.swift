@@ -12,20 +12,18 @@ package struct TestClusterReadinessCheck: Sendable {
   /// Waits until a linearizable read succeeds at the cluster's endpoint.
   package func waitUntilReady() async throws {
     let arguments =
-      TestNetworkNamespaces.enter(TestNetworkTopology.client)
+      NetworkNamespace(named: TestNetworkTopology.client).commandPrefix
       + [lab.kvctl, "--endpoints", "\(lab.plan.endpoint)", "--timeout", "1s", "ls", "--count"]
     var problem = ""
-    for _ in 0..<60 {
-      do {
-        _ = try ExternalCommand.run(arguments)
-        return
-      } catch { problem = "\(error)" }
-      if let dead = lab.plan.hosts.first(where: { !lab.node($0).isRunning }) {
-        throw HarnessError(
-          "kvnode of h\(dead) ended: \(TextFile.read(lab.node(dead).log).suffix(500))")
+    do {
+      _ = try await eventually("the lab serves", within: .seconds(60)) { () -> String? in
+        do { return try ExternalCommand.run(arguments) } catch { problem = "\(error)" }
+        guard let dead = lab.plan.hosts.first(where: { lab.node($0) == nil }) else { return nil }
+        let log = TextFile.read(lab.hostDirectory(dead) + "/kvnode.log")
+        throw HarnessError("kvnode of h\(dead) ended: \(log.suffix(500))")
       }
-      try await Task.sleep(for: .milliseconds(100))
+    } catch is WaitTimeoutError {
+      throw HarnessError("the lab did not serve: \(problem)")
     }
-    throw HarnessError("the lab did not serve: \(problem)")
   }
 }

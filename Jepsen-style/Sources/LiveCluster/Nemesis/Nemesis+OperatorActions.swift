@@ -57,7 +57,7 @@ extension Nemesis {
         self.claims.release([node])
       }
       let exitStatus = cloneProcess.exitStatus()
-      cloneProcess.terminate()
+      cloneProcess.killAndWait()
       return .injected(
         exitStatus.map { "the second one ended by itself: \($0)" } ?? "both ran until now")
     }

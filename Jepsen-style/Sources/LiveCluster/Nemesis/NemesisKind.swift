@@ -36,7 +36,7 @@ package enum NemesisKind: String, CaseIterable, Sendable {
     case .clock, .date: FakeClock.unavailableReason
     case .container: ChildProcess.containerUnavailableReason
     case .version: hasOtherVersion ? nil : "name another version's program: --other-kvnode PATH"
-    case .fullDisk: TmpfsDisk.unavailableReason
+    case .fullDisk: TmpfsDisk.isSupported ? nil : "only root may mount a small file system"
     default: nil
     }
   }

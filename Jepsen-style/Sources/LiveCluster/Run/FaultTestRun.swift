@@ -21,7 +21,8 @@ package struct FaultTestRun: Sendable {
     try Directory.make(options.directory)
     var random = SeededRandom(seed: options.seed)
     let ids = (1...UInt64(options.nodes)).map { NodeID($0) }
-    let subnet = LoopbackSubnet.random()
+    let subnet = try LoopbackSubnet()
+    defer { withExtendedLifetime(subnet) {} }
     let network: any FaultInjectingNetwork =
       switch options.network {
       case .proxy:
@@ -125,15 +126,4 @@ package struct FaultTestRun: Sendable {
     try FaultTestReportWriter(verdict, recording.events, seconds: Double(loadEnd) / 1e9).write()
     return verdict
   }
-}
-
-/// A random /24 in 127.0.0.0/8, which is unlikely to be in use on this machine.
-struct LoopbackSubnet {
-  private let prefix: String
-
-  static func random() -> LoopbackSubnet {
-    LoopbackSubnet(prefix: "127.\(Int.random(in: 1...254)).\(Int.random(in: 1...254))")
-  }
-
-  func host(_ number: Int) -> String { "\(prefix).\(number)" }
 }

@@ -138,10 +138,8 @@ struct EtcdctlWorkload: Sendable {
     }
     try? TextFile.write(input, to: script)
     unlink(log)
-    let descriptor = open(script, O_RDONLY | O_CLOEXEC)
-    defer { close(descriptor) }
     let process = try? ChildProcess(
-      ["etcdctl"] + options + arguments, log: log, input: descriptor, variables: ["ETCDCTL_API=3"])
+      ["etcdctl"] + options + arguments, log: log, input: script, variables: ["ETCDCTL_API=3"])
     let exitStatus = await process?.exitStatus(within: .seconds(dialSeconds + 4))
     let output = TextFile.read(log)
     guard exitStatus == .exit(0) else {

@@ -23,6 +23,9 @@ package struct ExecutablePaths: Sendable {
     return programs
   }
 
+  package var kvctl: String { path("kvctl") }
+  package var vipguard: String { path("vipguard") }
+
   /// Returns the path of another Quoin executable in kvnode's directory.
   package func path(_ name: String) -> String {
     String(kvnode.dropLast("kvnode".count)) + name

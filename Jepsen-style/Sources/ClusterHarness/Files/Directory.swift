@@ -27,23 +27,25 @@ package enum Directory {
   }
 
   /// Copies a directory recursively. A source that ends in `/.` copies only the contents.
-  static func copy(_ from: String, to: String) throws(HarnessError) {
-    _ = try ExternalCommand.run(["cp", "-a", from, to])
+  package static func copy(_ from: String, to: String) throws(HarnessError) {
+    try ExternalCommand.run(["cp", "-a", from, to])
   }
 
-  /// Removes a directory recursively.
-  static func remove(_ path: String) {
+  /// Copies the contents of a directory as new files that occupy their whole size.
+  package static func copyContents(of source: String, to target: String) throws(HarnessError) {
+    try ExternalCommand.run(
+      ["cp", "-R", "--sparse=never", source + "/.", target], timeoutSeconds: 60)
+  }
+
+  /// Removes a file, or a directory recursively.
+  package static func remove(_ path: String) {
+    guard unlink(path) != 0 else { return }
     empty(path)
     rmdir(path)
   }
 
   /// Removes the contents but keeps the directory, which may be a mount point.
   package static func empty(_ path: String) {
-    for name in names(in: path) {
-      let inside = "\(path)/\(name)"
-      guard unlink(inside) != 0 else { continue }
-      empty(inside)
-      rmdir(inside)
-    }
+    for name in names(in: path) { remove("\(path)/\(name)") }
   }
 }

@@ -40,7 +40,7 @@ package enum TextFile {
   }
 
   /// Returns an error that describes `errno` after a failed system call on `path`.
-  static func failure(_ call: String, _ path: String) -> HarnessError {
+  package static func failure(_ call: String, _ path: String) -> HarnessError {
     HarnessError("\(call) \(path): \(String(cString: strerror(errno)))")
   }
 }

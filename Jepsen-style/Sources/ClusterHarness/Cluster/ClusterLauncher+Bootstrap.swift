@@ -1,28 +1,20 @@
 internal import EntryFormat
 internal import Glibc
 internal import PosixStorage
-internal import RaftTypes
+package import RaftTypes
 internal import WriteAheadLog
 
-/// Initializes the data directories of a new cluster like `kvctl cluster init`, but with arbitrary
-/// peer addresses.
-enum ClusterBootstrap {
-  /// A member's data directory and advertised addresses.
-  struct MemberSpec: Sendable {
-    let id: NodeID
-    let data: String
-    let peer: String
-    let client: String
-  }
-
-  /// Generates a cluster ID and formats the data directories of the initial members.
-  static func write(_ founders: [MemberSpec], level: FeatureLevel) throws(HarnessError) {
+extension ClusterLauncher {
+  /// Initializes the data directories of a new cluster like `kvctl cluster init`, but with arbitrary
+  /// peer addresses and any feature level.
+  package func bootstrap(_ ids: [Int], level: FeatureLevel) throws(HarnessError) {
+    let founders = ids.map(spec)
     var generator = SystemRandomNumberGenerator()
     let cluster = ClusterID(generator.next(), epoch: 1)
     let members = founders.map { spec in
       Member(
-        id: spec.id, incarnation: DiskIncarnation(generator.next()), peerAddress: spec.peer,
-        clientAddress: spec.client)
+        id: NodeID(UInt64(spec.id)), incarnation: DiskIncarnation(generator.next()),
+        peerAddress: spec.advertisedPeer ?? spec.peer, clientAddress: spec.client)
     }
     var now = timespec()
     clock_gettime(CLOCK_REALTIME, &now)
@@ -33,7 +25,7 @@ enum ClusterBootstrap {
     for (spec, member) in zip(founders, members) {
       let files = PosixFileSystem(root: spec.data)
       let identity = DiskIdentity(
-        cluster: cluster, node: spec.id, incarnation: member.incarnation)
+        cluster: cluster, node: member.id, incarnation: member.incarnation)
       do {
         try files.makeRoot()
         try WriteAheadLog.format(files, identity, genesis: genesis, level: level)

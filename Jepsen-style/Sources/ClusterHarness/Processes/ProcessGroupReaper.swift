@@ -9,8 +9,8 @@ package final class ProcessGroupReaper: Sendable {
   private let shell: ChildProcess
   private let pipeEnd: Int32
 
-  /// - Parameter cleanup: A shell command that ends processes outside the group.
-  package init(log: String, cleanup: String = ":") throws(HarnessError) {
+  /// - Parameter cleanup: A shell command that removes what is outside the group.
+  package init(cleanup: String = ":", variables: [String] = []) throws(HarnessError) {
     var ends: [Int32] = [0, 0]
     // Mark the pipe close-on-exec. If a child inherited the write end, the cleanup shell would not
     // see EOF when the harness exits.
@@ -19,10 +19,11 @@ package final class ProcessGroupReaper: Sendable {
       for end in ends { _ = fcntl(end, F_SETFD, FD_CLOEXEC) }
       return true
     }
-    guard didCreate else { throw TextFile.failure("pipe", "for the janitor") }
+    guard didCreate else { throw TextFile.failure("pipe", "for the reaper") }
     defer { close(ends[0]) }
     shell = try ChildProcess(
-      ["/bin/sh", "-c", "read line; \(cleanup); kill -9 0"], log: log, input: ends[0])
+      ["/bin/sh", "-c", "read line; \(cleanup); kill -9 0"], log: "/dev/null",
+      input: "/proc/self/fd/\(ends[0])", group: 0, variables: variables)
     pipeEnd = ends[1]
   }
 
@@ -32,8 +33,11 @@ package final class ProcessGroupReaper: Sendable {
     ConditionPoller.wait(5000) { shell.exitStatus() != nil }
   }
 
+  /// Prevents the cleanup.
+  func cancel() { shell.killAndWait() }
+
   /// Starts two busy loops for each processor, which run until the result is released.
-  func loadProcessors() throws -> [ChildProcess] {
+  package func loadProcessors() throws -> [ChildProcess] {
     try (0..<2 * sysconf(Int32(_SC_NPROCESSORS_ONLN))).map { _ in
       try ChildProcess(["sh", "-c", "while :; do :; done"], log: "/dev/null", group: group)
     }

@@ -1,12 +1,14 @@
-internal import Glibc
+package import Glibc
 
 // Simulates a container with a PID namespace in which the program is PID 1.
 extension ChildProcess {
   /// The command prefix that runs a program in a new PID namespace.
-  static let containerPrefix = ["unshare", "--pid", "--fork", "--kill-child", "--mount-proc"]
+  package static let containerPrefix = [
+    "unshare", "--pid", "--fork", "--kill-child", "--mount-proc",
+  ]
 
   /// The reason why PID namespaces cannot be used, or nil if they can.
-  static var containerUnavailableReason: String? {
+  package static var containerUnavailableReason: String? {
     geteuid() == 0 && ExternalCommand.exists("unshare")
       ? nil : "only root may make namespaces of processes, with unshare (Debian: util-linux)"
   }
@@ -19,7 +21,7 @@ extension ChildProcess {
   }
 
   /// The program's PID as seen inside its own namespace.
-  var namespacePID: pid_t? {
+  package var namespacePID: pid_t? {
     let status = TextFile.read("/proc/\(containerInitPID ?? pid)/status")
     let line = status.split(separator: "\n").first { $0.hasPrefix("NSpid:") }
     return line?.split(whereSeparator: \.isWhitespace).last.flatMap { pid_t($0) }
