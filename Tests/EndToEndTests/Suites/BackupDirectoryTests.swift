@@ -1,3 +1,4 @@
+import ClusterHarness
 import Glibc
 import KeyValueClient
 import TestTraits

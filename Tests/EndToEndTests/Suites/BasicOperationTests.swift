@@ -1,4 +1,5 @@
 import ClientProtocol
+import ClusterHarness
 import KeyValueClient
 import RaftTypes
 import TestTraits
@@ -44,15 +45,15 @@ extension EndToEnd {
         let errors = "\(cluster.scratch.path)/full.err"
         for command in [["get", "a"], ["ls", "--values"], ["status"]] {
           let run = try ChildProcess(
-            kvctl, command + cluster.clientFlags, output: "/dev/full", errors: errors)
+            [kvctl] + command + cluster.clientFlags, log: "/dev/full", errors: errors)
           #expect(try await run.waitForExit(within: .seconds(30)) == .exit(1), "\(command)")
         }
         #expect(TestDirectory.text(errors).contains("cannot write the output"))
         // The other end of this pipe is closed before anything is written to it.
         let line = #"{ sleep 0.5; "$0" "$@"; } | true; exit "${PIPESTATUS[0]}""#
         let gone = try ChildProcess(
-          "/bin/bash", ["-c", line, kvctl, "get", "a"] + cluster.clientFlags,
-          output: "/dev/null", errors: errors + "2")
+          ["/bin/bash", "-c", line, kvctl, "get", "a"] + cluster.clientFlags,
+          log: "/dev/null", errors: errors + "2")
         #expect(try await gone.waitForExit(within: .seconds(30)) == .exit(0))
         #expect(TestDirectory.text(errors + "2").isEmpty)
       }

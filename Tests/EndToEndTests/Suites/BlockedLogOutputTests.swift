@@ -1,3 +1,4 @@
+import ClusterHarness
 import Testing
 
 extension EndToEnd {

@@ -1,4 +1,5 @@
 import ClientProtocol
+import ClusterHarness
 import Glibc
 import KeyValueClient
 import Testing

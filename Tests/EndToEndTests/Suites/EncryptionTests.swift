@@ -1,4 +1,5 @@
 import ClientProtocol
+import ClusterHarness
 import Foundation
 import Glibc
 import KeyValueClient

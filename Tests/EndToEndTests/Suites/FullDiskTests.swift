@@ -1,5 +1,6 @@
 import BinaryCodec
 import ClientProtocol
+import ClusterHarness
 import Glibc
 import KeyValueClient
 import RaftTypes

@@ -1,4 +1,5 @@
 import ClientProtocol
+import ClusterHarness
 import Glibc
 import KeyValueClient
 import RaftTypes
@@ -27,8 +28,7 @@ extension EndToEnd {
         let copy = cluster.scratch.path + "/copy"
         // Most of the log is zeros, and writing them would delay the syncs of every running node.
         let cp = try ChildProcess(
-          "/bin/cp", ["-r", "--sparse=always", cluster.directory(2), copy], output: "/dev/null",
-          errors: "/dev/null")
+          ["cp", "-r", "--sparse=always", cluster.directory(2), copy], log: "/dev/null")
         #expect(try await cp.waitForExit() == .exit(0))
         try cluster.start(2)
         try await cluster.waitForConvergence()

@@ -1,4 +1,5 @@
 import ClientProtocol
+import ClusterHarness
 import KeyValueClient
 import Testing
 

@@ -1,5 +1,6 @@
 import Certificates
 import ClientProtocol
+import ClusterHarness
 import Foundation
 import KeyValueClient
 import Testing

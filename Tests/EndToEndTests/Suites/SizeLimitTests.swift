@@ -1,5 +1,6 @@
 import BinaryCodec
 import ClientProtocol
+import ClusterHarness
 import KeyValueClient
 import Testing
 

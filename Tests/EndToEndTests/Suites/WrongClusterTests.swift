@@ -1,4 +1,5 @@
 import ClientProtocol
+import ClusterHarness
 import Glibc
 import KeyValueClient
 import PosixStorage
@@ -79,8 +80,7 @@ extension EndToEnd {
     func unrelatedProcesses() async throws {
       try await Cluster.use(starting: false) { cluster in
         try await cluster.create()
-        let unrelated = try ChildProcess(
-          "/usr/bin/sleep", ["60"], output: "/dev/null", errors: "/dev/null")
+        let unrelated = try ChildProcess(["sleep", "60"], log: "/dev/null")
         defer { unrelated.killAndWait() }
         // A node in a container leaves a PID that belongs to an unrelated process on the host.
         let path = cluster.directory(1) + "/lock"
@@ -92,7 +92,7 @@ extension EndToEnd {
         let rejected = try await down(cluster, cluster.data)
         #expect(rejected.code == 1 && rejected.hasOneErrorLine, "\(rejected.errors)")
         #expect(rejected.errors.contains("process \(getpid())"), "\(rejected.errors)")
-        #expect(unrelated.poll() == nil)
+        #expect(unrelated.exitStatus() == nil)
       }
     }
 

@@ -1,3 +1,4 @@
+import ClusterHarness
 import JSONText
 import KeyValueClient
 import Testing

@@ -1,3 +1,4 @@
+import ClusterHarness
 import KeyValueClient
 import Testing
 
@@ -64,8 +65,8 @@ extension Cluster {
   ) throws -> RunningCommand {
     let outputPrefix = "\(scratch.path)/run\(nextRun())"
     let process = try ChildProcess(
-      program, arguments, input: input, output: outputPrefix + ".out", errors: outputPrefix + ".err"
-    )
+      [program] + arguments, log: outputPrefix + ".out", errors: outputPrefix + ".err",
+      input: input)
     return RunningCommand(process: process, outputPrefix: outputPrefix)
   }
 }

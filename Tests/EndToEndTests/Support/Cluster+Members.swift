@@ -1,4 +1,5 @@
 import ClientProtocol
+import ClusterHarness
 import Glibc
 import KeyValueClient
 import RaftTypes
@@ -11,16 +12,7 @@ extension Cluster {
   /// Starts a node with an empty data directory, and returns once it is waiting to be added.
   func startEmpty(_ id: Int) async throws {
     mkdir(directory(id), 0o755)
-    let file = """
-      node:
-        id: \(id)
-        data: "\(directory(id))"
-      listen:
-        client: "\(endpoint(id))"
-        peer: "\(peer(id))"
-
-      """
-    try TestDirectory.write(Array(file.utf8), to: configuration(id))
+    try launcher.spec(id).writeConfiguration()
     try start(id)
     _ = try await eventually("node \(id) waits") { try? await client(at: endpoint(id)).node() }
   }
@@ -35,12 +27,7 @@ extension Cluster {
   }
 
   /// Deletes everything in a stopped node's directory except its configuration.
-  func wipe(_ id: Int) {
-    for name in TestDirectory.names(in: directory(id)) where name != "node.yaml" {
-      let path = "\(directory(id))/\(name)"
-      if unlink(path) != 0 { TestDirectory.remove(path) }
-    }
-  }
+  func wipe(_ id: Int) { launcher.spec(id).wipe(keeping: "node.yaml") }
 
   /// Waits until member `id` has the expected status and no membership change is in progress.
   func waitForMember(_ id: Int, as expected: MemberStatus) async throws {

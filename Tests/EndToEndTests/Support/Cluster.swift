@@ -1,4 +1,5 @@
 import ClientProtocol
+import ClusterHarness
 import Glibc
 import KeyValueClient
 import Synchronization
@@ -7,17 +8,16 @@ import Testing
 /// A cluster of real processes. It has its own directory and loopback subnet, so it does not
 /// interfere with other clusters on this machine.
 final class Cluster: Sendable {
-  let scratch: TestDirectory
+  let scratch: TemporaryDirectory
+  let launcher: ClusterLauncher
   let count: Int
   let host: String
   let vip: Endpoint
   /// A client that tries the VIP first, then the nodes.
   var client: KeyValueClient { session.withLock { $0.client } }
   private let session: Mutex<(client: KeyValueClient, login: Credentials?)>
-  private let running = Mutex<[Int: ChildProcess]>([:])
   private let runs = Atomic<Int>(0)
-
-  private let subnet: String
+  private let subnet: LoopbackSubnet
 
   /// Client credentials for a cluster with authentication enabled.
   struct Credentials {
@@ -27,15 +27,20 @@ final class Cluster: Sendable {
     var caCertificate: String?
   }
 
-  private init(_ count: Int, at subnet: String? = nil) throws {
+  private init(_ count: Int, at existing: LoopbackSubnet? = nil) throws {
     self.count = count
-    scratch = try TestDirectory()
-    // With 64,516 possible subnets, a collision between two clusters is rare.
-    let subnet = subnet ?? "127.\(Int.random(in: 1...254)).\(Int.random(in: 1...254))"
-    self.subnet = subnet
-    host = subnet + ".1"
-    vip = Endpoint(host: subnet + ".100", port: 7379)
-    let nodes = (1...UInt16(count)).map { Endpoint(host: subnet + ".1", port: 7380 + $0) }
+    scratch = try TemporaryDirectory()
+    subnet = try existing ?? LoopbackSubnet()
+    let (host, home) = (subnet.host(1), scratch.path)
+    self.host = host
+    vip = Endpoint(host: subnet.host(100), port: 7379)
+    // The paths and ports that `kvctl cluster init` chooses.
+    launcher = try ClusterLauncher(kvnode: ExecutablePaths.find().kvnode) { id in
+      NodeSpec(
+        id, data: "\(home)/c/n\(id)", configurationFile: "\(home)/c/n\(id)/node.yaml",
+        stem: "\(home)/node\(id)", client: "\(host):\(7380 + id)", peer: "\(host):\(7390 + id)")
+    }
+    let nodes = (1...UInt16(count)).map { Endpoint(host: host, port: 7380 + $0) }
     let configuration = ClientConfiguration(endpoints: [vip] + nodes, deadline: .seconds(10))
     session = Mutex((KeyValueClient(configuration), nil))
   }
@@ -46,7 +51,7 @@ final class Cluster: Sendable {
     nodes count: Int = 3, starting: Bool = true, _ body: (Cluster) async throws -> Void
   ) async throws {
     let cluster = try Cluster(count)
-    defer { cluster.tearDown() }
+    defer { cluster.killAll() }
     do {
       if starting {
         try await cluster.create()
@@ -68,7 +73,7 @@ final class Cluster: Sendable {
   /// addresses. This cluster's nodes must be stopped.
   func withReplacement(_ body: (Cluster) async throws -> Void) async throws {
     let replacement = try Cluster(count, at: subnet)
-    defer { replacement.tearDown() }
+    defer { replacement.killAll() }
     do {
       try await body(replacement)
     } catch {
@@ -82,9 +87,9 @@ final class Cluster: Sendable {
   var endpoints: [Endpoint] { [vip] + ids.map(endpoint) }
 
   func endpoint(_ id: Int) -> Endpoint { Endpoint(host: host, port: 7380 + UInt16(id)) }
-  func directory(_ id: Int) -> String { "\(data)/n\(id)" }
-  func configuration(_ id: Int) -> String { directory(id) + "/node.yaml" }
-  func log(of id: Int) -> String { TestDirectory.text("\(scratch.path)/node\(id).log") }
+  func directory(_ id: Int) -> String { launcher.spec(id).data }
+  func configuration(_ id: Int) -> String { launcher.spec(id).configurationFile }
+  func log(of id: Int) -> String { TextFile.read(launcher.spec(id).log) }
 
   /// Returns a client that uses only the given endpoints.
   func client(
@@ -129,50 +134,32 @@ final class Cluster: Sendable {
     ]
   }
 
-  /// Starts a node.
+  /// Starts a node, after killing its previous process.
   /// - Parameters:
   ///   - errors: The file for standard error. Defaults to the file that `log(of:)` reads.
   ///   - program: A kvnode binary to run instead of the one under test.
   func start(
     _ id: Int, _ arguments: [String] = [], errors: String? = nil, program: String? = nil
   ) throws {
-    let program = try program ?? #require(BinaryPaths.current).kvnode
-    let log = "\(scratch.path)/node\(id).log"
-    // The new process would exit if it found the data directory still locked.
-    running.withLock { $0[id] }?.killAndWait()
-    let process = try ChildProcess(
-      program, ["--config", configuration(id)] + arguments, output: log,
-      errors: errors ?? log)
-    running.withLock { $0[id] = process }
+    launcher.kill(id)
+    try launcher.start(id, arguments, program: program, errors: errors)
   }
 
   func process(_ id: Int) throws -> ChildProcess {
-    try #require(running.withLock { $0[id] }, "node \(id) was not started")
+    try #require(launcher.process(id), "node \(id) was not started")
   }
 
   /// Sends SIGKILL to the node and waits for it to exit.
   func kill(_ id: Int) throws { try process(id).killAndWait() }
 
-  /// Kills all nodes simultaneously.
-  func killAll() {
-    let all = running.withLock { Array($0.values) }
-    for process in all { process.signal(SIGKILL) }
-    for process in all { process.killAndWait() }
-  }
+  func killAll() { launcher.killAll() }
 
   func signal(_ id: Int, _ number: Int32) throws { try process(id).signal(number) }
 
   /// Sends SIGTERM to the node and waits for it to exit.
-  func stop(_ id: Int) async throws -> ChildProcess.Termination {
+  func stop(_ id: Int) async throws -> ChildProcess.ExitStatus {
     try signal(id, SIGTERM)
     return try await process(id).waitForExit()
-  }
-
-  private func tearDown() {
-    for process in running.withLock({ Array($0.values) }) {
-      process.signal(SIGCONT)
-      process.killAndWait()
-    }
   }
 
   /// Returns a unique number for naming a command's files.

@@ -1,4 +1,5 @@
 import ClientProtocol
+import ClusterHarness
 import Histories
 import KeyValueClient
 import Synchronization

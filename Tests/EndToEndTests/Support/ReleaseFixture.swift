@@ -1,3 +1,4 @@
+import ClusterHarness
 import Glibc
 import RaftTypes
 import Testing
@@ -44,8 +45,7 @@ struct ReleaseFixture: Sendable {
   }
 
   private func run(_ tool: String, _ arguments: [String], output: String) async throws {
-    let process = try ChildProcess(
-      "/usr/bin/env", [tool] + arguments, output: output, errors: "/dev/null")
+    let process = try ChildProcess([tool] + arguments, log: output, errors: "/dev/null")
     try #require(try await process.waitForExit() == .exit(0), "\(tool) \(arguments) failed")
   }
 }

@@ -1,4 +1,5 @@
 import ClientProtocol
+import ClusterHarness
 import Glibc
 import KeyValueClient
 import RaftTypes
@@ -127,7 +128,7 @@ struct RollingUpgrade {
       try cluster.start(1, errors: errors, program: kvnode)
       let process = try cluster.process(1)
       _ = try await eventually("the release stops or is rejected") { () -> Bool? in
-        process.poll() == .exit(1)
+        process.exitStatus() == .exit(1)
           || TestDirectory.text(errors).contains("on \(FeatureLevel.newest)")
           || TestDirectory.text(errors).contains("at feature \(FeatureLevel.newest), which")
           ? true : nil
