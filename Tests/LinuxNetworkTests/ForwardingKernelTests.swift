@@ -1,3 +1,4 @@
+import ClusterHarness
 import Glibc
 import NetworkTypes
 import Testing
@@ -49,11 +50,8 @@ extension KernelTests {
       _ guest: LabHost, to bridge: String, of host: LabHost, as networks: [String]
     ) throws {
       try guest.ip("link delete eth0")
-      let namespace = "/proc/\(getpid())/fd/\(guest.namespace)"
-      try host.ip("link add guest up master \(bridge) type veth peer name eth0 netns \(namespace)")
-      try guest.ip(
-        "link set eth0 up", "address add \(networks[0]) dev eth0",
-        "address add \(networks[1]) dev eth0 nodad")
+      try host.namespace.connect(
+        guest.namespace, port: "guest", bridge: bridge, addresses: networks)
     }
 
     @Test("connections survive a failover from rules with the released hash", arguments: addresses)

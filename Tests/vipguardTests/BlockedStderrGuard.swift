@@ -1,3 +1,4 @@
+import ClusterHarness
 import Glibc
 import GuardProtocol
 import Testing
@@ -6,53 +7,33 @@ import Testing
 final class BlockedStderrGuard {
   /// The path of the vipguard executable, or nil if it is missing or the tests do not run as root.
   static let program: String? = {
-    var buffer = [UInt8](repeating: 0, count: Int(PATH_MAX))
-    let length = readlink("/proc/self/exe", &buffer, buffer.count)
-    guard geteuid() == 0, length > 0 else { return nil }
-    let directory = String(decoding: buffer[..<length], as: UTF8.self).split(separator: "/")
-      .dropLast()
-    let path = "/" + directory.joined(separator: "/") + "/vipguard"
+    guard geteuid() == 0, let own = ExecutablePaths.ownPath else { return nil }
+    let path = "/" + own.split(separator: "/").dropLast().joined(separator: "/") + "/vipguard"
     return access(path, X_OK) == 0 ? path : nil
   }()
 
-  private let pid: pid_t
-  private let directory: String
+  private let process: ChildProcess
+  private let scratch: TemporaryDirectory
   private let pipe: Int32
 
+  private var directory: String { scratch.path }
+
   init() throws {
-    var template = Array("/tmp/quoin-guard-XXXXXX".utf8CString)
-    directory = try String(cString: #require(mkdtemp(&template)))
-    try #require(mkfifo("\(directory)/errors", 0o600) == 0)
-    pipe = open("\(directory)/errors", O_RDWR | O_NONBLOCK | O_CLOEXEC)
+    scratch = try TemporaryDirectory()
+    let errors = scratch.path + "/errors"
+    try #require(mkfifo(errors, 0o600) == 0)
+    pipe = open(errors, O_RDWR | O_NONBLOCK | O_CLOEXEC)
     let filling = [UInt8](repeating: UInt8(ascii: "-"), count: 4096)
     while write(pipe, filling, filling.count) > 0 {}
-    var actions = posix_spawn_file_actions_t()
-    posix_spawn_file_actions_init(&actions)
-    defer { posix_spawn_file_actions_destroy(&actions) }
-    posix_spawn_file_actions_addopen(&actions, 2, "\(directory)/errors", O_WRONLY, 0)
-    let program = try #require(Self.program)
-    // A guard removes leftovers, so it must not see this machine's network. Without env(1), it
-    // would inherit this thread's blocked signals, and survive them whatever it does.
-    let arguments: [String] = [
-      "unshare", "--net", "env", "--default-signal", program, "--socket", "\(directory)/socket",
-    ]
-    let argv = arguments.map { strdup($0) } + [nil]
-    defer { for argument in argv { free(argument) } }
-    var pid = pid_t()
-    let code = posix_spawnp(&pid, "unshare", &actions, nil, argv, environ)
-    try #require(code == 0)
-    self.pid = pid
+    // A guard removes leftovers, so it must not see this machine's network.
+    process = try ChildProcess(
+      ["unshare", "--net", try #require(Self.program), "--socket", scratch.path + "/socket"],
+      log: "/dev/null", errors: errors)
   }
 
-  deinit {
-    kill(pid, SIGKILL)
-    waitpid(pid, nil, 0)
-    close(pipe)
-    for name in ["errors", "socket"] { unlink("\(directory)/\(name)") }
-    rmdir(directory)
-  }
+  deinit { close(pipe) }
 
-  func signal(_ number: Int32) { kill(pid, number) }
+  func signal(_ number: Int32) { process.signal(number) }
 
   /// Sends one packet on a new connection and returns the reply.
   func request(_ packet: [UInt8]) throws -> GuardReply {

@@ -1,3 +1,4 @@
+import ClusterHarness
 import Determinism
 import Glibc
 import NetworkTypes
@@ -259,7 +260,7 @@ extension KernelTests {
         let (near, far, network) =
           lab.vip.family == .v4
           ? ("10.78.0.1", "10.78.0.2", "10.78.0.0/24") : ("fd78::1", "fd78::2", "fd78::/64")
-        let namespace = "/proc/\(getpid())/fd/\(lab.client.namespace)"
+        let namespace = lab.client.namespace.path
         try lab.client.ip("link delete eth0")
         try lab.spare.sh(
           """

@@ -1,3 +1,4 @@
+import ClusterHarness
 import Determinism
 import Glibc
 import NetworkTypes
@@ -29,13 +30,12 @@ final class FirewallLab {
   private init(_ hosts: [LabHost], isIPv6: Bool) throws {
     (self.hosts, self.isIPv6) = (hosts, isIPv6)
     let (vip, suffix) = (address(77, 100), isIPv6 ? "/64 nodad" : "/24")
-    try hosts[1].ip(
-      "link add eth1 type veth peer name eth1 netns /proc/\(getpid())/fd/\(hosts[2].namespace)",
-      "address add \(vip)\(suffix) dev eth0")
+    try hosts[1].namespace.connect(hosts[2].namespace, port: "eth1", interface: "eth1")
+    try hosts[1].ip("address add \(vip)\(suffix) dev eth0")
     // With one MAC address and no neighbor discovery, only the service's packets need to pass.
     for host in hosts.dropFirst() {
       try host.ip(
-        "link set eth1 address 02:00:00:00:01:00 arp off up",
+        "link set eth1 address 02:00:00:00:01:00 arp off",
         "address add \(address(78, host.number))\(suffix) dev eth1")
     }
     for host in hosts {
@@ -101,15 +101,8 @@ final class FirewallLab {
       """)
   }
 
-  func shell(_ script: String) throws {
-    let arguments = (["sh", "-ec", "export PATH=/usr/sbin:/usr/bin\n" + script] as [String])
-      .map { strdup($0) }
-    defer { for argument in arguments { free(argument) } }
-    var (child, status): (pid_t, Int32) = (0, 0)
-    guard posix_spawn(&child, "/bin/sh", nil, nil, arguments + [nil], nil) == 0,
-      waitpid(child, &status, 0) == child, status == 0
-    else { throw NamespaceLab.SetupError(description: "failed: \(script)") }
-  }
+  /// Runs a script in the calling thread's namespace.
+  func shell(_ script: String) throws { try ExternalCommand.sh(script) }
 
   /// Calls the inspector once, after advancing its clock.
   func poll(_ traffic: ServiceTraffic, after delay: TimeSpan = .milliseconds(500)) -> Result<

@@ -1,3 +1,4 @@
+import ClusterHarness
 import Glibc
 import LinuxNetwork
 import NetworkTypes
@@ -6,7 +7,7 @@ import NetworkTypes
 /// that namespace.
 struct LabHost {
   let number: Int
-  let namespace: Int32
+  let namespace: NetworkNamespace
 
   /// The host's own IPv4 and IPv6 addresses.
   var addresses: [IPAddress] {
@@ -15,15 +16,7 @@ struct LabHost {
 
   /// Runs `body` in this host's network namespace.
   func withNamespace<Result>(_ body: () throws -> Result) throws -> Result {
-    let original = try NetworkNamespace.current()
-    defer { close(original) }
-    try NetworkNamespace.enter(namespace)
-    defer {
-      do { try NetworkNamespace.enter(original) } catch {
-        preconditionFailure("lost in host \(number)")
-      }
-    }
-    return try body()
+    try namespace.withThread { Swift.Result(catching: body) }.get()
   }
 
   /// Returns the current state of `eth0`.
@@ -33,13 +26,11 @@ struct LabHost {
 
   /// Runs ip(8) commands on this host.
   func ip(_ commands: String...) throws { try ip(commands) }
-  func ip(_ commands: [String]) throws { _ = try withNamespace { try NamespaceLab.ip(commands) } }
+  func ip(_ commands: [String]) throws { try namespace.ip(commands) }
 
   /// Runs a shell script on this host, and returns its output. Throws if a command fails.
   @discardableResult
-  func sh(_ script: String) throws -> String {
-    try withNamespace { try NamespaceLab.spawn(["sh", "-e"], [script], reading: true) }
-  }
+  func sh(_ script: String) throws -> String { try namespace.sh(script) }
 
   /// The host's own address in the family of `other`.
   func address(like other: IPAddress) -> IPAddress { addresses[other.family == .v4 ? 0 : 1] }
@@ -95,10 +86,8 @@ struct LabHost {
 
   /// The MAC address for `address` in this host's neighbor cache (ip-neighbour(8)).
   func neighbor(_ address: IPAddress) throws -> HardwareAddress? {
-    try withNamespace {
-      try NamespaceLab.ip(["neighbour show to \(address) dev eth0"], reading: true)
-        .split(separator: " ").lazy.compactMap { HardwareAddress(String($0)) }.first
-    }
+    try namespace.ip(["neighbour show to \(address) dev eth0"])
+      .split(separator: " ").lazy.compactMap { HardwareAddress(String($0)) }.first
   }
 
   /// Whether any host responds to an ARP or NDP probe for the address.
