@@ -4,6 +4,8 @@ import NIOConcurrencyHelpers
 import QuoinServer
 import Testing
 
+import class ClusterHarness.TemporaryDirectory
+
 /// Three nodes that all scenarios share.
 final class TestCluster: Sendable {
   @TaskLocal static var running: [TestCluster] = []
@@ -13,9 +15,10 @@ final class TestCluster: Sendable {
   /// The user `app` may use this many locks, each through a permission on `NAME/` alone.
   private static let lockCount = 40
 
-  let directory = "/tmp/quoin-conformance-\(UUID().uuidString)"
+  let directory: String
   let isSecure: Bool
   let nodes: [NodeConnectionPool]
+  private let scratch: TemporaryDirectory
   private let embedded: EmbeddedCluster
   private let tokens = NIOLockedValueBox<[String: String]>([:])
   private let names = NIOLockedValueBox(0)
@@ -25,7 +28,8 @@ final class TestCluster: Sendable {
 
   init(isSecure: Bool) async throws {
     self.isSecure = isSecure
-    try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
+    scratch = try TemporaryDirectory()
+    directory = scratch.path
     // With the timeouts of `wan`, a busy machine rarely causes an election.
     var settings = ["profile": "wan", "io.threads": "3", "vip.guard": directory + "/vipguard.sock"]
     if isSecure { settings["audit.file"] = directory + "/audit.log" }
@@ -42,7 +46,6 @@ final class TestCluster: Sendable {
   func stop() async throws {
     for node in nodes { await node.disconnect() }
     try await embedded.stop()
-    try FileManager.default.removeItem(atPath: directory)
   }
 
   func client(_ user: String, on node: NodeConnectionPool) -> V1Client {

@@ -1,3 +1,4 @@
+import ClusterHarness
 import Foundation
 import KeyValueClient
 import Logging
@@ -7,10 +8,12 @@ import Testing
 
 @Suite("Nodes in this process", .serialized, .realTime)
 final class EmbeddedClusterTests {
-  private let directory = "/tmp/quoin-embedded-\(UUID().uuidString)"
+  private let scratch: TemporaryDirectory
   private let quiet = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
 
-  deinit { try? FileManager.default.removeItem(atPath: directory) }
+  private var directory: String { scratch.path }
+
+  init() throws { scratch = try TemporaryDirectory() }
 
   private func start(
     _ name: String = "c", nodes: Int = 1, password: String? = nil, settings: [String: String] = [:]
