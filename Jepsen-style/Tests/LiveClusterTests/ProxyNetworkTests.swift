@@ -13,7 +13,9 @@ struct ProxyNetworkTests {
 
   @Test("a one-way cut stops one direction and lets the other pass")
   func oneWayCut() async throws {
-    let host = LoopbackSubnet.random().host(1)
+    let subnet = try LoopbackSubnet()
+    defer { withExtendedLifetime(subnet) {} }
+    let host = subnet.host(1)
     let network = try ProxyNetwork([one, two], host: host, seed: 1)
     defer { network.close() }
     let acceptor = try LoopbackSocket.listening(host, 21202)
@@ -45,7 +47,9 @@ struct ProxyNetworkTests {
 
   @Test("a connection to a node that is not listening is closed")
   func targetDown() throws {
-    let host = LoopbackSubnet.random().host(1)
+    let subnet = try LoopbackSubnet()
+    defer { withExtendedLifetime(subnet) {} }
+    let host = subnet.host(1)
     let network = try ProxyNetwork([one, two], host: host, seed: 1)
     defer { network.close() }
     let dialer = try LoopbackSocket.connecting(host, 21102)
