@@ -32,6 +32,18 @@ let linking: [LinkerSetting] =
     ])
   ]
 
+// Half of a simulation is allocation and reference counting. A process with one thread can use the
+// static runtime's non-atomic functions, without a second compilation.
+let singleThreadedLinking: [LinkerSetting] =
+  linking.isEmpty
+  ? []
+  : [
+    .unsafeFlags(
+      ["retain", "release", "bridgeObjectRetain", "bridgeObjectRelease"]
+        .flatMap { [$0, $0 + "_n"] }
+        .flatMap { ["-Xlinker", "--defsym=swift_\($0)=swift_nonatomic_\($0)"] } + ["-ljemalloc"])
+  ]
+
 // The commit ID that `--version` prints.
 let commit: [CSetting] =
   Context.environment["QUOIN_COMMIT"].map { [.define("QUOIN_COMMIT", to: "\"\($0)\"")] } ?? []
@@ -47,7 +59,7 @@ let coldModules = ["kvctl", "ClusterAdmin", "ClusterManifest"]
 // Other tests take longer to optimize than to run.
 let optimizedTests = [
   "SourceRulesTests", "RaftCoreTests", "WriteAheadLogTests", "KeyValueStoreTests",
-  "PropertiesTests",
+  "PropertiesTests", "StateMachineSimulationTests",
 ]
 
 // MARK: Dependency groups
@@ -289,14 +301,16 @@ let harnessTargets: [Target] = [
       "KeyValueClient", "Faults", "Histories", "Properties", "Exemptions", "ClusterHarness",
     ], external: http + tls),
   library("Jepsen-style/Sources/Mutants"),
+  library("Jepsen-style/Sources/SimulationJobs", ["Faults", "SimulatedWorld", "SmallWorlds"]),
   .executableTarget(
-    name: "MutantHost", dependencies: ["Faults", "SimulatedWorld", "SmallWorlds"],
-    path: "Jepsen-style/Sources/MutantHost", swiftSettings: settings, linkerSettings: linking),
+    name: "SimulationWorker", dependencies: ["Faults", "SimulatedWorld", "SimulationJobs"],
+    path: "Jepsen-style/Sources/SimulationWorker", swiftSettings: settings,
+    linkerSettings: linking + singleThreadedLinking),
   .executableTarget(
     name: "faultlab",
     dependencies: [
       "Faults", "Histories", "LiveCluster", "Mutants", "Properties", "SimulatedWorld",
-      "SmallWorlds", "Exemptions",
+      "SimulationJobs", "SmallWorlds", "Exemptions",
     ] + arguments, path: "Jepsen-style/Sources/faultlab", swiftSettings: settings),
 ]
 
@@ -446,6 +460,8 @@ let testTargets: [Target] = [
       "Replica", "SimulatedStorage", "Exemptions",
     ]),
   tests("Jepsen-style/Tests/MutantsTests", ["Mutants"]),
+  tests(
+    "Jepsen-style/Tests/faultlabTests", ["Faults", "SimulatedWorld", "SimulationJobs", "faultlab"]),
   tests("Jepsen-style/Tests/SmallWorldsTests", ["SmallWorlds"]),
   tests("Jepsen-style/Tests/StateMachineSimulationTests", base + ["Faults", "SimulatedWorld"]),
   tests("Jepsen-style/Tests/PropertiesTests", ["Determinism", "Histories", "Properties"]),
@@ -490,6 +506,7 @@ let package = Package(
     .executable(name: "kvctl", targets: ["kvctl"]),
     .executable(name: "vipguard", targets: ["vipguard"]),
     .executable(name: "faultlab", targets: ["faultlab"]),
+    .executable(name: "SimulationWorker", targets: ["SimulationWorker"]),
     .library(
       name: "FaultHarness",
       targets: ["Faults", "Histories", "Properties", "SimulatedWorld", "SmallWorlds"]),
@@ -541,13 +558,13 @@ if let executables = names(in: "QUOIN_EXECUTABLES") {
 
 // Only tests use swift-nio-http2, so the scripts do not fetch it before they first build tests.
 // Removing it later would rewrite Package.resolved, and SwiftPM would warn if it were unused. A
-// dependency for another platform counts as a use and builds nothing. MutantHost is also
+// dependency for another platform counts as a use and builds nothing. SimulationWorker is also
 // built without any package.
 if Context.environment["QUOIN_WITHOUT_TEST_PACKAGES"] != nil {
   package.targets.removeAll { $0.type == .test }
   package.dependencies.removeLast()
 } else if !package.targets.contains(where: { $0.name == "EtcdAPITests" }) {
-  package.targets.first { $0.type == .executable && $0.name != "MutantHost" }?
+  package.targets.first { $0.type == .executable && $0.name != "SimulationWorker" }?
     .dependencies.append(
       .product(name: "NIOHTTP2", package: "swift-nio-http2", condition: .when(platforms: [.wasi])))
 }

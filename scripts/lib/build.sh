@@ -208,7 +208,7 @@ link_everything() {
 # Builds every module, binary, example and test. Skips an up-to-date test bundle, because SwiftPM
 # would treat the second link step as a change.
 build_everything() {
-  local binaries=(kvnode kvctl vipguard faultlab RequestCost)
+  local binaries=(kvnode kvctl vipguard faultlab SimulationWorker RequestCost)
   if is_built quoinPackageTests.xctest "$root"/{Tests,Jepsen-style/Tests}; then
     build_programs "${binaries[@]}"
   else

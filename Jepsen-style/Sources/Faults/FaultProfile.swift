@@ -1,6 +1,6 @@
 /// The families of faults that a run may inject. Each seed enables a random subset at random
 /// intensities (swarm testing), because enabling everything at once hides some bugs.
-public enum FaultProfile: String, CaseIterable, Sendable {
+public enum FaultProfile: String, CaseIterable, Sendable, Codable {
   /// No faults. Used for measurements, and to verify that the simulator reports no false
   /// violations.
   case calm

@@ -5,8 +5,8 @@ import Foundation
 public struct MutatedPackage: Sendable {
   static let switchModule = "MutantSwitch"
   /// The name of the executable that runs simulation seeds.
-  static let host = "MutantHost"
-  static let variable = "MUTANT"
+  static let worker = "SimulationWorker"
+  package static let variable = "MUTANT"
   /// The elapsed time that ends a mutant that is deadlocked, and so uses no processor time.
   static let deadlockSeconds = 1800
 
@@ -23,14 +23,14 @@ public struct MutatedPackage: Sendable {
   /// - Returns: The path of the executable.
   public func buildSimulator() throws(MutantError) -> String {
     try copy(["Sources", "Jepsen-style/Sources"], tested: false)
-    // The shipped build has no exclusivity checks either. The host has one thread, so its reference
-    // counts need not be atomic.
+    // The shipped build has no exclusivity checks either. The worker has one thread, so its
+    // reference counts need not be atomic.
     try build([
-      "QUOIN_EXECUTABLES=\(Self.host)", "swift", "build", "-c", "release", "-debug-info-format",
+      "QUOIN_EXECUTABLES=\(Self.worker)", "swift", "build", "-c", "release", "-debug-info-format",
       "none", "-Xswiftc", "-enforce-exclusivity=unchecked", "-Xswiftc", "-assume-single-threaded",
-      "--product", Self.host, "--package-path", directory,
+      "--product", Self.worker, "--package-path", directory,
     ])
-    return "\(directory)/.build/release/\(Self.host)"
+    return "\(directory)/.build/release/\(Self.worker)"
   }
 
   /// Builds the tests that are expected to detect mutants, and checks that they pass with no mutant
@@ -128,7 +128,7 @@ public struct MutatedPackage: Sendable {
 
   /// Returns code that is appended to the copied Package.swift to add the module that selects the
   /// active mutant. For the simulator build, the code also drops external dependencies. They are
-  /// unused there, because QUOIN_EXECUTABLES keeps only the targets that `MutantHost` needs.
+  /// unused there, because QUOIN_EXECUTABLES keeps only the targets that `SimulationWorker` needs.
   private static func manifestSuffix(_ modules: [String], tested: Bool) -> String {
     """
 
@@ -140,7 +140,7 @@ public struct MutatedPackage: Sendable {
     package.targets.append(.target(name: "\(switchModule)", path: "\(switchModule)"))
     if \(!tested) {
       package.dependencies = []
-      package.products = [.executable(name: "\(host)", targets: ["\(host)"])]
+      package.products = [.executable(name: "\(worker)", targets: ["\(worker)"])]
     }
 
     """

@@ -4,8 +4,6 @@ public struct MutationTestResult: Sendable {
   public enum Outcome: Hashable, Sendable {
     /// A check failed with this message.
     case detected(String)
-    /// A precondition in production code stopped the process.
-    case trapped(signal: Int32)
     /// The run timed out.
     case hung
     /// No check failed.
@@ -20,4 +18,11 @@ public struct MutationTestResult: Sendable {
   public let seeds: Int
   /// The command that reproduces the last run.
   public let replay: String
+
+  package init(name: String, outcome: Outcome, seeds: Int, replay: String) {
+    self.name = name
+    self.outcome = outcome
+    self.seeds = seeds
+    self.replay = replay
+  }
 }

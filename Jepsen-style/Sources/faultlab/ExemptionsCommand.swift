@@ -16,6 +16,7 @@ struct ExemptionsCommand: ParsableCommand {
 
   func run() throws {
     guard !counts.isEmpty else {
+      list(SimulatorExemption.self, under: "Simulator (ceilings of the profile swarm)")
       list(LiveExemption.self, under: "Live trials")
       return
     }

@@ -1,6 +1,9 @@
 import ArgumentParser
 import Foundation
 import Mutants
+import SimulatedWorld
+import SimulationJobs
+import Synchronization
 
 /// `faultlab mutants`: runs the mutation tests and reports which check kills each mutant.
 struct MutantsCommand: ParsableCommand {
@@ -13,8 +16,8 @@ struct MutantsCommand: ParsableCommand {
       1. Jepsen-style/Mutants/README.md says how one is written.
       """)
 
-  @Option(help: "How many seeds a mutant has to survive.")
-  var seeds = 1000
+  @Option(help: "How many of CI's seeds a mutant has to survive; without it, all.")
+  var seeds = Int.max
 
   @Option(name: .customLong("only"), parsing: .upToNextOption, help: "Only these mutants.")
   var names: [String] = []
@@ -24,6 +27,10 @@ struct MutantsCommand: ParsableCommand {
 
   @Option(name: .customLong("keep"), help: "Where the copy is built, and stays for the next time.")
   var folder = ".build-mutants"
+
+  func validate() throws {
+    guard seeds > 0 else { throw ValidationError("--seeds takes 1 or more") }
+  }
 
   func run() throws {
     let catalog = try MutantCatalog(root: root)
@@ -43,14 +50,37 @@ struct MutantsCommand: ParsableCommand {
   ) throws {
     guard !mutants.isEmpty else { return }
     let program = try MutatedPackage(catalog, in: folder).buildSimulator()
-    var control = MutantSimulationRunner(
-      program: program, [(0, nil)], seeds: min(seeds, Self.controlRunSeeds))
-    if let result = try control.next(), result.outcome.isKill {
-      print("the product itself fails: \(result.replay)    # \(result.outcome.text)")
+    let control = try Self.search(program, 0, nil, seeds: min(seeds, Self.controlRunSeeds))
+    if control.outcome.isKill {
+      print("the product itself fails: \(control.replay)    # \(control.outcome.text)")
       throw ExitCode(1)
     }
-    var runner = MutantSimulationRunner(program: program, mutants.map { ($0, $1) }, seeds: seeds)
-    while let result = try runner.next() { summary.report(result, catalog) }
+    let shared = Mutex(summary)
+    let threads = ProcessInfo.processInfo.activeProcessorCount
+    try WorkQueue.run(count: mutants.count, threads: threads) { queue in
+      while let index = queue.next() {
+        let result = try Self.search(program, mutants[index].0, mutants[index].1, seeds: seeds)
+        shared.withLock { $0.report(result, catalog) }
+      }
+    }
+    summary = shared.withLock { $0 }
+  }
+
+  /// Runs CI's seeds with a mutant enabled, until one fails.
+  private static func search(
+    _ program: String, _ number: Int, _ mutant: Mutant?, seeds: Int
+  ) throws -> MutationTestResult {
+    let worker = WorkerProcess(
+      program, environment: [MutatedPackage.variable: "\(number)"], showsErrors: false)
+    let name = mutant?.name ?? ""
+    let jobs = SimulationSuite.allJobs(preferring: mutant?.profile, nodes: mutant?.nodes)
+      .prefix(seeds)
+    for (count, job) in zip(1..., jobs) {
+      guard let violation = try worker.run(job).violation else { continue }
+      return MutationTestResult(
+        name: name, outcome: .detected(violation.promise), seeds: count, replay: job.replay)
+    }
+    return MutationTestResult(name: name, outcome: .survived, seeds: jobs.count, replay: "")
   }
 
   private func test(
@@ -107,7 +137,6 @@ extension MutationTestResult.Outcome {
   fileprivate var text: String {
     switch self {
     case .detected(let violation): violation
-    case .trapped(let signal): "the product's own check (signal \(signal))"
     case .hung: "a run does not end"
     case .survived: "SURVIVED"
     }

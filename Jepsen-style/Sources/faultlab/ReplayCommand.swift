@@ -14,16 +14,12 @@ struct ReplayCommand: ParsableCommand {
   @Flag(help: "Only the verdict and the final hash.")
   var quiet = false
 
-  @Flag(help: .hidden)
-  var tally = false
-
   @OptionGroup var world: SimulationOptions
   @OptionGroup var reductionOptions: SimulationShrinkOptions
 
   func run() throws {
     var simulation = world.simulation(seed)
     simulation.reduction = reductionOptions.reduction
-    if tally { return try printJSON(simulation.run()) }
     let report = quiet ? simulation.run() : simulation.run { Self.printLine($0) }
     let hash = String(report.hash, radix: 16)
     print("\(simulation.replay): hash \(hash), \(report.tally.events) events")
@@ -32,12 +28,6 @@ struct ReplayCommand: ParsableCommand {
       print(violation.description)
       throw ExitCode(1)
     }
-  }
-
-  // Prints the result in the format that `faultlab shrink` parses.
-  private func printJSON(_ report: Simulation.Report) throws {
-    let verdict = ReplayResult(promise: report.violation?.promise, tally: report.tally)
-    print(String(decoding: try JSONEncoder().encode(verdict), as: UTF8.self))
   }
 
   // Writes a line to stdout without buffering, so that the last event is visible even if the

@@ -2,6 +2,7 @@ public import ArgumentParser
 public import Faults
 import Glibc
 import SimulatedWorld
+import SimulationJobs
 
 /// The options shared by the commands that run simulations.
 struct SimulationOptions: ParsableArguments {
@@ -39,6 +40,7 @@ struct NodeCountsArgument: ExpressibleByArgument {
 }
 
 extension FaultProfile: ExpressibleByArgument {}
+extension SimulationSuite: ExpressibleByArgument {}
 
 /// `faultlab run`: runs the simulator over many seeds.
 struct RunCommand: ParsableCommand {
@@ -63,6 +65,9 @@ struct RunCommand: ParsableCommand {
   @Option(help: "A file of seeds and what each must reach: \"seed nodes profile names\" a line.")
   var regression: String?
 
+  @Option(help: "The fixed seeds of scripts/test or of CI, instead of --seeds.")
+  var suite: SimulationSuite?
+
   @Option(help: "How many run side by side.")
   var jobs = 1
 
@@ -79,6 +84,8 @@ struct RunCommand: ParsableCommand {
 
   func validate() throws {
     guard !(fresh && from != nil) else { throw ValidationError("--fresh chooses --from itself") }
+    guard suite == nil || (!fresh && from == nil && world.nodes == nil && world.profile == .swarm)
+    else { throw ValidationError("--suite chooses the seeds, profiles and nodes itself") }
     guard (1...64).contains(jobs) else { throw ValidationError("--jobs takes 1 to 64") }
   }
 
@@ -91,19 +98,19 @@ struct RunCommand: ParsableCommand {
     }
     let regressions = try regression.map { try RegressionSeeds.read($0) } ?? []
     let count = regression == nil || from != nil || fresh ? seeds : 0
-    let simulations = (0..<count).map { world.simulation(first &+ $0) }
-    let progress = ProgressLine(total: regressions.count + simulations.count)
-    let run = SimulationBatch(simulations, after: regressions, jobs: jobs, keepGoing: keepGoing) {
-      [printReached] done, outcome in
+    let others = suite?.jobs ?? (0..<count).map { .seed(world.simulation(first &+ $0)) }
+    let progress = ProgressLine(total: regressions.count + others.count)
+    let run = SimulationBatch(others, after: regressions)
+    try run.run(workers: jobs, keepGoing: keepGoing) { [printReached] done, outcome in
       progress.show(done)
       guard printReached || outcome.failure != nil else { return }
       progress.clear()
-      if printReached { print(RegressionSeed.line(for: outcome.simulation, outcome.statistics)) }
-      if let reason = outcome.failure?.split(separator: "\n").first {
-        print("\(outcome.simulation.replay)    # \(reason)")
+      if printReached, case .seed(let simulation) = outcome.job {
+        printLine(RegressionSeed.line(for: simulation, outcome.statistics))
       }
-      // Flush now, because a later crash would lose buffered output.
-      fflush(nil)
+      if let reason = outcome.failure?.split(separator: "\n").first {
+        printLine("\(outcome.job.replay)    # \(reason)")
+      }
     }
     progress.clear()
     print(run.summary)

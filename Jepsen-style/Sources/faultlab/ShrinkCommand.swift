@@ -1,6 +1,7 @@
 import ArgumentParser
 import Foundation
 import SimulatedWorld
+import SimulationJobs
 
 /// `faultlab shrink`: reduces a failing simulation to a smaller one that violates the same
 /// invariant.
@@ -22,7 +23,17 @@ struct ShrinkCommand: ParsableCommand {
   func run() throws {
     var simulation = world.simulation(seed)
     simulation.reduction = reductionOptions.reduction
-    guard var shrinker = FailureShrinker(simulation, limit: limit, run: Self.runInSubprocess) else {
+    // The worker keeps a trap from ending the search.
+    let worker = WorkerProcess(showsErrors: false)
+    let found = FailureShrinker(simulation, limit: limit) { simulation in
+      do {
+        let result = try worker.run(.seed(simulation))
+        return FailureShrinker.Outcome(promise: result.violation?.promise, tally: result.statistics)
+      } catch {
+        Self.exit(withError: error)
+      }
+    }
+    guard var shrinker = found else {
       print("\(simulation.replay): no promise is broken")
       throw ExitCode(1)
     }
@@ -42,33 +53,4 @@ struct ShrinkCommand: ParsableCommand {
   private static func seconds(_ outcome: FailureShrinker.Outcome) -> String {
     String(format: "%.1f", Double(outcome.tally.simulated) / 1e9)
   }
-
-  /// Runs the simulation in a subprocess, so that a crash does not end the search.
-  private static func runInSubprocess(_ simulation: Simulation) -> FailureShrinker.Outcome {
-    let pipe = Pipe()
-    let process = Process()
-    process.executableURL = URL(fileURLWithPath: "/proc/self/exe").resolvingSymlinksInPath()
-    process.arguments =
-      simulation.replay.split(separator: " ").dropFirst().map(String.init)
-      + ["--tally"]
-    process.standardOutput = pipe
-    process.standardError = FileHandle.nullDevice
-    guard (try? process.run()) != nil else {
-      return FailureShrinker.Outcome(promise: nil, tally: SimulationStatistics())
-    }
-    try? pipe.fileHandleForWriting.close()
-    let output = pipe.fileHandleForReading.readDataToEndOfFile()
-    process.waitUntilExit()
-    guard let result = try? JSONDecoder().decode(ReplayResult.self, from: output) else {
-      return FailureShrinker.Outcome(
-        promise: "the product's own check", tally: SimulationStatistics())
-    }
-    return FailureShrinker.Outcome(promise: result.promise, tally: result.tally)
-  }
-}
-
-/// The result that a replay subprocess reports to `faultlab shrink`.
-struct ReplayResult: Codable {
-  let promise: String?
-  let tally: SimulationStatistics
 }

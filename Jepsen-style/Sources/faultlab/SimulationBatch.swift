@@ -1,90 +1,78 @@
-import Dispatch
-import Glibc
 import SimulatedWorld
+import SimulationJobs
 import Synchronization
 
-/// Runs many simulations in parallel and aggregates their results.
+/// Runs many simulations in worker processes and aggregates their results.
 final class SimulationBatch: Sendable {
-  /// The result of one simulation.
+  /// The result of one job.
   struct Outcome {
-    let simulation: Simulation
+    let job: SimulationJob
     let statistics: SimulationStatistics
     /// The violated invariant, or what a regression seed has missed.
     let failure: String?
   }
 
   private struct State {
-    var next = 0
-    var isStopped = false
+    var done = 0
+    var failed = 0
     var summary = BatchSummary()
-    /// The final hash of each simulation, in input order.
+    /// The final hash of each job, in input order.
     var hashes: [UInt64]
-    /// The total CPU time of all threads, in seconds.
-    var seconds = 0.0
+    var processorSeconds = 0.0
   }
 
   private let regressions: [RegressionSeed]
   /// Begins with the regression seeds.
-  private let simulations: [Simulation]
+  private let jobs: [SimulationJob]
   private let state: Mutex<State>
 
-  /// Runs the simulations, stopping at the first failure unless `keepGoing` is set.
-  /// - Parameter onResult: Called after each simulation, by one thread at a time.
-  init(
-    _ others: [Simulation], after regressions: [RegressionSeed], jobs: Int, keepGoing: Bool,
-    onResult: @escaping @Sendable (_ done: Int, Outcome) -> Void
-  ) {
+  init(_ others: [SimulationJob], after regressions: [RegressionSeed]) {
     self.regressions = regressions
-    simulations = regressions.map(\.simulation) + others
-    state = Mutex(State(hashes: Array(repeating: 0, count: simulations.count)))
-    DispatchQueue.concurrentPerform(iterations: jobs) { job in
-      let startTime = Self.processorTime
-      while let index = nextIndex() { run(index, in: job, keepGoing, onResult) }
-      let spent = Self.processorTime - startTime
-      state.withLock { $0.seconds += spent }
+    jobs = regressions.map { .seed($0.simulation) } + others
+    state = Mutex(State(hashes: Array(repeating: 0, count: jobs.count)))
+  }
+
+  /// Runs the jobs, stopping at the first failure unless `keepGoing` is set.
+  /// - Parameter onResult: Called after each job, by one thread at a time.
+  func run(
+    workers: Int, keepGoing: Bool, onResult: @escaping @Sendable (_ done: Int, Outcome) -> Void
+  ) throws {
+    try WorkQueue.run(count: jobs.count, threads: workers) { [self] queue in
+      let worker = WorkerProcess(showsErrors: true)
+      while let index = queue.next() {
+        let result = try worker.run(jobs[index])
+        state.withLock { state in
+          let outcome = record(result, at: index, in: &state)
+          if outcome.failure != nil, !keepGoing { queue.removeAll() }
+          onResult(state.done, outcome)
+        }
+      }
     }
   }
 
-  var passed: Bool { state.withLock { $0.summary.passed } }
+  private func record(
+    _ result: SimulationJob.Result, at index: Int, in state: inout State
+  ) -> Outcome {
+    let regression = index < regressions.count ? regressions[index] : nil
+    let failure = result.violation?.description ?? regression?.problem(with: result.statistics)
+    if case .seed(let simulation) = jobs[index] {
+      state.summary.add(
+        result.statistics, of: simulation, failed: failure != nil, isRegression: regression != nil)
+    }
+    state.done += 1
+    if failure != nil { state.failed += 1 }
+    state.hashes[index] = result.hash
+    state.processorSeconds += result.processorSeconds
+    return Outcome(job: jobs[index], statistics: result.statistics, failure: failure)
+  }
 
-  /// A hash over the final hashes of all simulations, in input order.
+  var passed: Bool { state.withLock { $0.failed == 0 && $0.summary.passed } }
+
+  /// A hash over the final hashes of all jobs, in input order.
   var hash: UInt64 {
     state.withLock { $0.hashes.reduce(0) { ($0 ^ $1) &* 0x9e37_79b9_7f4a_7c15 } }
   }
 
-  private func nextIndex() -> Int? {
-    state.withLock { state in
-      guard !state.isStopped, state.next < simulations.count else { return nil }
-      state.next += 1
-      return state.next - 1
-    }
-  }
-
-  private func run(
-    _ index: Int, in job: Int, _ keepGoing: Bool, _ onResult: @Sendable (Int, Outcome) -> Void
-  ) {
-    let simulation = simulations[index]
-    CrashSeedReporter.set("\(simulation.replay)\n", job: job)
-    let report = simulation.run()
-    let regression = index < regressions.count ? regressions[index] : nil
-    let failure = report.violation?.description ?? regression?.problem(with: report.tally)
-    state.withLock { state in
-      state.summary.add(
-        report.tally, of: simulation, failed: failure != nil, isRegression: regression != nil)
-      state.hashes[index] = report.hash
-      state.isStopped = state.isStopped || (failure != nil && !keepGoing)
-      onResult(
-        state.summary.runs,
-        Outcome(simulation: simulation, statistics: report.tally, failure: failure))
-    }
-  }
-
-  private static var processorTime: Double {
-    var time = timespec()
-    guard clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time) == 0 else { return 0 }
-    return Double(time.tv_sec) + Double(time.tv_nsec) / 1e9
-  }
-
   /// A human-readable summary of the batch.
-  var summary: String { state.withLock { $0.summary.text(processorSeconds: $0.seconds) } }
+  var summary: String { state.withLock { $0.summary.text(processorSeconds: $0.processorSeconds) } }
 }

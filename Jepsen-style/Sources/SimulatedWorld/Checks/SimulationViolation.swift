@@ -1,8 +1,8 @@
 /// A violated invariant, which ends the simulation run.
-public struct SimulationViolation: Error, Hashable, Sendable, CustomStringConvertible {
+public struct SimulationViolation: Error, Hashable, Sendable, Codable, CustomStringConvertible {
   public let description: String
 
-  init(_ description: String) { self.description = description }
+  package init(_ description: String) { self.description = description }
 
   /// The violated invariant without run-specific details. Equal for runs that fail in the same way.
   public var promise: String {

@@ -6,7 +6,7 @@ internal import SimulatedHosts
 internal import SimulatedStorage
 
 /// One deterministic cluster simulation, defined by a seed.
-public struct Simulation: Hashable, Sendable {
+public struct Simulation: Hashable, Sendable, Codable {
   /// The result of a simulation run.
   public struct Report: Sendable {
     /// A hash of all events. Equal for equal seeds, in every build.

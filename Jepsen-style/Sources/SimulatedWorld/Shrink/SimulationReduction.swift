@@ -3,16 +3,20 @@ internal import Faults
 
 /// The parts of a simulation to omit when minimizing a failure. A reduced run is still
 /// deterministic and can be replayed from the command line.
-public struct SimulationReduction: Hashable, Sendable {
+public struct SimulationReduction: Hashable, Sendable, Codable {
   /// A network or clock fault that applies throughout a run.
-  public enum BackgroundFault: String, CaseIterable, Sendable {
+  public enum BackgroundFault: String, CaseIterable, Sendable, Codable {
     case delays, losses, copies, reordering, drift
   }
 
   /// The faults to skip, as ascending ranges of 1-based sequence numbers.
   public var without: [ClosedRange<Int>] = []
   /// The time at which faults and clients stop and the liveness phase begins.
-  public var until: TimeSpan?
+  public var until: TimeSpan? {
+    get { untilNanoseconds.map { TimeSpan(nanoseconds: $0) } }
+    set { untilNanoseconds = newValue?.nanoseconds }
+  }
+  private var untilNanoseconds: UInt64?
   /// The maximum number of clients. `operations` limits their total operation count.
   public var clients: Int?
   public var operations: Int?

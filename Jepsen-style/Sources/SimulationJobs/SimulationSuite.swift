@@ -1,0 +1,59 @@
+internal import Faults
+internal import SimulatedWorld
+
+/// The fixed seeds that guard a commit. Together they must kill every mutant that names no test.
+package enum SimulationSuite: String, CaseIterable, Sendable {
+  /// What `scripts/test` runs.
+  case `default`
+  /// What CI runs in addition.
+  case landing
+
+  /// The jobs, those that take longest first.
+  package var jobs: [SimulationJob] { groups.flatMap(\.self) }
+
+  private var groups: [[SimulationJob]] {
+    switch self {
+    case .default: [Self.seeds(1...50, .hosts), Self.seeds(1...500, .swarm)]
+    case .landing:
+      [
+        [.orders], [.deaths], Self.seeds(51...300, .hosts), Self.seeds(501...1500, .swarm),
+        Self.seeds(1...400, .disks), Self.seeds(1...400, .machines), Self.seeds(1...300, .members),
+        Self.seeds(1...300, .network), Self.seeds(1...20, .calm),
+        // Larger clusters rarely tear the same write on a majority.
+        Self.seeds(1...100, .disks, nodes: 1), Self.seeds(1...100, .disks, nodes: 2),
+      ]
+    }
+  }
+
+  private static func seeds(
+    _ seeds: ClosedRange<UInt64>, _ profile: FaultProfile, nodes: Int? = nil
+  ) -> [SimulationJob] {
+    seeds.map { .seed(Simulation(seed: $0, nodes: nodes, profile: profile)) }
+  }
+
+  /// The jobs of all suites, in an order that finds a bug early: every other job matches the hints,
+  /// and the rest rotate through the profiles.
+  /// - Parameter profile: The name of a fault profile, `orders` or `deaths`.
+  package static func allJobs(preferring profile: String?, nodes: Int?) -> [SimulationJob] {
+    func isPreferred(_ job: SimulationJob) -> Bool {
+      switch job {
+      case .seed(let simulation):
+        (profile ?? simulation.profile.rawValue) == simulation.profile.rawValue
+          && (nodes ?? simulation.nodes) == simulation.nodes
+      case .orders: profile == "orders"
+      case .deaths: profile == "deaths"
+      }
+    }
+    // A search takes as long as many seeds, and finds few bugs.
+    let searches: [SimulationJob] = [.orders, .deaths]
+    let seeds = interleaved(allCases.flatMap(\.groups)).filter { !searches.contains($0) }
+    let all = seeds + searches
+    return interleaved([all.filter(isPreferred), all.filter { !isPreferred($0) }])
+  }
+
+  private static func interleaved(_ groups: [[SimulationJob]]) -> [SimulationJob] {
+    (0..<(groups.map(\.count).max() ?? 0)).flatMap { index in
+      groups.compactMap { index < $0.count ? $0[index] : nil }
+    }
+  }
+}
