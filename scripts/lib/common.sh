@@ -20,6 +20,9 @@ shell_sources=(scripts/{address-trials,api-docs,apt-to-tsv,check,down,faultlab,f
 
 say() { printf '==> %s\n' "$*"; }
 
+# Reports a check that did not run. scripts/test repeats these lines at its end.
+report_skip() { printf 'skipped: %s\n' "$*" | tee -a "${QUOIN_SKIP_LOG:-/dev/null}"; }
+
 die() {
   printf 'error: %s\n' "$*" >&2
   exit 1
@@ -126,17 +129,17 @@ lint() {
         -exec shellcheck --external-sources "${shell_sources[@]}" {} +
     )
   else
-    say "no shellcheck on PATH: the scripts were not linted"
+    report_skip "linting the shell scripts: no shellcheck on PATH"
   fi
   if command -v ruff >/dev/null && command -v mypy >/dev/null; then
     (
       cd "$root/scripts"
       ruff check --no-cache --quiet .
       mypy --cache-dir "$root/.build/mypy" --no-error-summary \
-        {bench,demos,packaging,trials}/*.py {bench,demos,lib,trials}/*/*.py
+        {bench,demos,lib,packaging,trials}/*.py {bench,demos,lib,trials}/*/*.py
     )
   else
-    say "no ruff or no mypy on PATH: the Python scripts were not checked"
+    report_skip "checking the Python scripts: no ruff or no mypy on PATH"
   fi
   lint_go
 }

@@ -25,7 +25,7 @@ build_go() {
 lint_go() {
   local differences
   if ! go_is_available; then
-    say "without Debian's ${go_packages[*]} the Go programs were not checked"
+    report_skip "checking the Go programs: it needs Debian's ${go_packages[*]}"
     return
   fi
   require_packages "${go_packages[@]}"

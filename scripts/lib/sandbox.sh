@@ -11,7 +11,7 @@ isolate=("${unshared[@]}" sh -c 'ip link set lo up && exec "$@"' isolate)
 
 skip_without_namespaces() {
   "${unshared[@]}" true || {
-    say "skipped: cannot create namespaces"
+    report_skip "${0##*/}: cannot create namespaces"
     exit
   }
 }
