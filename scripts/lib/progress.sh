@@ -49,7 +49,7 @@ show_progress() {
           read -r module_total file_total < <(count_build_steps "$plan" "$target") || true
         case ${BASH_REMATCH[1]} in
           Compiling\ *.swift) read -r _ line _ <<<"${BASH_REMATCH[1]}" && modules[$line]=1 ;;
-          Compiling\ *) files=$((files + 1)) ;;
+          Compiling\ *.[cS] | Compiling\ *.cc) files=$((files + 1)) ;;
         esac
       elif [[ -n $pending ]]; then
         printf '%s%s\n' "$start" "$pending"

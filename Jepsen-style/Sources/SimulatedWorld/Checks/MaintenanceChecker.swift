@@ -80,6 +80,12 @@ final class MaintenanceChecker {
       }
       if leader.process?.view.term != term { return world.exempt(.leaderReturnsAfterHandover) }
     }
+    if work == .demoteLeader, world.parameters.appendBytes <= 100,
+      let inStep = leader.process?.replica.state.core.votersInStep,
+      let voters = world.membership?.voters, (inStep.count - 1) * 2 <= voters.count - 1
+    {
+      return world.exempt(.laggingVoterPreventsDemotion)
+    }
     throw SimulationViolation("maintenance: \(work) never moves the leadership")
   }
 
