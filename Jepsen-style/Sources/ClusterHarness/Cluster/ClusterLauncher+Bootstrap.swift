@@ -5,8 +5,8 @@ package import RaftTypes
 internal import WriteAheadLog
 
 extension ClusterLauncher {
-  /// Initializes the data directories of a new cluster like `kvctl cluster init`, but with arbitrary
-  /// peer addresses and any feature level.
+  /// Initializes the data directories of a new cluster like `kvctl cluster init`, but with any
+  /// peer addresses and feature level.
   package func bootstrap(_ ids: [Int], level: FeatureLevel) throws(HarnessError) {
     let founders = ids.map(spec)
     var generator = SystemRandomNumberGenerator()

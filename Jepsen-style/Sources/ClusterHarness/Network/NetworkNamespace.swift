@@ -48,7 +48,7 @@ package final class NetworkNamespace: Sendable {
   /// Creates an anonymous namespace, with its loopback interface up.
   package static func create() throws(HarnessError) -> NetworkNamespace {
     let origin = try current()
-    guard GNUExtensions.enterNewNamespace() == 0 else {
+    guard LinuxSystemCalls.enterNewNamespace() == 0 else {
       throw TextFile.failure("create", "a network namespace")
     }
     defer { origin.restore() }
@@ -178,13 +178,15 @@ package final class NetworkNamespace: Sendable {
     let target = open(path, O_RDONLY | O_CLOEXEC)
     guard target >= 0 else { throw TextFile.failure("open", path) }
     defer { close(target) }
-    guard GNUExtensions.enter(namespace: target) == 0 else { throw TextFile.failure("enter", path) }
+    guard LinuxSystemCalls.enter(namespace: target) == 0 else {
+      throw TextFile.failure("enter", path)
+    }
     return origin
   }
 
   /// Returns the calling thread to a namespace from `current()`.
   private func restore() {
-    let code = GNUExtensions.enter(namespace: descriptor ?? -1)
+    let code = LinuxSystemCalls.enter(namespace: descriptor ?? -1)
     precondition(code == 0, "cannot return to the thread's network namespace: errno \(errno)")
   }
 }

@@ -9,7 +9,7 @@ package enum ExternalCommand {
     _ arguments: [String], input: String = "", includesErrors: Bool = true, timeoutSeconds: Int = 10
   ) throws(HarnessError) -> String {
     // Files in memory, because some callers measure milliseconds beside a busy disk.
-    let files = (0..<3).map { _ in GNUExtensions.memoryFile() }
+    let files = (0..<3).map { _ in LinuxSystemCalls.memoryFile() }
     defer { for file in files { close(file) } }
     guard !files.contains(-1) else { throw TextFile.failure("memfd_create for", arguments[0]) }
     let paths = files.map { "/proc/self/fd/\($0)" }

@@ -1,7 +1,7 @@
 internal import Glibc
 
 /// System calls that the Glibc module does not export. Each returns -1 on failure.
-enum GNUExtensions {
+enum LinuxSystemCalls {
   private static let cloneNewNet: Int32 = 0x4000_0000  // linux/sched.h CLONE_NEWNET
 
   /// unshare(2): moves the calling thread into a new network namespace.
