@@ -101,7 +101,7 @@ extension EndToEnd {
           (["get", "k", "-o", "json"], #"a\u001b]0;b\u0007\u009b"#), (["top"], "\u{1b}[J"),
         ] {
           let run = try ChildProcess(
-            [try #require(BinaryPaths.current).kvctl] + command + cluster.clientFlags, log: tty,
+            [try ExecutablePaths.find().kvctl] + command + cluster.clientFlags, log: tty,
             errors: "/dev/null")
           defer { run.killAndWait() }
           var (shown, buffer) = ([UInt8](), [UInt8](repeating: 0, count: 4096))

@@ -23,7 +23,7 @@ extension EndToEnd {
       try cluster.start(1, flags)
       try await cluster.waitUntilServing()
       _ = try await eventually("there is a snapshot") {
-        TestDirectory.names(in: backups).first { $0.hasSuffix(".snapshot") }
+        Directory.names(in: backups).first { $0.hasSuffix(".snapshot") }
       }
       return backups
     }
@@ -77,7 +77,7 @@ extension EndToEnd {
         let backups = try await start(cluster)
         let added = try await cluster.kvctl(command + cluster.clientFlags)
         #expect(try await cluster.stop(1) == .exit(0))
-        TestDirectory.remove(cluster.data)
+        Directory.remove(cluster.data)
         _ = try await start(cluster)
         try await cluster.client.put("a", "1")
         #expect(try await cluster.stop(1) == .exit(0))
@@ -93,7 +93,7 @@ extension EndToEnd {
           cluster,
           command: "mkdir hung && exec sleep 60\nmkdir failed && exit 1\ncp -r \"$1\"/. copy")
         _ = try await eventually("the command runs") {
-          TestDirectory.names(in: cluster.scratch.path).first { $0 == "hung" }
+          Directory.names(in: cluster.scratch.path).first { $0 == "hung" }
         }
         try await cluster.client.put("last", "x")
         #expect(try await cluster.stop(1) == .exit(0))
@@ -110,7 +110,7 @@ extension EndToEnd {
         try #require(rename(backups, backups + ".old") == 0 && mkdir(backups, 0o700) == 0)
         try await cluster.client.put("b", "2")
         #expect(try await cluster.stop(1) == .exit(0))
-        let kvctl = try #require(BinaryPaths.current).kvctl
+        let kvctl = try ExecutablePaths.find().kvctl
         let script = "\(kvctl) restore backups --file - | cat >got; \(kvctl) snapshot verify got"
         let run = try await cluster.run(
           "/bin/bash", ["-eo", "pipefail", "-c", "cd \(cluster.scratch.path); \(script)"])
@@ -131,7 +131,7 @@ extension EndToEnd {
         #expect(try await cluster.stop(1) == .exit(0))
         try cluster.start(1)
         try await cluster.waitUntilServing()
-        for name in TestDirectory.names(in: backups) where name.hasSuffix(".log") {
+        for name in Directory.names(in: backups) where name.hasSuffix(".log") {
           unlink("\(backups)/\(name)")
         }
         let rejected = try await cluster.ctl("restore", backups, "--prefix", "a")
@@ -159,7 +159,7 @@ extension EndToEnd {
         #expect(try await cluster.client.get("a")?.valueText == "old")
 
         // Simulate a directory from an earlier release, which has no heartbeat files.
-        for name in TestDirectory.names(in: backups) where name.hasSuffix(".heartbeat") {
+        for name in Directory.names(in: backups) where name.hasSuffix(".heartbeat") {
           unlink("\(backups)/\(name)")
         }
         let now = timestamp(time(nil))

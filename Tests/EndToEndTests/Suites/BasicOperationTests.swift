@@ -41,21 +41,21 @@ extension EndToEnd {
     func lostOutput() async throws {
       try await Cluster.use(nodes: 1) { cluster in
         #expect(try await cluster.ctl("put", "a", "1").code == 0)
-        let kvctl = try #require(BinaryPaths.current).kvctl
+        let kvctl = try ExecutablePaths.find().kvctl
         let errors = "\(cluster.scratch.path)/full.err"
         for command in [["get", "a"], ["ls", "--values"], ["status"]] {
           let run = try ChildProcess(
             [kvctl] + command + cluster.clientFlags, log: "/dev/full", errors: errors)
           #expect(try await run.waitForExit(within: .seconds(30)) == .exit(1), "\(command)")
         }
-        #expect(TestDirectory.text(errors).contains("cannot write the output"))
+        #expect(TextFile.read(errors).contains("cannot write the output"))
         // The other end of this pipe is closed before anything is written to it.
         let line = #"{ sleep 0.5; "$0" "$@"; } | true; exit "${PIPESTATUS[0]}""#
         let gone = try ChildProcess(
           ["/bin/bash", "-c", line, kvctl, "get", "a"] + cluster.clientFlags,
           log: "/dev/null", errors: errors + "2")
         #expect(try await gone.waitForExit(within: .seconds(30)) == .exit(0))
-        #expect(TestDirectory.text(errors + "2").isEmpty)
+        #expect(TextFile.read(errors + "2").isEmpty)
       }
     }
 
@@ -123,8 +123,8 @@ extension EndToEnd {
       try await Cluster.use(nodes: 1) { cluster in
         for id in cluster.ids {
           let tasks = "/proc/\(try cluster.process(id).pid)/task"
-          let names = TestDirectory.names(in: tasks).map {
-            TestDirectory.text("\(tasks)/\($0)/comm")
+          let names = Directory.names(in: tasks).map {
+            TextFile.read("\(tasks)/\($0)/comm")
           }
           #expect(names.contains("jemalloc_bg_thd\n"), "\(names)")
           let page = try RawConnection(cluster.endpoint(id)).exchange(.metrics)?.text ?? ""

@@ -16,7 +16,7 @@ extension EndToEnd {
         let text = records.map { "\($0.0)\t\($0.1)\n" }.joined()
         try TestDirectory.write(Array(text.utf8), to: file)
         let command = ["load", file, "--state", state, "--in-flight", "16"] + cluster.clientFlags
-        let programs = try #require(BinaryPaths.current)
+        let programs = try ExecutablePaths.find()
         let first = try cluster.launch(programs.kvctl, command)
         try await waitUntilLoaded(cluster, atLeast: 500)
         let leader = try await cluster.leader()
@@ -49,7 +49,7 @@ extension EndToEnd {
         defer { close(held) }
         let record = Array("a\t1\n".utf8)
         #expect(write(held, record, record.count) == record.count)
-        let programs = try #require(BinaryPaths.current)
+        let programs = try ExecutablePaths.find()
         let load = try cluster.launch(
           programs.kvctl, ["load", pipe, "--format", "tsv"] + cluster.clientFlags)
         // kvctl handles the signal only once it has started.

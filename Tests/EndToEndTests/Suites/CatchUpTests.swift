@@ -113,7 +113,7 @@ extension EndToEnd {
     }
 
     private func damage(_ path: String, at offset: Int) throws {
-      let before = TestDirectory.read(path)[offset]
+      let before = TextFile.bytes(of: path)[offset]
       try TestDirectory.write([before ^ 0x5a], to: path, at: offset)
     }
 

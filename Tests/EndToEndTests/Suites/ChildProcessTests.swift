@@ -21,15 +21,15 @@ extension EndToEnd {
     ) async throws -> (run: Cluster.RunningCommand, daemon: pid_t) {
       let file = "\(cluster.scratch.path)/pid\(cluster.nextRun())"
       let run = try cluster.launch(
-        try #require(BinaryPaths.current).kvctl,
+        try ExecutablePaths.find().kvctl,
         arguments + cluster.clientFlags + ["--", "sh", "-c", Self.daemon + script, file])
       return (
-        run, try await eventually("the daemon runs") { pid_t(TestDirectory.text(file).dropLast()) }
+        run, try await eventually("the daemon runs") { pid_t(TextFile.read(file).dropLast()) }
       )
     }
 
     private func isRunning(_ pid: pid_t) -> Bool {
-      let stat = TestDirectory.text("/proc/\(pid)/stat")
+      let stat = TextFile.read("/proc/\(pid)/stat")
       return !stat.isEmpty && !stat.contains(") Z ")
     }
 
@@ -90,7 +90,7 @@ extension EndToEnd {
       try await Cluster.use(nodes: 1) { cluster in
         let run = try await cluster.kvctl(
           ["lock", "l", "--ttl", "1m"] + cluster.clientFlags
-            + ["--", try #require(BinaryPaths.current).kvctl, "del", "--prefix", "l/"]
+            + ["--", try ExecutablePaths.find().kvctl, "del", "--prefix", "l/"]
             + cluster.clientFlags)
         #expect(run.code == 3 && run.errors.contains("the lock was lost"), "\(run.errors)")
         #expect(try await cluster.ctl("lock", "").code == 2)
@@ -101,14 +101,14 @@ extension EndToEnd {
     func escapedKey() async throws {
       try await Cluster.use(nodes: 1) { cluster in
         try await cluster.client.put(Array(#"a\tb"#.utf8)[...] + [0xff, 0], [0x76])
-        let kvctl = try #require(BinaryPaths.current).kvctl
+        let kvctl = try ExecutablePaths.find().kvctl
         let get = ([kvctl, "get", #""$QUOIN_KEY_ESCAPED""#] + cluster.clientFlags)
         let run = try cluster.launch(
           kvctl,
           ["watch", "a", "--prefix", "--from", "1"] + cluster.clientFlags
             + ["--", "sh", "-c", get.joined(separator: " ") + "; echo .; kill $PPID"])
         _ = try await run.process.waitForExit()
-        #expect(TestDirectory.text(run.outputPrefix + ".out").hasPrefix("v"))
+        #expect(TextFile.read(run.outputPrefix + ".out").hasPrefix("v"))
       }
     }
 
@@ -125,7 +125,7 @@ extension EndToEnd {
           isRunning(daemon) ? nil : true
         }
         Timing.expect(.now - killedAt, below: .seconds(3))
-        #expect(TestDirectory.text(markerFile) == "yes\n")
+        #expect(TextFile.read(markerFile) == "yes\n")
         #expect(try await run.finish().code == 3)
       }
     }
@@ -170,18 +170,18 @@ extension EndToEnd {
           _ = try await eventually("\(keys.debugDescription) has effect") { done() ? true : nil }
         }
         func isStopped() -> Bool {
-          TestDirectory.text("/proc/\(TestDirectory.text(log + ".pid").dropLast())/stat").contains(
+          TextFile.read("/proc/\(TextFile.read(log + ".pid").dropLast())/stat").contains(
             ") T ")
         }
-        let lock = [try #require(BinaryPaths.current).kvctl, "lock", "l"] + cluster.clientFlags
+        let lock = [try ExecutablePaths.find().kvctl, "lock", "l"] + cluster.clientFlags
         try await type(lock.joined(separator: " ") + " -- sh \(job)\n") {
-          !TestDirectory.text(log + ".pid").isEmpty
+          !TextFile.read(log + ".pid").isEmpty
         }
-        try await type("one\n") { TestDirectory.text(log) == "one\n" }
-        try await type("\u{3}") { TestDirectory.text(log) == "one\ninterrupted\n" }
+        try await type("one\n") { TextFile.read(log) == "one\n" }
+        try await type("\u{3}") { TextFile.read(log) == "one\ninterrupted\n" }
         try await type("\u{1a}", until: isStopped)
         try await type("fg; echo status $? >> \(log)\n") { !isStopped() }
-        try await type("end\n") { TestDirectory.text(log) == "one\ninterrupted\nend\nstatus 0\n" }
+        try await type("end\n") { TextFile.read(log) == "one\ninterrupted\nend\nstatus 0\n" }
       }
     }
 
@@ -196,8 +196,8 @@ extension EndToEnd {
         try cluster.start(1, ["--backup-to", path + "/b", "--backup-command", path + "/copy"])
         try await cluster.waitUntilServing()
         try await cluster.client.put("k", "v")
-        _ = try await eventually("the program has run") { TestDirectory.text(path + "/seen").first }
-        #expect(!TestDirectory.text(path + "/seen").contains("socket:"))
+        _ = try await eventually("the program has run") { TextFile.read(path + "/seen").first }
+        #expect(!TextFile.read(path + "/seen").contains("socket:"))
       }
     }
   }

@@ -108,9 +108,9 @@ extension EndToEnd {
     ) async throws -> (Cluster.RunningCommand, KeyValue) {
       let file = cluster.scratch.path + "/runs"
       let holder = try cluster.launch(
-        try #require(BinaryPaths.current).kvctl,
+        try ExecutablePaths.find().kvctl,
         options + ["--", "sh", "-c", "echo yes > \(file); exec sleep 60"])
-      _ = try await eventually("the command runs") { TestDirectory.text(file).first }
+      _ = try await eventually("the command runs") { TextFile.read(file).first }
       let queue = try await cluster.client.page(RangeQuery(range: .prefix("l/")))
       return (holder, try #require(queue.items.first))
     }
@@ -156,12 +156,12 @@ extension EndToEnd {
       try await Cluster.use(nodes: 1) { cluster in
         let file = cluster.scratch.path + "/pid"
         let lock = try cluster.launch(
-          try #require(BinaryPaths.current).kvctl,
+          try ExecutablePaths.find().kvctl,
           ["lock", "l"] + cluster.clientFlags + [
             "--", "sh", "-c", "echo $$ > \(file); exec sleep 60",
           ])
         let pid = try await eventually("the command runs") {
-          pid_t(TestDirectory.text(file).filter(\.isNumber))
+          pid_t(TextFile.read(file).filter(\.isNumber))
         }
         lock.process.killAndWait()
         _ = try await eventually("the command has ended") { kill(pid, 0) != 0 ? true : nil }
@@ -197,16 +197,16 @@ extension EndToEnd {
         try await cluster.client.delete("a/1")
         let seen = cluster.scratch.path + "/seen"
         let watch = try cluster.launch(
-          try #require(BinaryPaths.current).kvctl,
+          try ExecutablePaths.find().kvctl,
           ["watch", "a/", "--prefix", "--from", "1"] + cluster.clientFlags + [
             "--", "sh", "-c",
             "echo $QUOIN_REVISION $QUOIN_TYPE $QUOIN_KEY $QUOIN_VALUE $(cat) >> \(seen)",
           ])
         defer { watch.process.killAndWait() }
         _ = try await eventually("both changes were told") {
-          TestDirectory.text(seen).split(separator: "\n").count >= 2 ? true : nil
+          TextFile.read(seen).split(separator: "\n").count >= 2 ? true : nil
         }
-        #expect(TestDirectory.text(seen) == "2 put a/1 x y x y\n3 delete a/1\n")
+        #expect(TextFile.read(seen) == "2 put a/1 x y x y\n3 delete a/1\n")
       }
     }
   }

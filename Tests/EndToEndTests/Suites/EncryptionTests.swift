@@ -222,7 +222,7 @@ extension EndToEnd {
           try await anonymous.put("a", "1")
         }
         #expect(rejection?.code == .unauthenticated)
-        let password = TestDirectory.text(cluster.data + "/root-password").dropLast()
+        let password = TextFile.read(cluster.data + "/root-password").dropLast()
         let put = try await cluster.ctl("put", "a", "1", "--user", "root:\(password)")
         #expect(put.code == 0, "\(put.errors)")
         let wrong = try await cluster.ctl("status", "--user", "root:wrong")

@@ -35,7 +35,7 @@ extension EndToEnd {
         try await cluster.makeLeader(2)
         let term = try await cluster.waitUntilServing().term
         let clone = try cluster.launch(
-          try #require(BinaryPaths.current).kvnode,
+          try ExecutablePaths.find().kvnode,
           [
             "--config", copy + "/node.yaml", "--node-data", copy, "--listen-client",
             "\(cluster.host):7402", "--listen-peer", "\(cluster.host):7412", "--vip-mode", "none",
@@ -43,7 +43,7 @@ extension EndToEnd {
         defer { clone.process.killAndWait() }
         let message = "two processes use node ID n2"
         _ = try await eventually("the clone is refused") {
-          TestDirectory.text(clone.outputPrefix + ".err").contains(message) ? true : nil
+          TextFile.read(clone.outputPrefix + ".err").contains(message) ? true : nil
         }
         _ = try await eventually("the member hears of it") {
           cluster.log(of: 2).contains(message) ? true : nil
@@ -117,7 +117,7 @@ extension EndToEnd {
           "\($0)=\(cluster.host):\(7410 + $0)/\(cluster.host):\(7400 + $0)"
         }.joined(separator: ",")
         for id in cluster.ids {
-          let text = TestDirectory.text(cluster.configuration(id))
+          let text = TextFile.read(cluster.configuration(id))
             .replacing("\(cluster.host):738", with: "\(cluster.host):740")
             .replacing("\(cluster.host):739", with: "\(cluster.host):741")
           unlink(cluster.configuration(id))
@@ -141,7 +141,7 @@ extension EndToEnd {
         }
         #expect(try await client.get("a") == "kept")
         _ = try await eventually("the notes are gone") {
-          directories.allSatisfy { !TestDirectory.names(in: $0).contains("addresses") } ? true : nil
+          directories.allSatisfy { !Directory.names(in: $0).contains("addresses") } ? true : nil
         }
         // The membership now has the new addresses, so the nodes reconnect after a restart.
         for id in cluster.ids { #expect(try await cluster.stop(id) == .exit(0)) }

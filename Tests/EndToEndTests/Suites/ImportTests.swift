@@ -24,9 +24,9 @@ extension EndToEnd {
       /// Returns after the initial copy.
       func follow() async throws -> Cluster.RunningCommand {
         let run = try target.launch(
-          try #require(BinaryPaths.current).kvctl, arguments + ["--follow"])
+          try ExecutablePaths.find().kvctl, arguments + ["--follow"])
         _ = try await eventually("the initial copy is done") {
-          TestDirectory.text(run.outputPrefix + ".out").contains("copied") ? true : nil
+          TextFile.read(run.outputPrefix + ".out").contains("copied") ? true : nil
         }
         return run
       }

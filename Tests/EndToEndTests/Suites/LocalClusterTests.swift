@@ -53,7 +53,7 @@ extension EndToEnd {
     func unprivileged() async throws {
       try await Cluster.use(starting: false) { cluster in
         defer { killNodes(cluster) }
-        let kvctl = try #require(BinaryPaths.current).kvctl
+        let kvctl = try ExecutablePaths.find().kvctl
         func run(_ arguments: [String]) async throws -> Cluster.CommandResult {
           guard getuid() == 0 else { return try await cluster.kvctl(arguments) }
           let dropping = ["--bounding-set=-all", "--inh-caps=-all", kvctl]
@@ -61,7 +61,7 @@ extension EndToEnd {
         }
         let up = try await run(["cluster", "up", "--secure", "--detach"] + cluster.layout)
         try #require(up.code == 0, "\(up.errors)")
-        let password = TestDirectory.text(cluster.data + "/root-password").filter { !$0.isNewline }
+        let password = TextFile.read(cluster.data + "/root-password").filter { !$0.isNewline }
         let login = cluster.clientFlags + ["--user", "root:\(password)"]
         let commands = [
           ["put", "k", "v"], ["get", "k"], ["status"], ["bench", "put", "--count", "10"],
@@ -111,7 +111,7 @@ extension EndToEnd {
         let two = try #require(nodePIDs(cluster)[1])
         kill(two, SIGKILL)
         _ = try await eventually("node 2 is gone") { nodePIDs(cluster)[1] == nil ? true : nil }
-        TestDirectory.remove(cluster.directory(2))
+        Directory.remove(cluster.directory(2))
         for id in [2, 4] {
           let run = try await cluster.kvctl(
             ["cluster", "up", "--node", "\(id)", "--empty"] + data)

@@ -44,7 +44,7 @@ extension EndToEnd {
         #expect(try await cluster.stop(victim) == .exit(0))
         let copy = cluster.scratch.path + "/copy"
         mkdir(copy, 0o700)
-        try TestDirectory.copy(cluster.directory(victim), to: copy)
+        try Directory.copyContents(of: cluster.directory(victim), to: copy)
         try cluster.start(victim)
         for number in 1...5 { try await cluster.client.put("after\(number)", "2") }
         // A follower can apply entries before it has synced and acknowledged them.
@@ -54,7 +54,7 @@ extension EndToEnd {
         }
         #expect(try await cluster.stop(victim) == .exit(0))
         cluster.wipe(victim)
-        try TestDirectory.copy(copy, to: cluster.directory(victim))
+        try Directory.copyContents(of: copy, to: cluster.directory(victim))
         try cluster.start(victim)
         _ = try await eventually("node \(victim) finds out") {
           cluster.log(of: victim).contains("has lost acknowledged entries") ? true : nil

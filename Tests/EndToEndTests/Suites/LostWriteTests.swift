@@ -13,7 +13,7 @@ extension EndToEnd {
     /// Corrupts the record that holds `marker`, or erases it and everything after it.
     private func damage(_ id: Int, of cluster: Cluster, erasing: Bool) throws {
       let path = cluster.directory(id) + "/wal/1.log"
-      let log = Array(TestDirectory.read(path).prefix(1 << 18))
+      let log = Array(TextFile.bytes(of: path).prefix(1 << 18))
       let offset = try #require(log.firstRange(of: Array(Self.marker.utf8))).lowerBound
       guard erasing else { return try TestDirectory.flipBit(in: path, at: offset) }
       let head = try #require(log[..<offset].ranges(of: Array("QREC".utf8)).last).lowerBound
@@ -91,7 +91,7 @@ extension EndToEnd {
           try cluster.kill(id)
           try damage(id, of: cluster, erasing: true)
           let snapshots = cluster.directory(id) + "/snapshots"
-          for name in TestDirectory.names(in: snapshots) { unlink(snapshots + "/" + name) }
+          for name in Directory.names(in: snapshots) { unlink(snapshots + "/" + name) }
         }
         #expect(try await cluster.stop(3) == .exit(0))
         for id in 1...2 { try cluster.start(id) }

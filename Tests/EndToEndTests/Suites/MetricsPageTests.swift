@@ -1,4 +1,5 @@
 import ClientProtocol
+import ClusterHarness
 import RaftTypes
 import Testing
 
@@ -9,7 +10,7 @@ extension EndToEnd {
       .dropLast(4).joined(separator: "/")
 
     private static func text(_ name: String) -> String {
-      TestDirectory.text("\(root)/docs/\(name)")
+      TextFile.read("\(root)/docs/\(name)")
     }
 
     /// Metrics that exist only after a VIP announcement on a real network, or only on a learner.

@@ -22,7 +22,7 @@ extension EndToEnd {
       let needed = min(16_384, Int(clamping: limit.rlim_max))
       try await Cluster.use(nodes: 1) { cluster in
         _ = try await cluster.waitUntilServing()
-        let status = TestDirectory.text("/proc/\(try cluster.process(1).pid)/status")
+        let status = TextFile.read("/proc/\(try cluster.process(1).pid)/status")
         let size = status.firstMatch(of: /FDSize:\s+(\d+)/).flatMap { Int($0.1) }
         #expect(size ?? 0 >= needed)
       }

@@ -10,7 +10,7 @@ extension EndToEnd {
       try await Cluster.use { cluster in
         #expect(try await cluster.stop(3) == .exit(0))
         let witness = try cluster.launch(
-          try #require(BinaryPaths.current).kvnode,
+          try ExecutablePaths.find().kvnode,
           [
             "--node-id", "3", "--node-data", cluster.directory(3), "--node-witness", "on",
             "--listen-client", "\(cluster.endpoint(3))", "--listen-peer", "\(cluster.host):7393",
@@ -37,7 +37,7 @@ extension EndToEnd {
         }
         for id in cluster.ids { try cluster.start(id) }
         try await cluster.encryptedClient().enableAuthentication(rootPassword: "secret")
-        let programs = try #require(BinaryPaths.current)
+        let programs = try ExecutablePaths.find()
         func kvctl(_ arguments: String...) async throws -> Cluster.CommandResult {
           let home = ["HOME=\(cluster.scratch.path)", "XDG_CONFIG_HOME=\(cluster.scratch.path)"]
           return try await cluster.run(
@@ -53,7 +53,7 @@ extension EndToEnd {
         let foreign = try cluster.launch(programs.kvnode, ["--config", other + "/n3/node.yaml"])
         defer { foreign.process.killAndWait() }
         let log = try await eventually("the node rejects its peers") { () -> String? in
-          let log = TestDirectory.text(foreign.outputPrefix + ".err")
+          let log = TextFile.read(foreign.outputPrefix + ".err")
           return log.contains("not signed by this cluster's CA") ? log : nil
         }
         #expect(!(log + cluster.log(of: 1)).contains("SSL"))

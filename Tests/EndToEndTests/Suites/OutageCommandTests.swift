@@ -21,7 +21,7 @@ extension EndToEnd {
       try TestDirectory.write(Array("\(url)\n".utf8), to: path + "/endpoints")
       guard isSecure else { return }
       try TestDirectory.write(
-        TestDirectory.read(cluster.directory(1) + "/tls/authority.pem"),
+        TextFile.bytes(of: cluster.directory(1) + "/tls/authority.pem"),
         to: path + "/cluster-ca.pem")
       try TestDirectory.write(Array("\(url) expired\n".utf8), to: path + "/../../login")
     }
@@ -31,7 +31,7 @@ extension EndToEnd {
       .enabled(if: NetworkHost.isSupported, NetworkHost.skipReason), arguments: [false, true])
     func survivor(isSecure: Bool) async throws {
       try await Cluster.use(starting: false) { cluster in
-        let binaries = try #require(BinaryPaths.current)
+        let binaries = try ExecutablePaths.find()
         let created = try await cluster.kvctl(
           ["cluster", "init"] + (isSecure ? ["--secure"] : []) + cluster.layout)
         try #require(created.code == 0, "\(created.errors)")
@@ -77,7 +77,7 @@ extension EndToEnd {
     @Test("a context that was saved with only the VIP reaches the surviving members")
     func savedMembers() async throws {
       try await Cluster.use { cluster in
-        let program = try #require(BinaryPaths.current).kvctl
+        let program = try ExecutablePaths.find().kvctl
         func kvctl(_ arguments: String...) async throws -> Cluster.CommandResult {
           try await cluster.run("/usr/bin/env", environment(of: cluster) + [program] + arguments)
         }
@@ -119,9 +119,9 @@ extension EndToEnd {
         let current = try await cluster.ctl("snapshot", "save", file, "--timeout", "2s")
         #expect(current.code == 4 && current.errors.contains("--stale"), "\(current)")
         let waiting = try cluster.launch(
-          try #require(BinaryPaths.current).kvctl, ["snapshot", "save", file] + own)
+          try ExecutablePaths.find().kvctl, ["snapshot", "save", file] + own)
         _ = try await eventually("it waits for a leader") {
-          TestDirectory.text(waiting.outputPrefix + ".err").contains("--stale") ? true : nil
+          TextFile.read(waiting.outputPrefix + ".err").contains("--stale") ? true : nil
         }
         let interruptedAt = ContinuousClock.now
         waiting.process.signal(SIGINT)

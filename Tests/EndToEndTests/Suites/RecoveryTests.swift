@@ -16,7 +16,7 @@ extension EndToEnd {
         }.acknowledged
         try await cluster.waitForConvergence()
         cluster.killAll()
-        TestDirectory.remove(cluster.directory(1))
+        Directory.remove(cluster.directory(1))
         let lost = cluster.scratch.path + "/lost"
         #expect(rename(cluster.directory(2), lost) == 0)
 
@@ -31,10 +31,10 @@ extension EndToEnd {
 
         let unconfirmed = try await cluster.kvctl(["recover", "apply", cluster.directory(3)])
         #expect(unconfirmed.code == 2 && unconfirmed.hasOneErrorLine, "\(unconfirmed.errors)")
-        let identity = TestDirectory.read(cluster.directory(3) + "/identity")
+        let identity = TextFile.bytes(of: cluster.directory(3) + "/identity")
         let apply = try await cluster.kvctl(["recover", "apply", cluster.directory(3), "--yes"])
         #expect(apply.code == 0, "\(apply.errors)")
-        let preserved = TestDirectory.read(cluster.directory(3) + "/before-epoch-2/identity")
+        let preserved = TextFile.bytes(of: cluster.directory(3) + "/before-epoch-2/identity")
         #expect(!identity.isEmpty && preserved == identity)
 
         try cluster.start(3)
@@ -62,8 +62,8 @@ extension EndToEnd {
 
         // After a wipe, the node can join as a new member.
         #expect(try await cluster.stop(2) == .exit(0))
-        let configuration = TestDirectory.read(cluster.configuration(2))
-        TestDirectory.remove(cluster.directory(2))
+        let configuration = TextFile.bytes(of: cluster.configuration(2))
+        Directory.remove(cluster.directory(2))
         #expect(mkdir(cluster.directory(2), 0o700) == 0)
         try TestDirectory.write(configuration, to: cluster.configuration(2))
         try cluster.start(2)
@@ -112,8 +112,8 @@ extension EndToEnd {
         let saved = try await cluster.ctl("snapshot", "save", file, "-o", "json")
         #expect(saved.code == 0, "\(saved.errors)")
         let metadata = JSONFields(saved.output)
-        #expect(TestDirectory.names(in: cluster.scratch.path).contains("backup"))
-        #expect(!TestDirectory.names(in: cluster.scratch.path).contains("backup.partial"))
+        #expect(Directory.names(in: cluster.scratch.path).contains("backup"))
+        #expect(!Directory.names(in: cluster.scratch.path).contains("backup.partial"))
         let verified = try await cluster.kvctl(["snapshot", "verify", file, "-o", "json"])
         #expect(verified.code == 0, "\(verified.errors)")
         let found = JSONFields(verified.output)
@@ -170,7 +170,7 @@ extension EndToEnd {
         try await cluster.client.put(Array("a".utf8)[...], IncompressibleData.megabyte[..<100_000])
         let file = cluster.scratch.path + "/backup"
         #expect(try await cluster.ctl("snapshot", "save", file).code == 0)
-        let bytes = TestDirectory.read(file)
+        let bytes = TextFile.bytes(of: file)
         let members = "1=\(cluster.host):7391/\(cluster.endpoint(1))"
         // The header is stored twice. One intact copy is enough to restore, but fails verification.
         for (offset, isLost) in [(60, false), (bytes.count / 2, true), (bytes.count / 3, true)] {
@@ -183,7 +183,7 @@ extension EndToEnd {
           let restore = try await cluster.kvctl(
             ["snapshot", "restore", file, "--data", data, "--members", members, "--node", "1"])
           #expect((restore.code != 0) == isLost, "byte \(offset): \(restore.errors)")
-          let names = TestDirectory.names(in: data)
+          let names = Directory.names(in: data)
           #expect(names.contains("identity") != isLost, "byte \(offset): \(names)")
         }
         let none = try await cluster.kvctl(["snapshot", "verify", cluster.configuration(1)])

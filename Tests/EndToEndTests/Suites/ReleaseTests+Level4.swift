@@ -1,4 +1,5 @@
 import ClientProtocol
+import ClusterHarness
 import KeyValueClient
 import RaftTypes
 import Testing
@@ -95,7 +96,7 @@ extension EndToEnd.ReleaseTests {
 
     private func expectAddresses(of names: [String], in cluster: Cluster) async throws {
       let recorded = try HistoryValue(
-        json: TestDirectory.read(release.directory + "/expected-addresses.json"))
+        json: TextFile.bytes(of: release.directory + "/expected-addresses.json"))
       let expected = try #require(recorded.map).map(\.value).filter { definition in
         names.contains { definition["name"]?.word?.hasPrefix($0) == true }
       }

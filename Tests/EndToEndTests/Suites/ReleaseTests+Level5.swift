@@ -1,4 +1,5 @@
 import ClientProtocol
+import ClusterHarness
 import KeyValueClient
 import RaftTypes
 import Testing
@@ -75,7 +76,7 @@ extension EndToEnd.ReleaseTests {
     /// Also compares the addresses, roles and users with the release's `kvctl dump`.
     private func expect(_ all: [ReleaseFixture.Objects], in cluster: Cluster) async throws {
       let recorded = try HistoryValue(
-        json: TestDirectory.read(release.directory + "/expected-dump.json"))
+        json: TextFile.bytes(of: release.directory + "/expected-dump.json"))
       let dumped = try HistoryValue(
         json: Array(try await cluster.ctl("dump", "-o", "json").output.utf8))
       let names = all.map(\.name) + ["root"]

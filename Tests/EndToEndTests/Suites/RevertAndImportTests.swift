@@ -122,11 +122,11 @@ extension EndToEnd {
       try await Cluster.use(nodes: 1) { source in
         try await Cluster.use(nodes: 1) { cluster in
           let run = try cluster.launch(
-            try #require(BinaryPaths.current).kvctl,
+            try ExecutablePaths.find().kvctl,
             ["import", "--follow", "--from-etcd", source.endpoint(1).description]
               + cluster.clientFlags)
           _ = try await eventually("it follows") {
-            TestDirectory.text(run.outputPrefix + ".out").contains("copied") ? true : nil
+            TextFile.read(run.outputPrefix + ".out").contains("copied") ? true : nil
           }
           run.process.signal(SIGSTOP)
           let value = String(repeating: "v", count: 1 << 20)
@@ -147,7 +147,7 @@ extension EndToEnd {
         try cluster.start(1, ["--backup-to", backups])
         try await cluster.waitUntilServing()
         _ = try await eventually("there is a snapshot") {
-          TestDirectory.names(in: backups).first { $0.hasSuffix(".snapshot") }
+          Directory.names(in: backups).first { $0.hasSuffix(".snapshot") }
         }
         try await cluster.client.put("a/1", "old")
         _ = try await cluster.stop(1)

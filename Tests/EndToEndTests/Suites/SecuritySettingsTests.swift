@@ -35,12 +35,12 @@ extension EndToEnd {
       ]
       return try cluster.launch(
         "/usr/bin/env",
-        variables + environment + [try #require(BinaryPaths.current).kvctl] + arguments)
+        variables + environment + [try ExecutablePaths.find().kvctl] + arguments)
     }
 
     private func wait(for text: String, in file: String) async throws {
       _ = try await eventually("\(file) has \(text)", within: .seconds(20)) {
-        TestDirectory.text(file).contains(text) ? true : nil
+        TextFile.read(file).contains(text) ? true : nil
       }
     }
 
@@ -48,10 +48,10 @@ extension EndToEnd {
       async throws
     {
       let run = try cluster.launch(
-        try #require(BinaryPaths.current).kvnode, ["--config", cluster.configuration(1)] + flags)
+        try ExecutablePaths.find().kvnode, ["--config", cluster.configuration(1)] + flags)
       let exitStatus = try? await run.process.waitForExit(within: .seconds(10))
       #expect(
-        exitStatus == .exit(1) && TestDirectory.text(run.outputPrefix + ".err").contains(word),
+        exitStatus == .exit(1) && TextFile.read(run.outputPrefix + ".err").contains(word),
         "\(flags)")
     }
 
@@ -77,7 +77,7 @@ extension EndToEnd {
         try cluster.start(1)
         let client = try cluster.encryptedClient()
         _ = try? await client.status()
-        TestDirectory.remove(cluster.directory(1) + "/tls")
+        Directory.remove(cluster.directory(1) + "/tls")
         try await wait(for: "cannot change the TLS mode", in: cluster.scratch.path + "/node1.log")
         let plain = cluster.client(at: cluster.endpoint(1))
         let error = await #expect(throws: ClientError.self) { try await plain.get("k") }
@@ -89,7 +89,7 @@ extension EndToEnd {
     func variables() async throws {
       try await withSecureCluster { cluster in
         try cluster.start(1, ["--tls-ask", "required"])
-        let (variables, kvctl) = (try issue(in: cluster), try #require(BinaryPaths.current).kvctl)
+        let (variables, kvctl) = (try issue(in: cluster), try ExecutablePaths.find().kvctl)
         let caFile = cluster.directory(1) + "/tls/authority.pem"
         let arguments = ["put", "k", "v", "--cacert", caFile, "--timeout", "10s"]
         let put = try await launchKvctl(cluster, variables, arguments).finish()
@@ -116,7 +116,7 @@ extension EndToEnd {
         try cluster.start(1)
         #expect(try await watch.process.waitForExit(within: .seconds(20)) == .exit(4))
         #expect(
-          TestDirectory.text(watch.outputPrefix + ".err").contains("client certificate has expired")
+          TextFile.read(watch.outputPrefix + ".err").contains("client certificate has expired")
         )
         let lock = try launchKvctl(cluster, variables, ["lock", "l", "--timeout", "300ms"])
         #expect(try await lock.process.waitForExit(within: .seconds(20)) == .exit(4))

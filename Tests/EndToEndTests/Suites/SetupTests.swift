@@ -19,8 +19,8 @@ extension EndToEnd {
     /// Returns every path below `path` with its contents. Lock files are skipped, because they
     /// record their last holder.
     private func contents(of path: String) -> [String: [UInt8]] {
-      var all = [path: TestDirectory.read(path)]
-      for name in TestDirectory.names(in: path) where name != "lock" {
+      var all = [path: TextFile.bytes(of: path)]
+      for name in Directory.names(in: path) where name != "lock" {
         all.merge(contents(of: "\(path)/\(name)")) { first, _ in first }
       }
       return all
@@ -31,9 +31,9 @@ extension EndToEnd {
       _ arguments: [String], with signal: Int32, _ cluster: Cluster
     ) async throws -> Cluster.CommandResult {
       let join = ["--join", cluster.endpoint(1).description]
-      let started = try cluster.launch(try #require(BinaryPaths.current).kvctl, arguments + join)
+      let started = try cluster.launch(try ExecutablePaths.find().kvctl, arguments + join)
       _ = try await eventually("setup waits for the node") {
-        TestDirectory.text(started.outputPrefix + ".err").contains("start the node manually")
+        TextFile.read(started.outputPrefix + ".err").contains("start the node manually")
           ? true : nil
       }
       started.process.signal(signal)
@@ -86,7 +86,7 @@ extension EndToEnd {
         let rejected = try await cluster.kvctl(arguments + ["--restore", file])
         #expect(rejected.code == 1, "\(rejected)")
         for word in rejected.errors.split(separator: " ") where word.hasPrefix(root) {
-          if unlink(String(word)) != 0 { TestDirectory.remove(String(word)) }
+          if unlink(String(word)) != 0 { Directory.remove(String(word)) }
         }
         let restored = try await cluster.kvctl(arguments + ["--restore", file])
         #expect(restored.code == 0, "\(restored)")
@@ -103,7 +103,7 @@ extension EndToEnd {
         #expect(first.code == 0 && !first.errors.contains(warning), "\(first)")
         let path = root + "/etc/node.yaml"
         let vip = "vip:\n  mode: interface\n  address: 127.0.0.100\n  interface: lo\n"
-        try TestDirectory.write(TestDirectory.read(path) + Array(vip.utf8), to: path)
+        try TestDirectory.write(TextFile.bytes(of: path) + Array(vip.utf8), to: path)
         let second = try await cluster.kvctl(arguments)
         #expect(second.code == 0 && second.errors.contains(warning), "\(second)")
       }
@@ -186,7 +186,7 @@ extension EndToEnd {
         try TestDirectory.write([1], to: other + "/wal/1.log")
         let run = try await cluster.kvctl(
           arguments + ["--reset", "--join", cluster.endpoint(1).description])
-        #expect(run.code != 0 && TestDirectory.read(other + "/wal/1.log") == [1], "\(run)")
+        #expect(run.code != 0 && TextFile.bytes(of: other + "/wal/1.log") == [1], "\(run)")
       }
     }
 
@@ -236,7 +236,7 @@ extension EndToEnd {
         let (tls, root) = (cluster.directory(1) + "/tls", cluster.scratch.path + "/machine")
         let leaf = cluster.scratch.path + "/leaf.pem"
         try TestDirectory.write(
-          TestDirectory.read(tls + "/node.pem") + TestDirectory.read(tls + "/node.key"), to: leaf)
+          TextFile.bytes(of: tls + "/node.pem") + TextFile.bytes(of: tls + "/node.key"), to: leaf)
         let run = try await cluster.kvctl(setup(in: root, beside: cluster) + ["--ca", leaf])
         #expect(run.code == 2 && run.errors.contains("not a CA certificate"), "\(run)")
         #expect(access(root, F_OK) != 0)

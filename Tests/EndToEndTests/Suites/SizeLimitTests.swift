@@ -78,7 +78,7 @@ extension EndToEnd {
         try cluster.start(1, ["--backup-to", backups])
         try await cluster.waitUntilServing()
         _ = try await eventually("there is a snapshot") {
-          TestDirectory.names(in: backups).first { $0.hasSuffix(".snapshot") }
+          Directory.names(in: backups).first { $0.hasSuffix(".snapshot") }
         }
         var calls = CallsAtLimits(cluster, seed: seed)
         try calls.makeAll()

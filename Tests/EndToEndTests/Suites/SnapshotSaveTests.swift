@@ -33,7 +33,7 @@ extension EndToEnd {
     func streams() async throws {
       try await Cluster.use(nodes: 1) { cluster in
         try await cluster.client.put("a", "1")
-        let kvctl = try #require(BinaryPaths.current).kvctl
+        let kvctl = try ExecutablePaths.find().kvctl
         let save = "\(kvctl) snapshot save \(cluster.clientFlags.joined(separator: " "))"
         // Use temporary symlinks instead of /dev/stdout, which a bug could replace.
         let scripts = [
@@ -51,7 +51,7 @@ extension EndToEnd {
           let verified = try await cluster.kvctl(["snapshot", "verify", directory + "/got"])
           #expect(run.code == 0 && verified.code == 0, "\(script): \(run.errors)\(verified.errors)")
           #expect(
-            TestDirectory.names(in: directory).allSatisfy { ["got", "out"].contains($0) },
+            Directory.names(in: directory).allSatisfy { ["got", "out"].contains($0) },
             "\(script)")
         }
       }
@@ -64,12 +64,12 @@ extension EndToEnd {
         let unreachable = ["--endpoints", "\(cluster.host):7500", "--timeout", "1s"]
         let first = try await cluster.kvctl(["snapshot", "save", file] + unreachable)
         #expect(first.code == 4 && first.hasOneErrorLine, "\(first.errors)")
-        #expect(!TestDirectory.names(in: cluster.scratch.path).contains { $0.hasPrefix("backup") })
+        #expect(!Directory.names(in: cluster.scratch.path).contains { $0.hasPrefix("backup") })
         #expect(try await cluster.ctl("snapshot", "save", file).code == 0)
-        let before = TestDirectory.read(file)
+        let before = TextFile.bytes(of: file)
         #expect(try await cluster.kvctl(["snapshot", "save", file] + unreachable).code == 4)
-        #expect(!before.isEmpty && TestDirectory.read(file) == before)
-        #expect(!TestDirectory.names(in: cluster.scratch.path).contains("backup.partial"))
+        #expect(!before.isEmpty && TextFile.bytes(of: file) == before)
+        #expect(!Directory.names(in: cluster.scratch.path).contains("backup.partial"))
       }
     }
   }

@@ -75,7 +75,7 @@ extension EndToEnd {
         try await cluster.client.put("a", "1")
         cluster.killAll()
         let wal = cluster.directory(3) + "/wal/"
-        for name in TestDirectory.names(in: wal) {
+        for name in Directory.names(in: wal) {
           // Not even root can open a symlink loop.
           try #require(unlink(wal + name) == 0 && symlink(name, wal + name) == 0)
         }
@@ -129,7 +129,7 @@ extension EndToEnd {
       try await Cluster.use(nodes: 1, starting: false) { cluster in
         let backups = cluster.scratch.path + "/backups"
         func runNewCluster(keys: Int) async throws -> String {
-          TestDirectory.remove(cluster.data)
+          Directory.remove(cluster.data)
           try await cluster.create()
           try cluster.start(1, ["--backup-to", backups, "--backup-keep", "1"])
           let id = String(try await cluster.waitUntilServing().cluster.number, radix: 16)
@@ -157,12 +157,12 @@ extension EndToEnd {
       -> Cluster.RunningCommand
     {
       let (directory, host) = (cluster.scratch.path, cluster.host)
-      if !TestDirectory.names(in: directory).contains("secret") {
+      if !Directory.names(in: directory).contains("secret") {
         try #require(
           try await cluster.kvctl(["cluster", "secret", "\(directory)/secret"]).code == 0)
       }
       return try cluster.launch(
-        try #require(BinaryPaths.current).kvnode,
+        try ExecutablePaths.find().kvnode,
         [
           "--node-name", host, "--node-data", "\(directory)/1", "--listen-client", "\(host):7379",
           "--listen-peer", "\(host):7380", "--cluster-founders", host, "--cluster-secret",
@@ -175,14 +175,14 @@ extension EndToEnd {
       try await Cluster.use(nodes: 1, starting: false) { cluster in
         let backups = cluster.scratch.path + "/backups"
         func run(_ extraArguments: String..., until isDone: (String) -> Bool) async throws {
-          TestDirectory.remove(cluster.scratch.path + "/1")
+          Directory.remove(cluster.scratch.path + "/1")
           let node = try await startFounder(in: cluster, ["--backup-to", backups] + extraArguments)
           defer { node.process.killAndWait() }
           _ = try await eventually("the founder has decided") {
-            isDone(TestDirectory.text(node.outputPrefix + ".err")) ? true : nil
+            isDone(TextFile.read(node.outputPrefix + ".err")) ? true : nil
           }
         }
-        try await run { _ in TestDirectory.names(in: backups).contains { $0.hasSuffix(".snapshot") }
+        try await run { _ in Directory.names(in: backups).contains { $0.hasSuffix(".snapshot") }
         }
         try await run { $0.contains("not founding an empty cluster") }
         try await run("--cluster-restore", backups) { $0.contains("off-site") }

@@ -15,7 +15,7 @@ extension EndToEnd {
         let file = ["--config", cluster.configuration(1)]
         let foreign = cluster.scratch.path + "/foreign.yaml"
         try TestDirectory.write(
-          Array((TestDirectory.text(cluster.configuration(1)) + "listne:\n  client: x\n").utf8),
+          Array((TextFile.read(cluster.configuration(1)) + "listne:\n  client: x\n").utf8),
           to: foreign)
         let wrong: [(arguments: [String], message: String)] = [
           (["--bogus"], "--bogus"), (["--node-id"], "--node-id needs a value"),
@@ -46,7 +46,7 @@ extension EndToEnd {
         #expect(other.errors.contains("belongs to node 1, but node.id is 2"), "\(other.errors)")
         #expect(other.hasOneErrorLine, "\(other.errors)")
         try TestDirectory.write(
-          TestDirectory.read(cluster.directory(2) + "/ballot"), to: cluster.directory(1) + "/ballot"
+          TextFile.bytes(of: cluster.directory(2) + "/ballot"), to: cluster.directory(1) + "/ballot"
         )
         let mixed = try await cluster.kvnode(["--config", cluster.configuration(1)])
         #expect(mixed.code == 1)
@@ -84,8 +84,8 @@ extension EndToEnd {
         try await cluster.waitForConvergence()
         cluster.killAll()
         for id in [1, 2] {
-          let file = TestDirectory.read(cluster.configuration(id))
-          TestDirectory.remove(cluster.directory(id))
+          let file = TextFile.bytes(of: cluster.configuration(id))
+          Directory.remove(cluster.directory(id))
           #expect(mkdir(cluster.directory(id), 0o700) == 0)
           try TestDirectory.write(file, to: cluster.configuration(id))
         }

@@ -165,7 +165,7 @@ extension EndToEnd {
         (configuration.deadline, configuration.replyTimeout) = (.seconds(120), .seconds(120))
         try await KeyValueClient(configuration).enableAuthentication(rootPassword: "secret")
         _ = try await eventually("every node has recorded that authentication is enabled") {
-          let names = cluster.ids.map { TestDirectory.names(in: cluster.directory($0)) }
+          let names = cluster.ids.map { Directory.names(in: cluster.directory($0)) }
           return names.allSatisfy { $0.contains("users-sign-in") } ? true : nil
         }
         // Nodes that crash before they meet the later epoch restart without their users.

@@ -34,7 +34,7 @@ extension EndToEnd {
           for word in [cluster.endpoint(1).description, "process \(pid)", cluster.directory(1)] {
             #expect(rejected.errors.contains(word), "\(rejected.errors)")
           }
-          #expect(TestDirectory.names(in: other).isEmpty)
+          #expect(Directory.names(in: other).isEmpty)
         }
         // Use different ports, but the first cluster's VIP.
         let address = try await up(
@@ -52,7 +52,7 @@ extension EndToEnd {
         try await cluster.client.put("where", "both")
         #expect(try await down(cluster, cluster.data).code == 0)
         mkdir(second, 0o700)
-        try TestDirectory.copy(cluster.data, to: second)
+        try Directory.copyContents(of: cluster.data, to: second)
         #expect(try await up(cluster, second).code == 0)
         try await cluster.client.put("where", "copy")
         #expect(try DirectoryLock.holder(of: cluster.directory(1)) == nil)

@@ -1,3 +1,4 @@
+import ClusterHarness
 import JSONText
 import KeyValueClient
 import Testing
@@ -22,7 +23,7 @@ struct APIContract {
   let steps: [RecordedStep]
 
   init(_ release: ReleaseFixture) throws {
-    let document = try HistoryValue(json: TestDirectory.read(release.directory + "/contract.json"))
+    let document = try HistoryValue(json: TextFile.bytes(of: release.directory + "/contract.json"))
     steps = try #require(document.list).map { item in
       RecordedStep(fields: try #require(item["step"]?.list), response: try #require(item["answer"]))
     }

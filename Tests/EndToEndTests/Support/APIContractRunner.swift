@@ -58,7 +58,7 @@ struct APIContractRunner {
       "QUOIN_ENDPOINTS=\(cluster.endpoint(node))", "HOME=\(cluster.scratch.path)",
       "XDG_CONFIG_HOME=\(cluster.scratch.path)/.config",
     ]
-    let kvctl = try #require(BinaryPaths.current).kvctl
+    let kvctl = try ExecutablePaths.find().kvctl
     let run = try await cluster.run(
       "/usr/bin/env", environment + [kvctl] + step.arguments, input: input)
     let old = step.response

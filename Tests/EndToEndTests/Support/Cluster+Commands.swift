@@ -18,7 +18,7 @@ extension Cluster {
   /// Runs kvctl to completion.
   /// - Parameter input: The file to use as standard input.
   func kvctl(_ arguments: [String], input: String = "/dev/null") async throws -> CommandResult {
-    try await run(try #require(BinaryPaths.current).kvctl, arguments, input: input)
+    try await run(try ExecutablePaths.find().kvctl, arguments, input: input)
   }
 
   /// Runs kvctl against this cluster and waits for it to exit.
@@ -34,7 +34,7 @@ extension Cluster {
 
   /// Runs kvnode, which is expected to exit by itself.
   func kvnode(_ arguments: [String]) async throws -> CommandResult {
-    try await run(try #require(BinaryPaths.current).kvnode, arguments)
+    try await run(try ExecutablePaths.find().kvnode, arguments)
   }
 
   /// Runs a program to completion.
@@ -52,11 +52,11 @@ extension Cluster {
     func finish() async throws -> CommandResult {
       guard case .exit(let code) = try await process.waitForExit(within: .seconds(90)) else {
         throw WaitTimeoutError(
-          description: "\(outputPrefix) was killed: \(TestDirectory.text(outputPrefix + ".err"))")
+          description: "\(outputPrefix) was killed: \(TextFile.read(outputPrefix + ".err"))")
       }
       return CommandResult(
-        code: code, output: TestDirectory.text(outputPrefix + ".out"),
-        errors: TestDirectory.text(outputPrefix + ".err"))
+        code: code, output: TextFile.read(outputPrefix + ".out"),
+        errors: TextFile.read(outputPrefix + ".err"))
     }
   }
 

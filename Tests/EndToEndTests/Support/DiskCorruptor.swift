@@ -8,11 +8,11 @@ struct DiskCorruptor {
   /// - Returns: The number of snapshots.
   @discardableResult
   func corruptSnapshots(where isHit: (Double) -> Bool) throws -> Int {
-    let names = TestDirectory.names(in: cluster.directory(node) + "/snapshots")
+    let names = Directory.names(in: cluster.directory(node) + "/snapshots")
       .filter { $0.hasPrefix("snapshot-") }
     for name in names {
       let path = "\(cluster.directory(node))/snapshots/\(name)"
-      let size = TestDirectory.read(path).count
+      let size = TextFile.bytes(of: path).count
       for offset in stride(from: 1000, to: size, by: 50_000)
       where isHit(Double(offset) / Double(size)) {
         try TestDirectory.flipBit(in: path, at: offset)

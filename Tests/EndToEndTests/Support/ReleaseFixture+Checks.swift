@@ -69,7 +69,7 @@ extension ReleaseFixture {
   func expectKeys(in cluster: Cluster) async throws {
     let expected = try await unpack("expected-ls.txt", into: cluster.scratch.path)
     let all = try await cluster.ctl("ls", "--values")
-    let isEqual = all.output == TestDirectory.text(expected)
+    let isEqual = all.output == TextFile.read(expected)
     #expect(isEqual, "\(all.errors)")
   }
 }

@@ -32,9 +32,9 @@ extension RollingUpgrade {
   }
 
   private func startWithAuthentication() async throws -> KeyValueClient {
-    let caCertificate = TestDirectory.text(cluster.directory(1) + "/tls/authority.pem")
+    let caCertificate = TextFile.read(cluster.directory(1) + "/tls/authority.pem")
     // Newer releases enable authentication in `cluster init --secure`.
-    let password = TestDirectory.text(cluster.data + "/root-password").prefix { !$0.isNewline }
+    let password = TextFile.read(cluster.data + "/root-password").prefix { !$0.isNewline }
     let root = Cluster.Credentials(
       user: "root", password: password.isEmpty ? "example" : String(password),
       caCertificate: caCertificate)

@@ -42,7 +42,7 @@ struct RollingUpgrade {
 
   private func start(_ id: Int, as program: String?) async throws {
     if let hosts, let vipguard {
-      let current = try #require(BinaryPaths.current).vipguard
+      let current = try ExecutablePaths.find().vipguard
       try await hosts.startGuard(id, program: program == nil ? current : vipguard)
     }
     try cluster.start(id, (flags[id] ?? []) + (hosts?.flags(id) ?? []), program: program)
@@ -129,8 +129,8 @@ struct RollingUpgrade {
       let process = try cluster.process(1)
       _ = try await eventually("the release stops or is rejected") { () -> Bool? in
         process.exitStatus() == .exit(1)
-          || TestDirectory.text(errors).contains("on \(FeatureLevel.newest)")
-          || TestDirectory.text(errors).contains("at feature \(FeatureLevel.newest), which")
+          || TextFile.read(errors).contains("on \(FeatureLevel.newest)")
+          || TextFile.read(errors).contains("at feature \(FeatureLevel.newest), which")
           ? true : nil
       }
       let alone = cluster.client(at: cluster.endpoint(1), deadline: .seconds(1))

@@ -1,17 +1,8 @@
-import ClusterHarness
 import Glibc
 
 /// Changes files in place.
 enum TestDirectory {
   struct SystemCallError: Error { let code: Int32 }
-
-  static func remove(_ path: String) { Directory.remove(path) }
-  static func names(in path: String) -> [String] { Directory.names(in: path) }
-  static func copy(_ from: String, to: String) throws {
-    try Directory.copyContents(of: from, to: to)
-  }
-  static func read(_ path: String) -> [UInt8] { TextFile.bytes(of: path) }
-  static func text(_ path: String) -> String { TextFile.read(path) }
 
   /// Flips one bit of the byte at `offset`, without reading the rest of a large file.
   static func flipBit(in path: String, at offset: Int) throws {

@@ -1,5 +1,0 @@
-import ClusterHarness
-
-enum BinaryPaths {
-  static let current = try? ExecutablePaths.find()
-}
