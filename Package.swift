@@ -28,7 +28,7 @@ let linking: [LinkerSetting] =
   : [
     .unsafeFlags([
       "-static-stdlib", "-use-ld=lld", "-l_FoundationCShims", "-l_FoundationCollections",
-      "-lstdc++",
+      "-lswiftSynchronization", "-lstdc++",
     ])
   ]
 

@@ -11,7 +11,7 @@ final class EmbeddedClusterTests {
   private let scratch: TemporaryDirectory
   private let quiet = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
 
-  private var directory: String { scratch.path }
+  private var directory: String { scratch.path + "/cluster" }
 
   init() throws { scratch = try TemporaryDirectory() }
 

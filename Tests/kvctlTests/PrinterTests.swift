@@ -1,6 +1,7 @@
 import JSONText
 import Testing
 
+@testable import CommandOutput
 @testable import kvctl
 
 @Suite("Data cannot control a terminal")

@@ -28,7 +28,7 @@ enum SimulationWorker {
       let job = try JSONDecoder().decode(SimulationJob.self, from: Data(line.utf8))
       var timer = itimerval()
       timer.it_value.tv_sec = processorSecondsLimit
-      setitimer(ITIMER_PROF.rawValue, &timer, nil)
+      setitimer(__itimer_which_t(ITIMER_PROF.rawValue), &timer, nil)
       let start = clock()
       var result = job.run()
       result.processorSeconds = Double(clock() - start) / 1e6

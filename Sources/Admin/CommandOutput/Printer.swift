@@ -73,4 +73,8 @@ package struct Printer {
 }
 
 /// A failed write to standard output, with the errno of write(2).
-package struct OutputError: Error { package let code: CInt }
+package struct OutputError: Error {
+  package let code: CInt
+
+  package init(code: CInt) { self.code = code }
+}

@@ -73,7 +73,7 @@ extension EndToEnd {
         #expect(try await cluster.ctl("snapshot", "save").code == 0)
         #expect(try await cluster.stop(2) == .exit(0))
         let files = ["ballot", "identity", "wal/1.log"].map { cluster.directory(2) + "/" + $0 }
-        let before = files.map(TestDirectory.read)
+        let before = files.map(TextFile.bytes(of:))
         let result = try await cluster.kvctl(["wal", "verify", "-o", "json", cluster.directory(2)])
         #expect(result.code == 0, "\(result.errors)")
         #expect(JSONFields(result.output)["troubles"] == "[]", "\(result.output)")
@@ -84,7 +84,7 @@ extension EndToEnd {
         #expect(kinds.filter { $0 == "entry" }.count >= 22)
         let table = try await cluster.kvctl(["wal", "dump", cluster.directory(2)])
         #expect(table.code == 0 && !table.output.isEmpty)
-        #expect(files.map(TestDirectory.read) == before)
+        #expect(files.map(TextFile.bytes(of:)) == before)
         let nothing = try await cluster.kvctl(["wal", "verify", cluster.scratch.path])
         #expect(nothing.code == 1 && nothing.hasOneErrorLine, "\(nothing.errors)")
       }

@@ -1,3 +1,5 @@
+import ClusterHarness
+
 /// Corrupts the files of a stopped node.
 struct DiskCorruptor {
   let cluster: Cluster

@@ -18,7 +18,7 @@ extension SourceFile {
     imports.contains { PackageModuleNames.io.contains($0.module) }
       || [
         "Tests/SourceRulesTests/", "Tests/ConformanceTests/", "Tests/FuzzCorpusTests/",
-        "Jepsen-style/Tests/MutantsTests/",
+        "Jepsen-style/Tests/MutantsTests/", "Jepsen-style/Tests/faultlabTests/",
       ]
       .contains(where: path.hasPrefix)
   }

@@ -40,10 +40,9 @@ extension KeyValueClient {
     var random = SeededRandom(seed: .random(in: .min ... .max))
     var rotation = EndpointRotation(
       configuration.endpoints, preferred: preferredEndpoint.current(at: clock.now))
-    var (isUnknown, attempts) = (false, 0)
+    var (isUnknown, attempts, outage) = (false, 0, OutageTracker(configuration))
     var idempotencyKey =
       retryPolicy.usesIdempotencyKey ? idempotencyKeys.next(at: clock.now) : callerKey
-    var outage = OutageTracker(configuration)
     while true {
       let (endpoint, startTime) = (rotation.current, clock.now)
       let credentials = configuration.effectiveCredentials
