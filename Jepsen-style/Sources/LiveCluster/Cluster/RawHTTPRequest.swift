@@ -33,7 +33,8 @@ enum RawHTTPRequest {
     }.connect(host: endpoint.host, port: Int(endpoint.port))
     let login =
       security == nil ? "" : "Authorization: \(ClusterSecuritySetup.root.authorization)\r\n"
-    let request = "GET \(path) HTTP/1.1\r\nHost: q\r\n\(login)Connection: close\r\n\r\n"
+    // A node rejects a host name that it does not know, against DNS rebinding.
+    let request = "GET \(path) HTTP/1.1\r\nHost: localhost\r\n\(login)Connection: close\r\n\r\n"
     connection.flatMap { $0.writeAndFlush(ByteBuffer(string: request)) }.cascadeFailure(
       to: response)
     defer { connection.whenSuccess { $0.close(promise: nil) } }
