@@ -99,7 +99,7 @@ package enum LiveExemption: String, Exemption {
     case .lateRequestAfterFaults: Ceiling(1, per: 100, "requests")
     case .unverifiedReadiness: Ceiling(1, per: 4, "ready responses", slack: 8)
     case .readinessOfOtherVersion: Ceiling(3, per: 4, "polls", slack: 30)
-    case .lateFaultTolerance: Ceiling(20, per: 1, "runs")
+    case .lateFaultTolerance: Ceiling(15, per: 1, "runs")
     case .leaseExpiryAfterOutage: Ceiling(1, per: 2, "expiries", slack: 8)
     case .pauseInDiskStall: Ceiling(1, per: 10, "rounds", slack: 2)
     case .pauseInLateLogin: Ceiling(1, per: 3, "preferred-leader rounds", slack: 2)

@@ -45,7 +45,7 @@ final class MaintenanceChecker {
     world.note("!!", "planned work: \(work), with clients at \(leader.id) and \(follower.id)")
     for node in [nil, nil, leader, follower] { send(to: node) }
     try world.run(until: world.now + world.clientDelay() * 4)
-    try complete(work, under: leader) { () throws(SimulationViolation) in
+    let isComplete = try complete(work, under: leader) { () throws(SimulationViolation) in
       switch work {
       case .move: _ = world.sendOperatorRequest(follower, .transferLeadership(to: nil))
       case .restartLeader: world.enqueue(.stop, to: leader)
@@ -60,13 +60,15 @@ final class MaintenanceChecker {
     if let failure = failure ?? (pending > 0 ? "a request is never answered" : nil) {
       throw SimulationViolation("maintenance: during \(work), \(failure)")
     }
-    world.reach(.plannedHandover)
+    if isComplete { world.reach(.plannedHandover) }
   }
 
   /// Performs the work until leadership has moved, where it must, and the VIP serves again.
+  /// - Returns: False if an exemption applied instead.
+  @discardableResult
   func complete(
     _ work: Work, under leader: SimulatedNode, by perform: () throws(SimulationViolation) -> Void
-  ) throws(SimulationViolation) {
+  ) throws(SimulationViolation) -> Bool {
     let term = leader.process?.view.term
     for attempt in 0..<3 {
       if attempt > 0 { world.exempt(.plannedWorkRepeated) }
@@ -74,17 +76,21 @@ final class MaintenanceChecker {
       let hasMoved = try world.poll(until: world.now + world.timeout + .seconds(3)) {
         (work == .restartFollower || world.leader !== leader) && world.isAddressSettled
       }
-      if hasMoved { return }
+      if hasMoved { return true }
       guard world.isAddressSettled else {
         throw SimulationViolation("maintenance: after \(work), no leader serves the VIP")
       }
-      if leader.process?.view.term != term { return world.exempt(.leaderReturnsAfterHandover) }
+      if leader.process?.view.term != term {
+        world.exempt(.leaderReturnsAfterHandover)
+        return false
+      }
     }
     if work == .demoteLeader, world.parameters.appendBytes <= 100,
       let inStep = leader.process?.replica.state.core.votersInStep,
       let voters = world.membership?.voters, (inStep.count - 1) * 2 <= voters.count - 1
     {
-      return world.exempt(.laggingVoterPreventsDemotion)
+      world.exempt(.laggingVoterPreventsDemotion)
+      return false
     }
     throw SimulationViolation("maintenance: \(work) never moves the leadership")
   }
