@@ -50,11 +50,6 @@ struct MutantsCommand: ParsableCommand {
   ) throws {
     guard !mutants.isEmpty else { return }
     let program = try MutatedPackage(catalog, in: folder).buildSimulator()
-    let control = try Self.search(program, 0, nil, seeds: min(seeds, Self.controlRunSeeds))
-    if control.outcome.isKill {
-      print("the product itself fails: \(control.replay)    # \(control.outcome.text)")
-      throw ExitCode(1)
-    }
     let shared = Mutex(summary)
     let threads = ProcessInfo.processInfo.activeProcessorCount
     try WorkQueue.run(count: mutants.count, threads: threads) { queue in
@@ -68,15 +63,20 @@ struct MutantsCommand: ParsableCommand {
 
   /// Runs CI's seeds with a mutant enabled, until one fails.
   private static func search(
-    _ program: String, _ number: Int, _ mutant: Mutant?, seeds: Int
+    _ program: String, _ number: Int, _ mutant: Mutant, seeds: Int
   ) throws -> MutationTestResult {
     let worker = WorkerProcess(
       program, environment: [MutatedPackage.variable: "\(number)"], showsErrors: false)
-    let name = mutant?.name ?? ""
-    let jobs = SimulationSuite.allJobs(preferring: mutant?.profile, nodes: mutant?.nodes)
+    let name = mutant.name
+    let jobs = SimulationSuite.allJobs(preferring: mutant.profile, nodes: mutant.nodes)
       .prefix(seeds)
     for (count, job) in zip(1..., jobs) {
       guard let violation = try worker.run(job).violation else { continue }
+      // A job that fails by itself in this build would kill every survivor.
+      if let own = try WorkerProcess(program, showsErrors: true).run(job).violation {
+        print("the product itself fails: \(job.replay)    # \(own.promise)")
+        throw ExitCode(1)
+      }
       return MutationTestResult(
         name: name, outcome: .detected(violation.promise), seeds: count, replay: job.replay)
     }
@@ -96,10 +96,6 @@ struct MutantsCommand: ParsableCommand {
     }
     for (number, mutant) in mutants { summary.report(try run.run(mutant, number: number), catalog) }
   }
-
-  // The maximum number of seeds for the control run, which tests the unmodified code first. If the
-  // unmodified code fails, a failure with a mutant enabled proves nothing.
-  private static let controlRunSeeds = 48
 }
 
 /// The aggregated results of all mutants.
