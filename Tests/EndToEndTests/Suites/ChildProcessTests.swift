@@ -117,14 +117,12 @@ extension EndToEnd {
       try await Cluster.use(nodes: 1) { cluster in
         let markerFile = cluster.scratch.path + "/terminated"
         let (run, daemon) = try await launch(
-          cluster, ["lock", "l", "--ttl", "3s", "--timeout", "2s", "--kill-after", "50s"],
+          cluster, ["lock", "l", "--ttl", "6s", "--timeout", "2s", "--kill-after", "50s"],
           then: "trap 'echo yes > \(markerFile)' TERM; sleep 60 & wait; sleep 60")
         try cluster.kill(1)
-        let killedAt = ContinuousClock.now
-        _ = try await eventually("the lease cuts the grace period short", within: .seconds(20)) {
-          isRunning(daemon) ? nil : true
-        }
-        Timing.expect(.now - killedAt, below: .seconds(3))
+        // This bound is mutual exclusion, not speed: afterwards another client may hold the lock.
+        try await Task.sleep(for: .seconds(6))
+        #expect(!isRunning(daemon))
         #expect(TextFile.read(markerFile) == "yes\n")
         #expect(try await run.finish().code == 3)
       }
