@@ -21,7 +21,10 @@ shell_sources=(scripts/{address-trials,api-docs,apt-to-tsv,check,down,faultlab,f
 say() { printf '==> %s\n' "$*"; }
 
 # Reports a check that did not run. scripts/test repeats these lines at its end.
-report_skip() { printf 'skipped: %s\n' "$*" | tee -a "${QUOIN_SKIP_LOG:-/dev/null}"; }
+report_skip() {
+  printf 'skipped: %s\n' "$*" | tee -a "${QUOIN_SKIP_LOG:-/dev/null}"
+  [[ -z ${CI:-} ]] || die "CI allows no skipped part"
+}
 
 die() {
   printf 'error: %s\n' "$*" >&2

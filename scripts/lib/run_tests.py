@@ -92,7 +92,7 @@ def plan(tests: list[str], selected: set[str]) -> list[Job]:
         if not chosen:
             continue
         has_processes = "." in name
-        prefix = re.compile(re.escape(name) + r"\b")
+        prefix = re.compile(re.escape(name) + "[./]")
         others = sorted({test for test in tests if prefix.match(test)} - set(chosen))
         # Swift Testing is slow to match many patterns, so name the smaller set.
         if len(others) < len(chosen):

@@ -14,6 +14,7 @@ from pathlib import Path
 
 from testbed import network
 from testbed.cluster import QuoinCluster, own_session
+from testbed.skips import report_skip
 
 _PROGRAMS = Path(os.environ["QUOIN_BIN"]).resolve()
 
@@ -22,6 +23,7 @@ def setUpModule() -> None:
     try:
         network.isolate()
     except OSError as error:
+        report_skip(f"the testbed's tests: {error}")
         raise unittest.SkipTest(str(error)) from error
 
 

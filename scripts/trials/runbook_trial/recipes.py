@@ -10,6 +10,7 @@ import sys
 
 from nspawn import Failed, Machine, prepare_network, wait_until
 from runbook import PASSWORD, Runbook, expect, rejected
+from testbed.skips import report_skip
 
 _PAGE = "guides/RECIPES.md"
 _INSTALL_PAGE = "getting-started/INSTALL.md"
@@ -157,7 +158,7 @@ class Recipes:
     def core_dump(self) -> None:
         """INSTALL.md's settings let the kernel write a core dump from inside the sandbox."""
         if pathlib.Path("/proc/sys/kernel/core_pattern").read_text() != "core\n":
-            print("==> Skipped the core dump: kernel.core_pattern is not the default", flush=True)
+            report_skip("the core dump: kernel.core_pattern is not the default")
             return
         print("==> A crashed node leaves a core dump, and restarts", flush=True)
         section = (self._options.docs / _INSTALL_PAGE).read_text().partition("## Crash")[2]

@@ -10,6 +10,7 @@ from nspawn import Failed, Machine, wait_until
 from overlap_observer import Observations
 from runbook import expect
 from service_cluster import HOST_NAME_FRONTEND, RELEASE, WEB, ServiceCluster, script
+from testbed.skips import report_skip
 
 _VIP, _BALANCER = "10.0.0.100", "10.0.0.101"
 _PROGRAMS = ("kvnode", "vipguard")
@@ -38,7 +39,7 @@ class UpgradeDrill:
     def run(self) -> None:
         cluster = self._cluster
         if not cluster.can_install(RELEASE):
-            print(f"skipped: needs {RELEASE} in git, and its binaries in QUOIN_RELEASED")
+            report_skip(f"the upgrade: needs {RELEASE} in git, and its binaries in QUOIN_RELEASED")
             return
         with contextlib.ExitStack() as stack:
             stack.enter_context(cluster.traffic(cluster.server, "serve", 8081))
