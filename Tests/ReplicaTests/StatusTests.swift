@@ -64,6 +64,21 @@ struct StatusTests {
     #expect(document(replicas.reply(followers[1], tag))?.canLose == 1)
   }
 
+  @Test("a voter that has just restarted from an old copy does not count toward fault tolerance")
+  func oldCopy() {
+    var replicas = ReplicaTestCluster()
+    let copies = replicas.nodes.map(\.storage)
+    let leader = replicas.elect()
+    let follower = leader % 3 + 1
+    replicas.advance(.milliseconds(100))
+    replicas.kill(follower)
+    replicas[follower].storage = copies[follower - 1]
+    replicas.start(follower)
+    let tag = replicas.call(leader, .clusterStatus)
+    #expect(replicas[leader].replica.core.spareVoters == 1, "the leader has not noticed yet")
+    #expect(document(replicas.reply(leader, tag))?.canLose == 0)
+  }
+
   @Test("after its connection broke a voter counts again when it has said what it holds")
   func comesBack() throws {
     var (replicas, leader, followers) = ReplicaTestCluster.withLeader()

@@ -237,6 +237,17 @@ struct MembershipPitfallTests {
     #expect(harness.node.configurations.effectiveIndex == LogIndex(3))
   }
 
+  @Test("pitfall 3: a member on another disk passes no liveness probe")
+  func probeOfReplacedDisk() throws {
+    var harness = SingleNodeHarness()
+    try harness.becomeLeaderAndCommit()
+    let probe = harness.node.beginProbe()
+    try harness.acknowledgeHeartbeat(from: n2)
+    #expect(harness.node.hasPassed(n2, probe))
+    try harness.step(.peerDisk(n2, DiskIncarnation(77)))
+    #expect(!harness.node.hasPassed(n2, probe))
+  }
+
   @Test("pitfall 3: a new leader ignores incarnations that it saw as a follower")
   func staleIncarnationReport() throws {
     var harness = SingleNodeHarness()

@@ -74,6 +74,31 @@ struct ServiceHandoverTests {
     #expect(table.entries.values.allSatisfy { $0.hold?.reason == .asked })
   }
 
+  @Test("a stopping leader hands over after a slow drain of the VIP")
+  func slowDrain() throws {
+    var scenario = try Scenario(leads: true)
+    scenario.cluster.replicas.completesDrains = false
+    scenario.cluster.replicas.step(scenario.holder, .stop)
+    scenario.cluster.advance(.milliseconds(1300))
+    #expect(scenario.cluster.replicas.leader == scenario.holder)
+    scenario.cluster.replicas.completesDrains = true
+    scenario.cluster.replicas.step(scenario.holder, .addressDrained)
+    scenario.expectPromptMove()
+  }
+
+  @Test("a move that waits in the log is not proposed again")
+  func slowCommit() throws {
+    var scenario = try Scenario(leads: true)
+    let leader = scenario.holder
+    let followers = (1...3).filter { $0 != leader }
+    for node in followers { scenario.cluster.replicas[node].storage.syncTime = .milliseconds(1500) }
+    let before = scenario.cluster.replicas[leader].replica.core.log.last.index.number
+    scenario.cluster.change(.move(Cluster.address(1), to: NodeID(UInt64(followers[0]))))
+    scenario.cluster.advance(.milliseconds(2900))
+    // The request, and the recall that the leader proposed once that was committed.
+    #expect(scenario.cluster.replicas[leader].replica.core.log.last.index.number == before + 2)
+  }
+
   @Test("an address that follows a stopping leader moves once")
   func followsLeader() throws {
     var scenario = try Scenario(leads: true) {

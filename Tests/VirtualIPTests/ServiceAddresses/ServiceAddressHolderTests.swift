@@ -57,6 +57,28 @@ struct ServiceAddressHolderTests {
     #expect(sent?.state == .unable && sent?.blocksTakeover == false)
   }
 
+  @Test("it tells an older leader that vipguard has exited")
+  mutating func guardExits() {
+    send(.claimed(7))
+    send(.guardGone)
+    #expect(report(level: 4, leader: 4) == ServiceHealth(.unable, "vipguard has exited"))
+  }
+
+  @Test("a new leader's first renewals do not prove that a unit has no successor")
+  mutating func handoverUnderNewLeader() {
+    entry.service.options.unit = SchedulerHarness.unit
+    var handover = holder.beginHandover(at: now)
+    handover.update([entry])
+    let times = SchedulerHarness.times
+    for time in [now, now + times.reportTimeout, now + times.sublease] {
+      handover.handleResponse([7], leaderSince: now, at: time)
+      #expect(!handover.isFinished(at: time))
+    }
+    let end = now + times.sublease + times.reportTimeout
+    handover.handleResponse([7], leaderSince: now, at: end)
+    #expect(handover.isFinished(at: end))
+  }
+
   @Test("it gives up an assignment that predates the address's unit")
   mutating func gainsUnit() {
     send(.claimed(7))

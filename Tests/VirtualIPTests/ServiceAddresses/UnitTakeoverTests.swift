@@ -42,6 +42,17 @@ struct UnitTakeoverTests {
     #expect(leader.holder == 1)
   }
 
+  @Test("below level 5, a node that never reports is awaited until it has the unit's definition")
+  func lagging() {
+    var leader = makeLeader(4, nodes: [])
+    (leader.health[2], leader.cluster.replicated[NodeID(2)]) = (nil, .zero)
+    leader.run(seconds: 20)
+    #expect(leader.holder == nil && leader.condition.problem.contains("node 2"))
+    leader.cluster.replicated[NodeID(2)] = LogIndex(11)
+    leader.run(seconds: 3)
+    #expect(leader.holder == 1)
+  }
+
   @Test(
     "survivors block a failover, also across their node's restart", arguments: [4, 5] as [UInt8])
   func survivors(level: UInt8) {
