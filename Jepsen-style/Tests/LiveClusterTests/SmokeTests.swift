@@ -12,7 +12,8 @@ struct SmokeTests {
   }
 
   @Test(
-    "a run in network namespaces passes",
+    "a run in network namespaces passes, with etcd's client too",
+    .enabled(if: EtcdctlWorkload.unavailableReason == nil, "needs etcdctl"),
     .enabled(if: NamespaceNetwork.unavailableReason == nil, "needs root, ip and nft"))
   func namespaces() async throws {
     try await run(["--network", "netns", "--nemesis", "kill,partition"])
@@ -53,10 +54,7 @@ struct SmokeTests {
       let verdict = TextFile.read(report + "/verdict.txt")
       #expect(verdict.contains("\nTLS and authentication"))
       #expect(TextFile.read(report + "/timeline.svg").hasSuffix("</svg>\n"))
-      if let reason = EtcdctlWorkload.unavailableReason {
-        try Test.cancel("the run had no etcd client: \(reason)")
-      }
-      #expect(verdict.contains("etcdctl succeeded"))
+      #expect(verdict.contains("etcdctl succeeded") == (EtcdctlWorkload.unavailableReason == nil))
     }
   }
 }
