@@ -26,7 +26,7 @@ package enum SimulatorExemption: String, Exemption {
   // Checks that were skipped or abandoned.
   case membershipIsChanging, statusUnanswered, leaderChangedDuringCheck, noLeaderAtStartOfCheck
   case voterIsUnusable, vipUnsettledBeforePlannedWork, noFitSuccessor, leaderReturnsAfterHandover
-  case laggingVoterPreventsDemotion
+  case laggingVoterPreventsDemotion, addressScenarioUnderClockDrift
 
   // Responses to clients.
   case laggingReaderStops, outcomeHiddenBySnapshot, previousValuesCompacted
@@ -111,6 +111,7 @@ package enum SimulatorExemption: String, Exemption {
     case .noFitSuccessor: (8, 80, 16)
     case .leaderReturnsAfterHandover: (8, 80, 16)
     case .laggingVoterPreventsDemotion: (4, 4, 4)
+    case .addressScenarioUnderClockDrift: (35, 0, 70)
     case .laggingReaderStops: (8, 80, 16)
     case .outcomeHiddenBySnapshot: (45, 80, 240)
     case .previousValuesCompacted: (8, 80, 16)
@@ -209,6 +210,8 @@ package enum SimulatorExemption: String, Exemption {
       "Planned work is promised to be harmless only if a follower can take over."
     case .laggingVoterPreventsDemotion:
       "At one entry per append a voter falls behind, so the leader rejects its own demotion."
+    case .addressScenarioUnderClockDrift:
+      "The scenarios of pins and balanced connections assume one holder, and so at most 1 % drift."
     case .leaderReturnsAfterHandover:
       "The successor may be a witness, or lose its election to a slow disk."
     case .laggingReaderStops: "At one entry per append, a stopping node cannot catch up for a read."
