@@ -35,7 +35,7 @@ count_build_steps() {
 show_progress() {
   local plan=$1 target=main began=$SECONDS shown=$SECONDS interval=30 start='' end=$'\n'
   local line pending='' status files=0 module_total='' file_total
-  local -A modules=()
+  local -A compiled=()
   [[ $* != *--build-tests* && $* != *quoinPackageTests* ]] || target='test'
   if [[ -t 1 ]]; then interval=1 start=$'\r\e[K' end=''; fi
   while :; do
@@ -48,7 +48,7 @@ show_progress() {
         [[ -n $module_total ]] ||
           read -r module_total file_total < <(count_build_steps "$plan" "$target") || true
         case ${BASH_REMATCH[1]} in
-          Compiling\ *.swift) read -r _ line _ <<<"${BASH_REMATCH[1]}" && modules[$line]=1 ;;
+          Compiling\ *.swift) read -r _ line _ <<<"${BASH_REMATCH[1]}" && compiled[$line]=1 ;;
           Compiling\ *.[cS] | Compiling\ *.cc) files=$((files + 1)) ;;
         esac
       elif [[ -n $pending ]]; then
@@ -60,7 +60,7 @@ show_progress() {
     if [[ -z $module_total ]] || ((SECONDS - shown < interval)); then continue; fi
     shown=$SECONDS
     printf '%s%d:%02d  compiled %d of %d Swift modules, and %d of %d C files%s' "$start" \
-      $(((SECONDS - began) / 60)) $(((SECONDS - began) % 60)) "${#modules[@]}" "$module_total" \
+      $(((SECONDS - began) / 60)) $(((SECONDS - began) % 60)) "${#compiled[@]}" "$module_total" \
       "$files" "$file_total" "$end"
   done
   printf '%s' "$start"
