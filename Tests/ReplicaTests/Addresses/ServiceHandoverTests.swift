@@ -76,11 +76,11 @@ struct ServiceHandoverTests {
 
   @Test("a stopping leader hands over after a slow drain of the VIP")
   func slowDrain() throws {
-    var scenario = try Scenario(leads: true)
+    var scenario = try Scenario(leads: true) { $0.policy = .leader }
     scenario.cluster.replicas.completesDrains = false
     scenario.cluster.replicas.step(scenario.holder, .stop)
     scenario.cluster.advance(.milliseconds(1300))
-    #expect(scenario.cluster.replicas.leader == scenario.holder)
+    #expect(scenario.cluster.holders(Cluster.address(1)) == [scenario.holder])
     scenario.cluster.replicas.completesDrains = true
     scenario.cluster.replicas.step(scenario.holder, .addressDrained)
     scenario.expectPromptMove()
