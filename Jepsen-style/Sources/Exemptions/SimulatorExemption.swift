@@ -111,7 +111,7 @@ package enum SimulatorExemption: String, Exemption {
     case .noFitSuccessor: (8, 80, 16)
     case .leaderReturnsAfterHandover: (8, 80, 16)
     case .laggingVoterPreventsDemotion: (4, 4, 4)
-    case .addressScenarioUnderClockDrift: (35, 0, 70)
+    case .addressScenarioUnderClockDrift: (65, 0, 130)
     case .laggingReaderStops: (8, 80, 16)
     case .outcomeHiddenBySnapshot: (45, 80, 240)
     case .previousValuesCompacted: (8, 80, 16)
