@@ -12,6 +12,7 @@ package enum SimulatorExemption: String, Exemption {
   case containersFencedWithoutGuard, standbyGuardRanBriefly, backendChecksAfterOverlap
   case onlyWitnessSurvives, assignmentsExpireBesideWitness, witnessLeadsBesideDegradedNodes
   case firstTakeoverAwaitsDeadNode, pinnedHostDeclaredOff, forcedPinSuperseded, noStandbyNamed
+  case rejectedPinBlocksHolder
 
   // Quorums that cannot work.
   case quorumCannotElect, quorumLostToReconfiguration, quorumLostToPromotion, quorumLostMembership
@@ -22,6 +23,7 @@ package enum SimulatorExemption: String, Exemption {
   case catchUpAwaited, degradedSyncAwaited, repairAwaited, unstablePeriodRepeated
   case healthyFollowerAwaited, degradedFollowerAwaited, snapshotTransferAwaited, backlogAwaited
   case delayedFrameAwaited, stuckDrainAwaited, finalReadRepeated, plannedWorkRepeated
+  case stalledVoteAwaited
 
   // Checks that were skipped or abandoned.
   case membershipIsChanging, statusUnanswered, leaderChangedDuringCheck, noLeaderAtStartOfCheck
@@ -79,6 +81,7 @@ package enum SimulatorExemption: String, Exemption {
     case .firstTakeoverAwaitsDeadNode: (210, 660, 420)
     case .pinnedHostDeclaredOff: (16, 320, 35)
     case .forcedPinSuperseded: (8, 80, 16)
+    case .rejectedPinBlocksHolder: (2, 8, 2)
     case .noStandbyNamed: (16, 80, 110)
     case .quorumCannotElect: (95, 80, 190)
     case .quorumLostToReconfiguration: (8, 80, 16)
@@ -102,6 +105,7 @@ package enum SimulatorExemption: String, Exemption {
     case .stuckDrainAwaited: (8, 80, 16)
     case .finalReadRepeated: (8, 80, 16)
     case .plannedWorkRepeated: (8, 80, 16)
+    case .stalledVoteAwaited: (4, 4, 8)
     case .membershipIsChanging: (480, 320, 960)
     case .statusUnanswered: (8, 80, 16)
     case .leaderChangedDuringCheck: (25, 80, 80)
@@ -162,6 +166,8 @@ package enum SimulatorExemption: String, Exemption {
     case .pinnedHostDeclaredOff: "The operator must confirm that a pinned host is off."
     case .forcedPinSuperseded:
       "A committed pin that the survivor did not know may win over a forced one."
+    case .rejectedPinBlocksHolder:
+      "A rebooted holder's probe finds a forced pin that is then rejected, so it needs a restart."
     case .noStandbyNamed: "Status names no standby, so no takeover can be demanded."
     case .quorumCannotElect:
       "Only the stopped nodes can repair the survivors' torn or corrupt logs."
@@ -197,6 +203,8 @@ package enum SimulatorExemption: String, Exemption {
     case .finalReadRepeated: "A read may time out on a slow disk, or meet an election."
     case .plannedWorkRepeated:
       "A transfer fails if the successor's disk stalls, so the operator repeats it."
+    case .stalledVoteAwaited:
+      "After a stalled sync of its vote, a node abstains for as long again, at most 4 s."
     case .membershipIsChanging: "The check must know which nodes form a quorum."
     case .statusUnanswered: "The node that was queried is not a member, or knows no leader."
     case .leaderChangedDuringCheck:

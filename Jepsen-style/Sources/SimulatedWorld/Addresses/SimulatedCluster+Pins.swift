@@ -70,12 +70,7 @@ extension SimulatedCluster {
       return try checkReboot(of: keeper, address, isForced: isForced)
     }
     try restoreQuorum(around: keeper, isLate: isForced)
-    if mayBeRejected {
-      exempt(.forcedPinSuperseded)
-      return try expect("neither pin of \(address) serves") {
-        pinState(of: address) == .pinned && fleet?.isReachable(address) == true
-      }
-    }
+    if mayBeRejected { return try expectEitherPin(of: address) }
     try expect("the pin of \(address) is not adopted", while: keeper, serves: address) {
       pinState(of: address) == .pinned && assignment(of: address)?.node == keeper.id
     }
@@ -84,6 +79,29 @@ extension SimulatedCluster {
       leader?.process?.replica.serviceOverview != nil && assignment(of: address)?.pin == nil
     }
     reach(isForced ? .forcedPinAdopted : .pinKept)
+  }
+
+  private func expectEitherPin(of address: IPAddress) throws(SimulationViolation) {
+    exempt(.forcedPinSuperseded)
+    let serves = {
+      self.pinState(of: address) == .pinned && self.fleet?.isReachable(address) == true
+    }
+    try expect("neither pin of \(address) serves") {
+      serves() || blockedHolder(of: address) != nil && fleet?.holders(of: address) == []
+    }
+    guard let holder = blockedHolder(of: address), !serves() else { return }
+    exempt(.rejectedPinBlocksHolder)
+    crash(holder, .process)
+    try heal([holder])
+    try expect("\(address) does not return after its holder's restart", serves)
+  }
+
+  /// The pinned holder, if status says that its probe has found the address on another host.
+  private func blockedHolder(of address: IPAddress) -> SimulatedNode? {
+    leader?.process?.replica.serviceOverview?.candidates.first {
+      $0.node == assignment(of: address)?.node
+        && $0.health[address]?.remark.hasPrefix("another host") == true
+    }.map { node($0.node) }
   }
 
   /// Whether another host has a pin that is later than the survivor's log. The operator's word that

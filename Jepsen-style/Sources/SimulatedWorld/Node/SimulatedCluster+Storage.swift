@@ -9,7 +9,9 @@ internal import WriteAheadLog
 // Storage and snapshot jobs start when their worker is idle and finish after a random delay.
 extension SimulatedCluster {
   func beginStorage(_ node: SimulatedNode) {
-    if node.process?.storage.begin() == true { finishSync(of: node, at: diskTime(node)) }
+    guard node.process?.storage.begin() == true else { return }
+    node.batchStart = now
+    finishSync(of: node, at: diskTime(node))
   }
 
   private func finishSync(of node: SimulatedNode, at end: Instant) {
@@ -44,6 +46,10 @@ extension SimulatedCluster {
     let start = max(now, node.stalledUntil)
     var end = start
     for _ in syncs + 1..<node.disk.syncs { end = end + diskTime(node).since(start) }
+    let duration = end.since(node.batchStart)
+    if node.batchStart <= safetyEnded, duration > settings.electionMost {
+      stalledVoteWaitEnd = max(stalledVoteWaitEnd, end + min(duration, .seconds(4)))
+    }
     storage.delayedResults = results
     finishSync(of: node, at: end)
     return nil

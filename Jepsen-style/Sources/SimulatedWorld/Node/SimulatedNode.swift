@@ -25,6 +25,7 @@ final class SimulatedNode {
   var stalledUntil = Instant(nanoseconds: 0)
   /// Added to every disk operation of a degraded node.
   var syncDelay = TimeSpan.zero
+  var batchStart = Instant(nanoseconds: 0)
   var syncEnd = Instant(nanoseconds: 0)
   /// The completions that a hung disk withholds. Nil unless the disk hangs.
   var hungDiskEvents: [SimulationEvent]?

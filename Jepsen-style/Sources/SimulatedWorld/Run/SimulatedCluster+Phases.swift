@@ -200,13 +200,23 @@ extension SimulatedCluster {
     var progress = CatchUpProgress()
     _ = hasAdvanced(quorum, since: &progress)
     for _ in 0..<Self.attempts {
-      let awaitsDisk = now < degradedSyncEnd
+      let (start, awaitsDisk) = (now, now < degradedSyncEnd)
       if try attempt(quorum, now + timeout) { return true }
       let isCatchingUp = hasAdvanced(quorum, since: &progress)
-      guard isCatchingUp || awaitsDisk else { return false }
-      exempt(isCatchingUp ? .catchUpAwaited : .degradedSyncAwaited)
+      if isCatchingUp || awaitsDisk {
+        exempt(isCatchingUp ? .catchUpAwaited : .degradedSyncAwaited)
+      } else if !awaitsStalledVote(since: start) {
+        return false
+      }
     }
     return false
+  }
+
+  /// Whether an election may still have been held back at `start` (decision 80). Counts that.
+  func awaitsStalledVote(since start: Instant) -> Bool {
+    guard leader == nil, start < stalledVoteWaitEnd else { return false }
+    exempt(.stalledVoteAwaited)
+    return true
   }
 
   /// Whether any of the nodes has appended or applied entries, or received more of a snapshot.

@@ -53,9 +53,10 @@ extension SimulatedCluster {
     var progress = CatchUpProgress()
     _ = hasAdvanced(nodes, since: &progress)
     for _ in 0..<Self.attempts {
+      let start = now
       try run(until: now + timeout) { self.hasConverged }
       if hasConverged { return true }
-      guard hasAdvanced(nodes, since: &progress) else { break }
+      guard hasAdvanced(nodes, since: &progress) || awaitsStalledVote(since: start) else { break }
       if leader != nil { exempt(.catchUpAwaited) }
     }
     let running = nodes.filter(\.isUp)

@@ -66,6 +66,8 @@ final class SimulatedCluster {
   var crashedPromotableLearner = false
   /// When the last sync ends that a degraded node began before it was healed.
   var degradedSyncEnd = Instant(nanoseconds: 0)
+  /// Until when a node may abstain from pre-votes, because a fault has stalled its vote's sync.
+  var stalledVoteWaitEnd = Instant(nanoseconds: 0)
   var nextValue: UInt64 = 1
 
   let settings: Settings
