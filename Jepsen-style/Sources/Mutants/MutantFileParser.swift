@@ -16,7 +16,7 @@ struct MutantFileParser {
   static func read(_ text: String, name: String) throws(MutantError) -> Mutant {
     var parser = MutantFileParser(name)
     var count = 0
-    for line in text.split(separator: "\n", omittingEmptySubsequences: false) {
+    for line in text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline) {
       count += 1
       try parser.parseLine(line, count)
     }

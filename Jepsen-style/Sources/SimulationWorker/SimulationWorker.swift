@@ -23,6 +23,9 @@ enum SimulationWorker {
     // A runaway job must exhaust only its own process.
     var limit = rlimit(rlim_cur: 4 << 30, rlim_max: 4 << 30)
     setrlimit(__rlimit_resource_t(RLIMIT_AS.rawValue), &limit)
+    // The thread that starts a worker blocks SIGTERM and SIGINT, and the mask is inherited.
+    var none = sigset_t()
+    sigprocmask(SIG_SETMASK, &none, nil)
     if CommandLine.arguments.count > 1 { trace(Array(CommandLine.arguments.dropFirst())) }
     while let line = readLine() {
       let job = try JSONDecoder().decode(SimulationJob.self, from: Data(line.utf8))

@@ -34,7 +34,7 @@ struct ExemptionsCommand: ParsableCommand {
         let total = UInt32(numbers[1])
       else { throw ValidationError("\(argument) is not of the form NAME=COUNT/OPPORTUNITIES") }
       guard let exemption = LiveExemption(rawValue: String(parts[0])) else {
-        throw ValidationError("no exemption is called \(parts[0]): add it to LiveExemption")
+        throw ValidationError("\(parts[0]) is no exemption of the live trials: see LiveExemption")
       }
       tally.record(exemption, Int(count), in: Int(total))
     }

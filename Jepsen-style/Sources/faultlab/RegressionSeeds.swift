@@ -5,8 +5,9 @@ import SimulatedWorld
 /// Reads the file of seeds that reach rare situations.
 enum RegressionSeeds {
   static func read(_ path: String) throws -> [RegressionSeed] {
-    guard let bytes = FileManager.default.contents(atPath: path) else {
-      throw ValidationError("\(path) cannot be read")
+    let bytes: Data
+    do { bytes = try Data(contentsOf: URL(fileURLWithPath: path)) } catch {
+      throw ValidationError("\(path) cannot be read: \(error.localizedDescription)")
     }
     do throws(RegressionSeed.ParseError) {
       return try RegressionSeed.parse(String(decoding: bytes, as: UTF8.self))

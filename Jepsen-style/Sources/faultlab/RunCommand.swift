@@ -53,8 +53,8 @@ struct RunCommand: ParsableCommand {
       situation is below its floor, or an exemption above its ceiling.
       """)
 
-  @Option(help: "How many.")
-  var seeds: UInt64 = 100
+  @Option(help: "How many. (default: 100)")
+  var seeds: UInt64?
 
   @Option(help: "The first one.")
   var from: UInt64?
@@ -84,20 +84,18 @@ struct RunCommand: ParsableCommand {
 
   func validate() throws {
     guard !(fresh && from != nil) else { throw ValidationError("--fresh chooses --from itself") }
-    guard suite == nil || (!fresh && from == nil && world.nodes == nil && world.profile == .swarm)
-    else { throw ValidationError("--suite chooses the seeds, profiles and nodes itself") }
+    let choosesSeeds = fresh || from != nil || seeds != nil
+    guard suite == nil || (!choosesSeeds && world.nodes == nil && world.profile == .swarm) else {
+      throw ValidationError("--suite chooses the seeds, profiles and nodes itself")
+    }
     guard (1...64).contains(jobs) else { throw ValidationError("--jobs takes 1 to 64") }
   }
 
   func run() throws {
     let first = fresh ? UInt64.random(in: 0 ... .max) : from ?? 1
-    if fresh {
-      print("fresh seeds: --seeds \(seeds) --from \(first)")
-      // A run that is killed must still say which seeds it ran.
-      fflush(nil)
-    }
+    let count = seeds ?? (regression == nil || from != nil || fresh ? 100 : 0)
+    if fresh { Self.emit("fresh seeds: --seeds \(count) --from \(first)") }
     let regressions = try regression.map { try RegressionSeeds.read($0) } ?? []
-    let count = regression == nil || from != nil || fresh ? seeds : 0
     let others = suite?.jobs ?? (0..<count).map { .seed(world.simulation(first &+ $0)) }
     let progress = ProgressLine(total: regressions.count + others.count)
     let run = SimulationBatch(others, after: regressions)
@@ -106,15 +104,22 @@ struct RunCommand: ParsableCommand {
       guard printReached || outcome.failure != nil else { return }
       progress.clear()
       if printReached, case .seed(let simulation) = outcome.job {
-        printLine(RegressionSeed.line(for: simulation, outcome.statistics))
+        Self.emit(RegressionSeed.line(for: simulation, outcome.statistics))
       }
       if let reason = outcome.failure?.split(separator: "\n").first {
-        printLine("\(outcome.job.replay)    # \(reason)")
+        Self.emit("\(outcome.job.replay)    # \(reason)")
       }
     }
     progress.clear()
-    print(run.summary)
-    if hash { print("hash \(String(run.hash, radix: 16))") }
+    Self.emit(run.summary)
+    if hash { Self.emit("hash \(String(run.hash, radix: 16))") }
     if !run.passed { throw ExitCode(1) }
+  }
+
+  /// Ends the run if its output fails. `WorkerProcess` ignores SIGPIPE, so nothing else would.
+  private static func emit(_ line: String) {
+    guard puts(line) < 0 || fflush(nil) != 0 else { return }
+    if errno != EPIPE { perror("faultlab: cannot write the output") }
+    Glibc.exit(1)
   }
 }

@@ -20,10 +20,18 @@ struct RegressionSeedTests {
       try RegressionSeed.parse(RegressionSeed.line(for: seed.simulation, statistics)) == seeds)
   }
 
+  @Test("a file from Windows or a spreadsheet gives the same seeds")
+  func variants() throws {
+    let plain = try RegressionSeed.parse("# comment\n7 5 hosts pinKept,barrier\n")
+    let text = "\u{FEFF}# comment\r\n7\t5\thosts\tpinKept, barrier\r\n"
+    #expect(try RegressionSeed.parse(text) == plain)
+  }
+
   @Test(
-    "a line must name known situations",
+    "a file must list seeds, each with known situations",
     arguments: [
       "7 5 hosts", "7 5 hosts # pinKept", "7 5 hosts ,", "7 5 hosts pin", "7 8 calm barrier",
+      "7 5 disk barrier", "", "# comment\n",
     ])
   func malformed(line: String) {
     #expect(throws: RegressionSeed.ParseError.self) { try RegressionSeed.parse(line) }

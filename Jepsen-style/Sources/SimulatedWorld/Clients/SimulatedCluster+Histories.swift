@@ -42,10 +42,11 @@ extension SimulatedCluster {
     if outcome == .failed, !inLog, let value = operation.task.value {
       try oracle.recordRejection(value)
     }
-    switch outcome {
-    case .ok: statistics.answered += 1
-    case .unknown: reach(.unknownOutcome)
-    case .failed: break
+    switch (outcome, operation.task) {
+    // `recordInvocation` does not count these two as operations.
+    case (.ok, .openSession), (.ok, .append), (.failed, _): break
+    case (.ok, _): statistics.answered += 1
+    case (.unknown, _): reach(.unknownOutcome)
     }
     let process = HistoryProcess.client(Int64(index))
     switch operation.task {

@@ -15,21 +15,32 @@ package struct RegressionSeed: Hashable, Sendable {
   /// Parses lines of the form `seed nodes profile name,name # comment`.
   package static func parse(_ text: String) throws(ParseError) -> [RegressionSeed] {
     var seeds: [RegressionSeed] = []
-    for line in text.split(separator: "\n") {
-      let fields = line.prefix { $0 != "#" }.split(separator: " ")
+    let lines = text.drop { $0 == "\u{FEFF}" }
+      .split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
+    for (number, line) in zip(1..., lines) {
+      func error(_ reason: String) -> ParseError {
+        ParseError(description: "line \(number): \(reason)")
+      }
+      let fields = line.prefix { $0 != "#" }.split { $0.isWhitespace || $0 == "," }.map(String.init)
       if fields.isEmpty { continue }
-      let names = fields.dropFirst(3).flatMap { $0.split(separator: ",") }.map(String.init)
-      guard fields.count == 4, !names.isEmpty, let seed = UInt64(fields[0]),
-        let nodes = Int(fields[1]), (1...7).contains(nodes),
-        let profile = FaultProfile(rawValue: String(fields[2]))
-      else { throw ParseError(description: "not \"seed nodes profile situations\": \(line)") }
+      guard fields.count >= 4, let seed = UInt64(fields[0]) else {
+        throw error("expected \"seed nodes profile situations\", as --print-reached writes it")
+      }
+      guard let nodes = Int(fields[1]), (1...7).contains(nodes) else {
+        throw error("the number of nodes must be 1 to 7")
+      }
+      guard let profile = FaultProfile(rawValue: fields[2]) else {
+        throw error("\(fields[2]) is no profile")
+      }
+      let names = Array(fields[3...])
       for name in names
       where Situation(rawValue: name) == nil && SimulatorExemption(rawValue: name) == nil {
-        throw ParseError(description: "\(name) is no situation or exemption: \(line)")
+        throw error("\(name) is no situation or exemption")
       }
       let simulation = Simulation(seed: seed, nodes: nodes, profile: profile)
       seeds.append(RegressionSeed(simulation: simulation, required: names))
     }
+    guard !seeds.isEmpty else { throw ParseError(description: "it lists no seed") }
     return seeds
   }
 
