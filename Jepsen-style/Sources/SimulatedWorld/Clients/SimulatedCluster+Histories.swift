@@ -43,8 +43,8 @@ extension SimulatedCluster {
       try oracle.recordRejection(value)
     }
     switch (outcome, operation.task) {
-    // `recordInvocation` does not count these two as operations.
-    case (.ok, .openSession), (.ok, .append), (.failed, _): break
+    // `recordInvocation` does not count a new session as an operation.
+    case (.ok, .openSession), (.failed, _): break
     case (.ok, _): statistics.answered += 1
     case (.unknown, _): reach(.unknownOutcome)
     }
