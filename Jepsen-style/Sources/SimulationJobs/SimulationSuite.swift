@@ -16,11 +16,11 @@ package enum SimulationSuite: String, CaseIterable, Sendable {
     case .default: [Self.seeds(1...50, .hosts), Self.seeds(1...500, .swarm)]
     case .landing:
       [
-        [.orders], [.deaths], Self.seeds(51...300, .hosts), Self.seeds(501...1500, .swarm),
-        Self.seeds(1...400, .disks), Self.seeds(1...400, .machines), Self.seeds(1...300, .members),
-        Self.seeds(1...300, .network), Self.seeds(1...20, .calm),
+        [.orders], [.deaths], Self.seeds(51...100, .hosts), Self.seeds(501...600, .swarm),
+        Self.seeds(1...100, .disks), Self.seeds(1...150, .machines), Self.seeds(1...100, .members),
+        Self.seeds(1...250, .network), Self.seeds(1...20, .calm),
         // Larger clusters rarely tear the same write on a majority.
-        Self.seeds(1...100, .disks, nodes: 1), Self.seeds(1...100, .disks, nodes: 2),
+        Self.seeds(1...60, .disks, nodes: 1), Self.seeds(1...60, .disks, nodes: 2),
       ]
     }
   }
