@@ -30,9 +30,12 @@ struct ClusterRoutesTests {
       "standing":"voter","term":7,"last_index":45,"commit_index":44,"applied_index":41,\#
       "snapshot_index":20,\#
       "state_hash":"0000000000000abc","revision":40,"keys":12,"disk_bytes":67108864,\#
-      "reachable":true,"remarks":[]},{"id":2,
+      "reachable":true,"remarks":[],"conditions":[]},{"id":2,
       """#
     #expect(response.text.hasPrefix(expected))
+    #expect(
+      response.text.contains(
+        #""health":{"verdict":"degraded","outage":false,"reads":"working","writes":"working","#))
   }
 
   @Test("unknown values are null")

@@ -141,7 +141,7 @@ struct LeaderFitnessTests {
     #expect(replicas[followers[0]].replica.watchCount == 1)
     replicas.advance(.seconds(2))
     #expect(replicas[followers[0]].replica.watchCount == 0)
-    #expect(replicas[followers[0]].replica.ownStatus.remarks == [NodeStatus.diskHungWarning])
+    #expect(replicas[followers[0]].replica.ownStatus.remarks == [ReleasedRemarks.diskHung])
   }
 
   @Test("a link that is down moves the leadership; it comes back only to a link that is up")

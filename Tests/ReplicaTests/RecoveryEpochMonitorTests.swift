@@ -35,8 +35,8 @@ struct RecoveryEpochMonitorTests {
     monitor.forget(NodeID(2))
     monitor.expire(at: Self.start + .seconds(3600))
     #expect(monitor.supersession == expected)
-    #expect(monitor.warnings.count == 1)
-    #expect(monitor.warnings[0].hasSuffix("kvctl recover dismiss 3 --id 9"))
+    #expect(monitor.conditions.count == 1)
+    #expect(monitor.conditions[0].message.hasSuffix("kvctl recover dismiss 3 --id 9"))
   }
 
   @Test(
@@ -49,11 +49,11 @@ struct RecoveryEpochMonitorTests {
     cluster: ClusterID, node: UInt64, source: RecoveryEpochMismatch.PeerAuthenticationLevel
   ) {
     let events = [observe(cluster, at: node, source), observe(cluster, at: node, source)]
-    #expect(events == [monitor.warnings.first.map { .alert($0) }, nil])
+    #expect(events == [monitor.conditions.first.map { .alert($0.message) }, nil])
     #expect(monitor.supersession == nil && monitor.epochs == [.init(cluster, .seen)])
-    #expect(monitor.warnings.count == 1 && !monitor.warnings[0].contains("--reset"))
+    #expect(monitor.conditions.count == 1 && !monitor.conditions[0].message.contains("--reset"))
     monitor.expire(at: Self.start + .seconds(60))
-    #expect(monitor.epochs.isEmpty && monitor.warnings.isEmpty)
+    #expect(monitor.epochs.isEmpty && monitor.conditions.isEmpty)
   }
 
   @Test("an earlier epoch and another cluster mean nothing")
@@ -98,8 +98,8 @@ struct RecoveryEpochMonitorTests {
     for id in 100..<1100 as Range<UInt64> {
       if observe(Self.later.with(epochID: id), at: id, .incoming) != nil { alerts += 1 }
     }
-    #expect(alerts == 8 && monitor.epochs.count == 8 && monitor.warnings.count == 3)
+    #expect(alerts == 8 && monitor.epochs.count == 8 && monitor.conditions.count == 3)
     observe(Self.later, at: 2)
-    #expect(monitor.warnings[0].hasPrefix(NodeStatus.supersededWarning))
+    #expect(monitor.conditions[0].message.hasPrefix(ReleasedRemarks.supersededPrefix))
   }
 }

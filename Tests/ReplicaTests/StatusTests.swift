@@ -129,7 +129,11 @@ struct StatusTests {
     var released = report.status
     released.makesBackups = nil
     #expect(long.starts(with: short) && newest.dropLast() == long)
-    #expect(try NodeStatusReport(decoding: newest) == report)
+    #expect(try NodeStatusReport(decoding: newest).status == report.status)
+    let coded = report.encoded(for: NodeStatusReport.queryWithConditions)
+    #expect(try NodeStatusReport(decoding: coded) == report)
+    #expect(throws: BinaryDecodingError.self) { try NodeStatusReport(decoding: coded.dropLast()) }
+    #expect(NodeStatusReport.query(at: FeatureLevel(5)) == NodeStatusReport.queryWithBackups)
     #expect(try NodeStatusReport(decoding: long).upToDateVoters == report.upToDateVoters)
     #expect(try NodeStatusReport(decoding: short).upToDateVoters == nil)
     for bytes in [short, long] { #expect(try NodeStatusReport(decoding: bytes).status == released) }
@@ -145,7 +149,7 @@ struct StatusTests {
     #expect(report.status.remarks == ["cannot hold the VIP: no guard"])
     #expect(
       try NodeStatusReport(decoding: report.encoded(for: NodeStatusReport.queryWithBackups))
-        == report)
+        .status == report.status)
     #expect(try NodeStatusReport(decoding: report.encoded(for: [])).status.remarks.isEmpty)
   }
 

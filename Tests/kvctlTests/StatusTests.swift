@@ -1,3 +1,4 @@
+import ArgumentParser
 import ClientProtocol
 import RaftTypes
 import Testing
@@ -32,17 +33,18 @@ private func response(
 struct StatusTests {
   @Test("outages come first and are bounded; a missing standby is only a warning")
   func outages() {
-    var screen = StatusScreen(status: response(7381, term: 3, leader: 1, [node(1)]).status)
-    var address = ServiceAddressList.Address()
-    (address.name, address.address) = ("web", "10.0.0.80")
-    address.condition = ServiceAddressCondition(.serving, "has no standby")
-    screen.addresses = ServiceAddressList(addresses: [address], nodes: [])
-    #expect(screen.outages.isEmpty && screen.lines.last?.contains("has no standby") == true)
-    address.condition = ServiceAddressCondition(.down, "has no holder")
-    screen.addresses = ServiceAddressList(
-      addresses: Array(repeating: address, count: 256), nodes: [])
-    #expect(screen.lines[0].contains("web at 10.0.0.80 has no holder"))
-    #expect(screen.outages.last == "and 251 more: see kvctl address ls")
+    var status = response(7381, term: 3, leader: 1, [node(1)]).status
+    func lines(_ condition: ServiceAddressCondition, count: Int = 1) -> [String] {
+      let address = AddressSummary("10.0.0.80", name: "web", condition, holder: nil)
+      status.addresses = Array(repeating: address, count: count)
+      return StatusScreen(status: status).lines
+    }
+    #expect(lines(.init(.serving), count: 2).contains("services 2 of 2 up: web, web"))
+    let warned = lines(.init(.serving, "has no standby"))
+    #expect(warned[0].hasPrefix("can lose") && warned.last?.contains("has no standby") == true)
+    let down = lines(.init(.down, "has no holder"), count: 256)
+    #expect(down[0].contains("web at 10.0.0.80 has no holder"))
+    #expect(down[5] == "outage   and 251 more: see kvctl address ls")
   }
 
   @Test("a VIP without a holder, or that its holder cannot serve, is an outage")
@@ -51,20 +53,54 @@ struct StatusTests {
     status.vip = VirtualAddressStatus(address: "10.0.0.9:7379", holder: nil)
     #expect(StatusScreen(status: status).lines[0].contains("has no holder"))
     status.vip?.holder = NodeID(1)
-    #expect(StatusScreen(status: status).outages.isEmpty)
-    status.nodes[0].remarks = [NodeStatus.vipBlockedWarning + ": no subnet"]
+    #expect(StatusScreen(status: status).lines[0].hasPrefix("can lose"))
+    status.nodes[0].remarks = [ReleasedRemarks.vipBlockedPrefix + ": no subnet"]
     #expect(StatusScreen(status: status).lines[0].contains("no subnet"))
   }
 
-  @Test("cluster wait distinguishes a removed node from a cluster without a leader")
-  func removedNode() {
-    var status = response(7381, term: 3, leader: nil, [node(1, reachable: false), node(2)]).status
-    func obstacle() -> String { MaintenanceReadiness.obstacle(in: status, commit: .zero) ?? "" }
-    #expect(obstacle() == "the cluster has no leader")
-    status.nodes[1].remarks = [NodeStatus.rejectedWarning + " node 1: this node is not a member"]
-    #expect(obstacle() == "node 2 is rejected by node 1: this node is not a member")
-    status.nodes[1].standing = .stranger
-    #expect(obstacle().hasPrefix("node 2 is not a member (it was removed"))
+  @Test("without a quorum the screen names the addresses and the next command, and may be stale")
+  func staleAddresses() {
+    let nodes = [node(1), node(2, reachable: false), node(3, reachable: false)]
+    var status = response(7381, term: 3, leader: nil, nodes).status
+    status.addresses = [
+      AddressSummary("10.0.0.80", name: "web", .init(.unknown, "is not held"), holder: nil)
+    ]
+    status.cutOff = [NodeID(3)]
+    let lines = StatusScreen(status: status).lines
+    #expect(lines.contains("outage   web at 10.0.0.80 is not held"))
+    #expect(lines.contains { $0.hasPrefix("stale") })
+    #expect(lines.contains { $0.hasSuffix("kvctl address pin 10.0.0.80 --force") })
+    #expect(lines[1].contains("n3 runs, but does not respond to its peers at 127.0.0.1:7393"))
+  }
+
+  @Test("the table shows each node's host, free space and worst problem")
+  func columns() throws {
+    var nodes = [node(1, role: .leader), node(2), node(3)]
+    nodes[1].details = NodeProcessInfo()
+    nodes[1].details?.host = "db2"
+    nodes[1].details?.diskFreeBytes = 100 << 20
+    let lines = StatusScreen(status: response(7381, term: 3, leader: 1, nodes).status).lines
+    let row = try #require(lines.first { $0.hasPrefix("n2  ") })
+    #expect(row.contains(NumberFormat.bytes(100 << 20)))
+    #expect(row.split(separator: " ").suffix(2) == ["disk_low", "db2"])
+  }
+
+  @Test(
+    "a usage error points to the subcommand's help",
+    arguments: [
+      ("member rm", "kvctl member remove --help"), ("nonsense", "kvctl --help"),
+      ("--endpoints a:1 address remove", "kvctl address rm --help"), ("get ls", "kvctl get --help"),
+    ])
+  func help(line: String, expected: String) {
+    #expect(ExitHandler.helpCommand(for: line.split(separator: " ").map(String.init)) == expected)
+  }
+
+  @Test(
+    "rm and remove both work",
+    arguments: ["member", "address", "balancer", "user", "role", "context"])
+  func removal(group: String) throws {
+    let types = try ["rm", "remove"].map { type(of: try Kvctl.parsed([group, $0, "3"])) }
+    #expect(types[0] == types[1] && "\(types[0])" == "Remove")
   }
 
   @Test("one answer is shown as the server wrote it")
@@ -91,6 +127,7 @@ struct StatusTests {
       7382, term: 3, leader: nil, [node(1, reachable: false), node(2, applied: 7)])
     let view = MergedClusterStatus([leader, isolated])
     #expect(view?.status.nodes[1] == node(2, applied: 7))
+    #expect(view?.status.cutOff == [NodeID(2)])
     #expect(view?.document == leader.document)
   }
 

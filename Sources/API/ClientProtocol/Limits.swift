@@ -52,6 +52,14 @@ enum Limits {
   static let pageItems = 65_536
   /// Maximum number of nodes in a status response; larger than any real cluster.
   static let nodes = 256
+  /// Maximum number of fields in a node's process information, with room for later releases.
+  static let infoFields = 256
+  /// The free disk space that a node needs beside its next snapshot: four log segments.
+  static let diskReserve: UInt64 = 256 << 20
+  /// How long before a certificate's expiry the status warns: two weeks.
+  static let certificateWarningSeconds: UInt64 = 14 * 86_400
+  /// The least difference between clocks that the status reports. NTP stays far below it.
+  static let clockSkewSeconds: Int64 = 2
   /// Maximum number of addresses grouped with a primary service address. The vipguard helper
   /// manages at most eight addresses per connection, including the primary.
   static let groupedAddresses = 7

@@ -15,10 +15,44 @@ package struct NodeProcessInfo: Hashable, Sendable {
   package var lagMilliseconds: UInt64?
   package var isWitness = false
   package var isPreferredLeader = false
+  package var diskFreeBytes: UInt64?
+  /// The memory that counts against `memory.limit`, and that limit.
+  package var memoryBytes: UInt64?
+  package var memoryLimitBytes: UInt64?
+  /// The least amount by which the node's clock is ahead of the reporting node's.
+  package var clockOffsetSeconds: Int32?
+  /// The settings on which voters must agree, in a normal form. A witness has no VIP.
+  package var vipAddress: String?
+  package var profile: String?
+  package var history: String?
+  package var leaseReads: String?
+  package var clientTLS: String?
+  package var memberTLS: String?
 
   package init() {}
 
+  /// Reads named fields, and skips those of later releases.
+  package init(fieldsFrom reader: inout ByteReader) throws(BinaryDecodingError) {
+    self.init()
+    for _ in 0..<(try reader.readCount(limit: Limits.infoFields)) {
+      let name = try reader.readText(limit: Limits.name)
+      let value = try reader.readText(limit: Limits.text)
+      NodeInfoField.named(name)?.write(&self, value)
+    }
+  }
+
+  package func writeFields(to writer: inout ByteWriter) {
+    let fields = NodeInfoField.all.compactMap { field in field.read(self).map { (field.name, $0) } }
+    writer.write(UInt32(fields.count))
+    for (name, value) in fields {
+      writer.write(text: name.description)
+      writer.write(text: value)
+    }
+  }
+
+  /// Reads the fixed layout of feature levels 4 and 5.
   package init(from reader: inout ByteReader) throws(BinaryDecodingError) {
+    self.init()
     func optional() throws(BinaryDecodingError) -> UInt64? {
       try reader.readBool() ? try reader.readUInt64() : nil
     }

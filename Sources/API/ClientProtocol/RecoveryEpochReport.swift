@@ -58,14 +58,6 @@ extension ClusterID {
   }
 }
 
-extension NodeStatus {
-  /// The text prefix of the status warning that a node shows when a disaster recovery has replaced
-  /// its cluster with a newer generation.
-  package static let supersededWarning = "is superseded by recovery"
-
-  package var isSuperseded: Bool { remarks.contains { $0.hasPrefix(Self.supersededWarning) } }
-}
-
 extension ClientError {
   /// Returns the error that a node sends after a disaster recovery has replaced its cluster with a
   /// newer generation (recovery epoch).

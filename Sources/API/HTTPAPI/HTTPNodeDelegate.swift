@@ -20,6 +20,8 @@ package protocol HTTPNodeDelegate: AnyObject {
   func fetchVIPReport(_ completion: @escaping Completion<VIPReport>)
   /// Reports which nodes claimed the virtual IP, according to the applied log entries.
   func fetchVIPHistory(_ completion: @escaping Completion<VIPClaimHistory>)
+  /// Reports the service addresses according to the applied log entries.
+  func fetchLocalAddresses(_ completion: @escaping Completion<ServiceAddressOverview>)
   /// Reports this node's recovery epoch and any others that it has detected. The result is nil if
   /// the node belongs to no cluster.
   func fetchEpochs(_ completion: @escaping Completion<RecoveryEpochReport?>)
@@ -47,6 +49,10 @@ extension HTTPNodeDelegate {
 
   package func fetchVIPHistory(_ completion: @escaping Completion<VIPClaimHistory>) {
     completion(.success(VIPClaimHistory()))
+  }
+
+  package func fetchLocalAddresses(_ completion: @escaping Completion<ServiceAddressOverview>) {
+    completion(.success(ServiceAddressOverview(lines: [], candidates: [])))
   }
 
   package func fetchEpochs(_ completion: @escaping Completion<RecoveryEpochReport?>) {

@@ -74,6 +74,8 @@ package struct Limits: Hashable, Sendable {
   /// The maximum number of warnings in a node's status, and the maximum length of each.
   static let warnings = 8
   static let warningBytes = 1000
+  /// The maximum number of conditions in a node's status: more than it can have at once.
+  static let conditions = 64
   /// How much of the unapplied log a forced pin reads in one step, so that it delays no election.
   static let previewBytes = 1 << 20
   /// How often a request for a forced pin continues while no event arrives.

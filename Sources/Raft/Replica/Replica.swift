@@ -155,7 +155,7 @@ package struct Replica: Sendable {
     case .peerLevel(let peer, let level): members.recordHandshake(peer, supporting: level)
     case .superseded(let supersession): setSupersession(supersession)
     case .backupError(let error): statuses.backupError = error
-    case .details(let details, let warnings): statuses.host = (details, warnings)
+    case .details(let details, let conditions): statuses.host = (details, conditions)
     case .duplicateNode(let id, let address): statuses.duplicates.record(id, at: address, state.now)
     case .unsent(let frame, _): requests.notSent(frame, &state)
     case .call(let call, let tag):
@@ -287,9 +287,9 @@ package struct Replica: Sendable {
 
   private mutating func respondWithStatus(_ requestID: RequestID) {
     let outdated = members.nodes(below: .newest, &state)
-    guard let status = statuses.finish(requestID, ownStatus, outdatedNodes: outdated, &state) else {
-      return
-    }
+    guard var status = statuses.finish(requestID, localStatus, outdatedNodes: outdated, &state)
+    else { return }
+    if status.leader == nil { status.addresses = localServiceOverview.summaries }
     requests.finish(requestID, .status(status), &state)
   }
 
@@ -588,18 +588,16 @@ extension Replica {
   /// failure or it has only just begun.
   package var vipFailureReason: String? { address.failureReason(at: state.now) }
 
-  /// The node's status without the leader's warnings, which take time for each service address.
+  /// The node's status without the leader's conditions, which take time for each service address.
   package var localStatus: NodeStatus {
-    statuses.ownStatus(
-      state, addressProblem: address.warning(fitness.addressProblem, at: state.now))
-  }
-
-  package var ownStatus: NodeStatus {
-    var status = localStatus
-    if let warning = address.standbyWarning(state) { status.remarks.append(warning) }
-    status.remarks += services.pinWarnings(state) + services.warnings(state)
+    var status = statuses.ownStatus(
+      state, vip: address.condition(fitness.addressProblem, at: state.now))
+    if let condition = address.standbyCondition(state) { status.conditions.append(condition) }
+    status.conditions += services.pinConditions(state)
     return status
   }
+
+  package var ownStatus: NodeStatus { ownReport.status }
 
   /// Whether this node holds the virtual IP and knows of nothing that keeps clients from it.
   package var isServingVIP: Bool {
@@ -616,6 +614,8 @@ extension Replica {
 
   /// The condition of each service address. Nil except on the leader.
   package var serviceOverview: ServiceAddressOverview? { services.overview(state) }
+  /// This node's own view of the service addresses, which may be stale.
+  package var localServiceOverview: ServiceAddressOverview { services.localOverview(state) }
   /// How often this process has seen the service address go to another node.
   package func moves(of address: IPAddress) -> UInt64 { services.moves[address] }
   /// Whether each service address is pinned, as far as this node knows.
@@ -626,8 +626,11 @@ extension Replica {
   }
 
   var ownReport: NodeStatusReport {
-    NodeStatusReport(
-      status: ownStatus, holdsAddress: address.isHeld, upToDateVoters: state.core.votersInStep)
+    var report = NodeStatusReport(
+      status: localStatus, holdsAddress: address.isHeld, upToDateVoters: state.core.votersInStep,
+      addresses: services.summaries(state), clock: state.wallClock)
+    report.status.conditions += ServiceAddressController.conditions(for: report.addresses ?? [])
+    return report
   }
 
   /// The snapshot to write at shutdown, so that the next start need not replay the log.

@@ -29,7 +29,7 @@ package enum ReplicaInput: Sendable {
   /// The reason that backups are failing, or nil once they succeed again.
   case backupError(String?)
   /// Host information to include in this node's status.
-  indirect case details(NodeProcessInfo, warnings: [String])
+  indirect case details(NodeProcessInfo, conditions: [NodeCondition])
   /// The transport could not send this frame, so the peer definitely did not receive it.
   case unsent(PeerFrame, to: NodeID)
   /// A local client's request. The response carries the same tag.

@@ -32,6 +32,32 @@ struct AddressStatusTests {
   }
 
   @Test(
+    "a follower's cluster status has the leader's addresses from level 6",
+    arguments: [FeatureLevel(5), .nodeConditions])
+  func summaries(level: FeatureLevel) throws {
+    var cluster = ServiceAddressTestCluster(seed: 1, [service], level: level)
+    cluster.advance(.seconds(2))
+    let statuses = try (1...3).map { node in
+      let tag = cluster.replicas.call(node, .clusterStatus)
+      let body = cluster.replicas.reply(node, tag)?.body
+      return try #require({ if case .status(let status)? = body { status } else { nil } }())
+    }
+    let known = statuses.compactMap(\.addresses)
+    #expect(known.count == (level == .nodeConditions ? 3 : 1))
+    #expect(known.allSatisfy { $0.map(\.state) == [.serving] && $0[0].hasStandby })
+  }
+
+  @Test("by itself, a node knows only whether it holds an address")
+  func localOverview() {
+    var cluster = ServiceAddressTestCluster(seed: 1, [service], level: .newest)
+    cluster.advance(.seconds(2))
+    for node in 1...3 {
+      let states = cluster.replicas[node].replica.localServiceOverview.summaries.map(\.state)
+      #expect(states == [cluster.holders(service.address) == [node] ? .serving : .unknown])
+    }
+  }
+
+  @Test(
     "a unit is taken over although a member serves no addresses",
     arguments: [FeatureLevel(4), .newest])
   mutating func witness(level: FeatureLevel) {
@@ -83,7 +109,7 @@ struct AddressStatusTests {
     replicas.advance(.seconds(1))
     #expect(replicas[leader].replica.holdsAddress && !replicas[leader].replica.isServingVIP)
     #expect(
-      replicas[leader].replica.ownStatus.remarks.first == NodeStatus.vipBlockedWarning
+      replicas[leader].replica.ownStatus.remarks.first == ReleasedRemarks.vipBlockedPrefix
         + ": no subnet")
     replicas.step(followers[1], .addressProblem(nil))
     replicas.advance(.seconds(1))

@@ -164,6 +164,7 @@ def addresses(call: Caller) -> None:
     call("forceUnpinAddress", address, status=400)
     call("drainMember", 3)
     call("listAddresses")
+    call("listLocalAddresses")
     call("undrainMember", 3)
     call("removeAddress", address)
 

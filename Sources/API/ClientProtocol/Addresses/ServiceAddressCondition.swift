@@ -26,9 +26,6 @@ public struct ServiceAddressCondition: Hashable, Sendable {
   /// The nodes that could take over if the holder failed now.
   public package(set) var standbys: [NodeID]
 
-  /// Ends each warning about service addresses in the leader's status.
-  package static let warningSuffix = ": see kvctl address ls"
-
   package init(_ state: State, _ problem: String = "", standbys: [NodeID] = []) {
     self.state = state
     self.problem = problem

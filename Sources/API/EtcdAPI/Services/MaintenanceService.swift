@@ -45,8 +45,7 @@ enum MaintenanceService {
     if status.isOutOfSpace, status.role == .leader {
       errors.append("memberID:\(status.id.number) alarm:NOSPACE ")
     }
-    let diskWarnings = [NodeStatus.diskFullWarning, NodeStatus.diskHungWarning]
-    errors += status.remarks.filter(diskWarnings.contains).map { "this node \($0)" }
+    errors += [.diskFull, .diskHung].compactMap(status.condition).map { "this node \($0.message)" }
     if status.standing == .stranger { errors.append("this node is not a member of the cluster") }
     return errors
   }

@@ -1,4 +1,5 @@
 internal import CWebFiles
+internal import ClientProtocol
 internal import ClientServices
 internal import JSONText
 
@@ -27,9 +28,11 @@ struct OpenAPIDocument {
 
   init(source text: [UInt8] = Self.schemas) throws(OpenAPIError) {
     do { source = try JSONTree(parsing: text) } catch { throw OpenAPIError("\(error)") }
+    let process: JSONTree = .object(
+      NodeInfoField.all.map { ("\($0.name)?", .string($0.kind.rawValue)) })
     notation = SchemaShorthandExpander(
       requests: .object(try source.require("requests").members + AddressSchemas.all),
-      responses: try source.require("responses"))
+      responses: .object(try source.require("responses").members + [("NodeProcess", process)]))
   }
 
   /// Generates the OpenAPI document. Throws if a route, parameter or type is missing from

@@ -33,6 +33,8 @@ struct SchemaShorthandExpander {
     ("AddressHealth", cases(of: ServiceHealth.State.self)),
     ("AddressPin", cases(of: AddressPinState.self)),
     ("AddressState", cases(of: ServiceAddressCondition.State.self)),
+    ("Verdict", cases(of: ClusterAssessment.Verdict.self)),
+    ("Availability", cases(of: ClusterAssessment.Availability.self)),
   ]
 
   init(requests: JSONTree, responses: JSONTree) {

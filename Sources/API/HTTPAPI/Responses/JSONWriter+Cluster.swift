@@ -2,11 +2,6 @@ internal import ClientProtocol
 internal import JSONText
 internal import RaftTypes
 
-extension ClusterStatus {
-  /// Whether the cluster has a leader and would keep its quorum if one more voter failed.
-  var isHealthy: Bool { leader != nil && canLose > 0 }
-}
-
 /// JSON encoding of cluster and node status.
 extension JSONWriter {
   mutating func write(_ node: NodeStatus) {
@@ -35,19 +30,24 @@ extension JSONWriter {
     beginArray()
     for warning in node.remarks { value(warning) }
     endArray()
+    name("conditions")
+    beginArray()
+    for condition in node.conditions {
+      beginObject()
+      member("code", condition.code.rawValue)
+      member("message", condition.message)
+      endObject()
+    }
+    endArray()
     endObject()
   }
 
   private mutating func writeMembers(of details: NodeProcessInfo) {
-    member("host", details.host)
-    member("version", details.version)
-    member("uptime_seconds", details.uptimeSeconds)
-    if let age = details.backupAgeSeconds { member("backup_age_seconds", age) }
-    if let left = details.certificateSecondsLeft { member("certificate_seconds_left", left) }
-    if details.isWitness { member("witness", true) }
-    guard let lag = details.lagMilliseconds else { return }
-    name("lag_seconds")
-    value(Double(lag) / 1000)
+    for field in NodeInfoField.all {
+      guard let text = field.read(details) else { continue }
+      name(field.name)
+      if field.kind == .string { value(text) } else { value(document: text.utf8) }
+    }
   }
 
   /// Writes the cluster ID as `cluster` and, if the cluster has been through disaster recovery, its
@@ -85,6 +85,9 @@ extension JSONWriter {
     beginArray()
     for node in status.nodes { write(node) }
     endArray()
+    if let addresses = status.addresses { write(addresses) }
+    name("health")
+    writeAssessment(of: status)
     endObject()
   }
 
@@ -98,18 +101,7 @@ extension JSONWriter {
     endObject()
   }
 
-  mutating func writeHealth(of status: ClusterStatus) {
-    beginObject()
-    member("healthy", status.isHealthy)
-    member("leader", status.leader)
-    member("nodes", UInt64(status.nodes.count))
-    member("reachable", UInt64(status.nodes.count { $0.reachable }))
-    name("can_lose")
-    value(status.canLose)
-    endObject()
-  }
-
-  private mutating func member(_ name: StaticString, _ node: NodeID?) {
+  mutating func member(_ name: StaticString, _ node: NodeID?) {
     self.name(name)
     if let node { value(node.number) } else { null() }
   }

@@ -9,8 +9,8 @@ enum ClusterRoutes {
     Route(
       .get, "/v1/cluster",
       """
-      returns leader, term, VIP, failure tolerance and nodes with human-readable `remarks`; \
-      streams changes with `Accept: text/event-stream`
+      returns leader, term, VIP, nodes and the cluster's [`health`](HEALTH.md); streams changes \
+      with `Accept: text/event-stream`
       """
     ) { request, limits throws(ClientError) in
       guard !request.fields.accepts.prefersEvents else {
@@ -28,12 +28,13 @@ enum ClusterRoutes {
     Route(
       .get, "/v1/cluster/health",
       """
-      `healthy` if there is a leader and quorum would survive one more failure, otherwise 503. \
+      `healthy` if writes work and would survive one more failure, otherwise 503. \
       Only reachable, caught-up voters count
       """,
       action: status { response, status in
-        response.head.status = status.isHealthy ? 200 : 503
-        response.json.writeHealth(of: status)
+        let assessment = ClusterAssessment(status)
+        response.head.status = assessment.survivesFailure ? 200 : 503
+        response.json.writeHealth(of: status, assessment)
       }),
     Route(
       .post, "/v1/cluster/upgrade",

@@ -23,7 +23,7 @@ enum Routes {
   /// generation created by disaster recovery).
   static let openDuringLogReplay: Set = [
     "GET /v1/status", "GET /v1/vip", "GET /v1/vip/history", "GET /v1/cluster/limits",
-    "GET /v1/cluster/epochs", "GET /metrics",
+    "GET /v1/cluster/epochs", "GET /metrics", "GET /v1/status/addresses",
   ]
 
   private static let keyPrefix: StaticString = "/v1/kv/"

@@ -8,6 +8,16 @@ internal import RaftTypes
 
 /// Routes that manage service addresses and drain nodes.
 enum ServiceAddressRoutes {
+  private static let localList = Route(
+    .get, "/v1/status/addresses",
+    "lists service addresses as this node knows them; needs no leader, and may be stale",
+    [.timeout], reporting: ServiceAddressOverview.self
+  ) { _, server, completion in
+    server.port.fetchLocalAddresses(completion)
+  } render: { result, _, _, response throws(ClientError) in
+    response.json.write(try result.get(), isStale: true)
+  }
+
   static let all = [
     Route(
       .get, "/v1/addresses",
@@ -22,6 +32,7 @@ enum ServiceAddressRoutes {
         response.json.write(overview)
       }
     },
+    localList,
     Route(
       .post, "/v1/addresses",
       """
@@ -112,8 +123,9 @@ extension ReplyRenderer {
 }
 
 extension JSONWriter {
-  fileprivate mutating func write(_ overview: ServiceAddressOverview) {
+  fileprivate mutating func write(_ overview: ServiceAddressOverview, isStale: Bool = false) {
     beginObject()
+    if isStale { member("stale", true) }
     name("addresses")
     beginArray()
     for status in overview.lines { write(status) }

@@ -28,6 +28,7 @@ extension JSONReplyParser {
       case "nodes":
         try scanner.beginArray()
         while try scanner.nextElement() { status.nodes.append(try node(&scanner)) }
+      case "addresses": status.addresses = try array(&scanner, of: addressSummary)
       default: return false
       }
       return true
@@ -78,6 +79,7 @@ extension JSONReplyParser {
       id: NodeID(0), pid: 0, clientAddress: "", peerAddress: "", role: .unknown, term: .zero,
       lastIndex: .zero, commitIndex: .zero, appliedIndex: .zero, snapshotIndex: .zero,
       stateHash: 0, revision: Revision(0), keys: 0, diskBytes: 0, reachable: false)
+    var conditions: [NodeCondition]?
     try members(&scanner) { name, scanner throws(JSONError) in
       switch name {
       case "id": node.id = NodeID(try scanner.readUInt64())
@@ -101,32 +103,62 @@ extension JSONReplyParser {
       case "backups": node.makesBackups = try scanner.readBool()
       case "last_term": node.lastTerm = Term(try scanner.readUInt64())
       case "remarks":
-        try scanner.beginArray()
-        while try scanner.nextElement() { node.remarks.append(try scanner.readString()) }
+        node.remarks = try array(&scanner) { scanner throws(JSONError) in try scanner.readString() }
+      case "conditions": conditions = try array(&scanner, of: nodeCondition)
       default: return try detail(name, into: &node.details, &scanner)
       }
       return true
     }
+    if let conditions { node.conditions = conditions }
     return node
   }
 
   private static func detail(
     _ name: String, into found: inout NodeProcessInfo?, _ scanner: inout JSONScanner
   ) throws(JSONError) -> Bool {
+    guard let field = NodeInfoField.named(name) else { return false }
+    let text =
+      field.kind == .string
+      ? try scanner.readString() : String(decoding: try scanner.skipValue(), as: UTF8.self)
     var details = found ?? NodeProcessInfo()
-    switch name {
-    case "host": details.host = try scanner.readString()
-    case "witness": details.isWitness = try scanner.readBool()
-    case "version": details.version = try scanner.readString()
-    case "uptime_seconds": details.uptimeSeconds = try scanner.readUInt64()
-    case "backup_age_seconds": details.backupAgeSeconds = try scanner.readUInt64()
-    case "certificate_seconds_left": details.certificateSecondsLeft = try scanner.readUInt64()
-    case "lag_seconds":
-      details.lagMilliseconds = UInt64(exactly: (try scanner.readDouble() * 1000).rounded())
-    default: return false
-    }
+    field.write(&details, text)
     found = details
     return true
+  }
+
+  private static func nodeCondition(_ scanner: inout JSONScanner) throws(JSONError) -> NodeCondition
+  {
+    var (code, message) = (HealthCode.other, "")
+    try members(&scanner) { name, scanner throws(JSONError) in
+      switch name {
+      case "code": code = HealthCode(name: try scanner.readString())
+      case "message": message = try scanner.readString()
+      default: return false
+      }
+      return true
+    }
+    return NodeCondition(code, message)
+  }
+
+  private static func addressSummary(
+    _ scanner: inout JSONScanner
+  ) throws(JSONError) -> AddressSummary {
+    var summary = AddressSummary()
+    try members(&scanner) { name, scanner throws(JSONError) in
+      switch name {
+      case "address": summary.address = try scanner.readString()
+      case "name": summary.name = try scanner.readString()
+      case "state": summary.state = .init(rawValue: try scanner.readString()) ?? .unknown
+      case "problem": summary.problem = try scanner.readString()
+      case "holder": summary.holder = try optionalNode(&scanner)
+      case "standby": summary.hasStandby = try scanner.readBool()
+      case "backends": summary.backends = try scanner.readUInt64()
+      case "failed_backends": summary.failedBackends = try scanner.readUInt64()
+      default: return false
+      }
+      return true
+    }
+    return summary
   }
 
   private static func hexadecimal(_ scanner: inout JSONScanner) throws(JSONError) -> UInt64 {

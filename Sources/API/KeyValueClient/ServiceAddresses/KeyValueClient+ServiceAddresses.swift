@@ -202,6 +202,11 @@ extension KeyValueClient {
     try await read(HTTPRequest(.get, "/v1/addresses"), JSONReplyParser.serviceAddresses)
   }
 
+  /// Like `serviceAddressesDocument`, from the responding node's own state, which may be stale.
+  package func localAddressesDocument() async throws(ClientError) -> (ServiceAddressList, [UInt8]) {
+    try await read(HTTPRequest(.get, "/v1/status/addresses"), JSONReplyParser.serviceAddresses)
+  }
+
   private static func path(address: String) -> String {
     RequestTarget("/v1/addresses", name: address).text
   }

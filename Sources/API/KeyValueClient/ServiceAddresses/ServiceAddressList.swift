@@ -97,5 +97,18 @@ public struct ServiceAddressList: Hashable, Sendable {
       .down, "is down on its holder, node \(holder.number) (\(health.remark))")
   }
 
+  /// For servers whose cluster status lacks the addresses.
+  package var summaries: [AddressSummary] {
+    addresses.filter { !$0.isBeingRemoved }.map { address in
+      var summary = AddressSummary(
+        address.address, name: address.name, condition(of: address), holder: address.holder)
+      let backends = address.balancers.flatMap(\.backends).filter { !$0.isFallback }
+      summary.backends = UInt64(backends.count)
+      summary.failedBackends = UInt64(
+        backends.count { $0.state == .down || $0.state == .noReturnPath })
+      return summary
+    }
+  }
+
   package func isServing(_ address: Address) -> Bool { condition(of: address).state == .serving }
 }

@@ -53,7 +53,7 @@ package enum SnapshotRequest: Equatable {
         let leader = status.nodes.first(where: { $0.id == status.leader })
       {
         if leader.snapshotIndex > known { return (.newest(from: leader.snapshotIndex), nil) }
-        let failure = leader.remarks.first { $0 == NodeStatus.snapshotFailedWarning }
+        let failure = leader.condition(.snapshotFailed)?.message
         if let reason = diskProblem(in: status) ?? failure.map({ "the leader \($0)" }) {
           return (.fromMemory(from: applied, reason: reason), nil)
         }
@@ -77,7 +77,7 @@ package enum SnapshotRequest: Equatable {
     guard !failing.isEmpty, !leader.canStore || voters.count(where: \.canStore) * 2 <= voters.count
     else { return nil }
     let disks = failing.map { node in
-      let isFull = node.remarks.contains(NodeStatus.diskFullWarning)
+      let isFull = node.has(.diskFull)
       return "the disk of node \(node.id.number) " + (isFull ? "is full" : "does not respond")
     }
     return "the nodes cannot write a snapshot: \(disks.joined(separator: ", ")); see kvctl status"

@@ -39,6 +39,27 @@ extension MergedClusterStatus {
     return endpoints.isEmpty ? queried.map(\.endpoint) : endpoints
   }
 
+  /// Returns the unreachable nodes that respond at their client address, and so are only cut off
+  /// from their peers.
+  /// - Parameter tried: the endpoints that have been queried already.
+  func findRunningNodes(besides tried: [Endpoint], _ timeout: Duration, dialer: Dialer) async
+    -> [NodeID]
+  {
+    let untried = status.nodes.filter { node in
+      !node.reachable && !tried.contains { $0.description == node.clientAddress }
+    }
+    // Such a node is usually down, and every run of the command would wait for it.
+    let timeout = min(timeout, .milliseconds(500))
+    return await withTaskGroup(of: NodeID?.self) { group in
+      for node in untried {
+        group.addTask {
+          await endpoint(of: node.id, within: timeout, dialer: dialer).map { _ in node.id }
+        }
+      }
+      return await group.reduce(into: []) { found, id in if let id { found.append(id) } }
+    }
+  }
+
   private func isSame(_ response: NodeInfoResponse, _ node: NodeStatus) -> Bool {
     response.id == node.id && response.cluster == status.cluster
       // Skip the PID comparison if the node's peers cannot reach it, because the PID in the cluster

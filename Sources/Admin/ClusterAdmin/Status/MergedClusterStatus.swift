@@ -15,7 +15,7 @@ package struct MergedClusterStatus {
     var node: NodeID?
   }
 
-  package let status: ClusterStatus
+  package var status: ClusterStatus
   /// The raw JSON of the response chosen as authoritative.
   package let document: [UInt8]
   /// The endpoints that responded, in order, each with its node's ID.
@@ -41,7 +41,9 @@ package struct MergedClusterStatus {
       // Even when a node's own response is used, take its membership status (such as voter or
       // learner) from the authoritative response.
       own?.standing = node.standing
-      if let own { merged.nodes[index] = own }
+      guard let own else { continue }
+      merged.nodes[index] = own
+      merged.cutOff.append(own.id)
     }
     status = merged
     document = responses[best].document
@@ -83,12 +85,12 @@ extension MergedClusterStatus {
         guard case .failure(let error) = result, [.timeout, .noQuorum].contains(error.code),
           let reason = await dialer.client(endpoint, within: timeout).reasonForNoLeader()
         else { continue }
-        guard !reason.contains(NodeStatus.rejectedWarning) else {
+        guard !ReleasedRemarks.isRejection(reason) else {
           throw CommandFailure("no quorum at \(endpoint): \(reason)", status: .unavailable)
         }
         throw CommandFailure(
-          "no quorum: the node at \(endpoint) is running, but cannot reach a majority of the "
-            + "voters. Start them, or see kvctl recover if their disks are lost",
+          "no quorum: the node at \(endpoint) is running, but has no leader. A majority of the "
+            + "voters must run and reach each other; see kvctl recover if their disks are lost",
           status: .unavailable)
       }
       // A node that rejects the request or is not trusted is still running, so report its error.
@@ -111,6 +113,7 @@ extension MergedClusterStatus {
     if let response = await view.queryNonWitness(timeout, dialer: dialer) {
       view = MergedClusterStatus(responses + [response]) ?? view
     }
+    view.status.cutOff += await view.findRunningNodes(besides: endpoints, timeout, dialer: dialer)
     view.warnings = warnings
     return view
   }

@@ -67,7 +67,8 @@ struct ContextCommand: ParsableCommand {
       discussion: """
         Examples:
           kvctl context remove production
-        """)
+        """,
+      aliases: ["rm"])
 
     @Argument(help: "Context name.") var name: String
 

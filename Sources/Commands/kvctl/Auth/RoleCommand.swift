@@ -79,7 +79,8 @@ struct RoleCommand: AsyncParsableCommand {
       discussion: """
         Examples:
           kvctl role rm web
-        """)
+        """,
+      aliases: ["remove"])
 
     @Argument(help: "Role name.") var name: String
     @OptionGroup var connection: ConnectionOptions

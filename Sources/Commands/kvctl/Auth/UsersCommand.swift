@@ -81,7 +81,8 @@ struct UsersCommand: AsyncParsableCommand {
       discussion: """
         Examples:
           kvctl user rm ann
-        """)
+        """,
+      aliases: ["remove"])
 
     @Argument(help: "User name.") var name: String
     @OptionGroup var connection: ConnectionOptions

@@ -26,7 +26,8 @@ struct ClusterWaitCommand: AsyncParsableCommand {
     var (commit, passes) = (LogIndex.zero, 0)
     while passes < Self.requiredPasses {
       let status = try await client.status()
-      var obstacle = MaintenanceReadiness.obstacle(in: status, commit: commit)
+      let check = StopCheck(status)
+      var obstacle = check.pendingRecovery(through: commit)
       commit = status.nodes.map(\.commitIndex).max() ?? commit
       if obstacle == nil, status.level > .first {
         obstacle = MaintenanceReadiness.obstacle(in: try await client.serviceAddresses())
@@ -35,7 +36,7 @@ struct ClusterWaitCommand: AsyncParsableCommand {
         throw CommandFailure("\(obstacle): see kvctl status before you stop another node")
       }
       passes = obstacle == nil ? passes + 1 : 0
-      if passes == Self.requiredPasses, status.canLose == 0 {
+      if passes == Self.requiredPasses, status.nodes.contains(where: check.costsQuorum) {
         Terminal.printError("warning: the cluster has no quorum while another voter is stopped")
       }
       try await Task.sleep(for: .milliseconds(200))

@@ -66,9 +66,7 @@ struct CompactCommand: AsyncParsableCommand {
     let deadline = ContinuousClock.now + Limits.memoryReleaseWait
     while true {
       let status = try await client.status()
-      let isFull = status.nodes.contains {
-        $0.role == .leader && $0.remarks.contains(NodeStatus.memoryFullWarning)
-      }
+      let isFull = status.nodes.contains { $0.role == .leader && $0.has(.memoryFull) }
       guard isFull, status.level >= FeatureLevel(3) else { return false }
       guard ContinuousClock.now < deadline else { return true }
       try await Task.sleep(for: .milliseconds(250))

@@ -91,7 +91,8 @@ struct MemberCommand: AsyncParsableCommand {
 
         Examples:
           kvctl member remove 3
-        """)
+        """,
+      aliases: ["rm"])
 
     @Argument(help: "Node ID.") var id: NodeIDArgument
     @Flag(help: "Do not move service addresses first.") var noDrain = false

@@ -193,7 +193,7 @@ struct SetupCommand: AsyncParsableCommand {
     report.standbyFlags = joined.standbyFlags
     try report.print(as: output.format)
     warn(ofMissing: joined.standbyFlags ?? [])
-    if joined.voters == 2 { Terminal.printError(StatusScreen.twoVotersWarning) }
+    if joined.voters == 2 { Terminal.printError(ClusterStatus.twoVotersWarning) }
     for node in joined.unreachable.map(\.number) {
       Terminal.printError(
         "node \(node) does not respond; if it is permanently lost, run kvctl member remove \(node)")

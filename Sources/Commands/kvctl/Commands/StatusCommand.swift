@@ -10,7 +10,8 @@ struct StatusCommand: AsyncParsableCommand {
     discussion: """
       Queries every endpoint and combines the responses. -o json prints the response of GET \
       /v1/cluster from the most up-to-date node. Exits with 4 if the cluster has no leader. \
-      Fails if the endpoints belong to different clusters, recovery epochs or recoveries.
+      Fails if the endpoints belong to different clusters, recovery epochs or recoveries. \
+      docs/reference/HEALTH.md explains the codes in the STATE column.
 
       Examples:
         kvctl status
@@ -18,7 +19,7 @@ struct StatusCommand: AsyncParsableCommand {
         kvctl status --endpoints 10.0.0.1:7379,10.0.0.2:7379 -o json
       """)
 
-  @Flag(help: "Exit with 1 unless the VIP and every service address are known to be served.")
+  @Flag(help: "Exit with 1 unless clients can write, and the VIP and all addresses are served.")
   var check = false
   @OptionGroup var width: WidthOption
   @OptionGroup var connection: ConnectionOptions
@@ -28,12 +29,14 @@ struct StatusCommand: AsyncParsableCommand {
 
   func run() async throws {
     let dialer = Dialer()
-    let view = try await MergedClusterStatus.gather(
+    var view = try await MergedClusterStatus.gather(
       connection.resolvedWithoutVIPCheck(dialer: dialer),
       timeout: timeout, dialer: dialer)
     for warning in view.warnings { Terminal.printError(warning) }
-    var screen = StatusScreen(status: view.status, isWide: width.isWide)
-    screen.addresses = try await addresses(of: view, dialer: dialer)
+    if let list = try await addresses(of: view, dialer: dialer) {
+      view.status.addresses = list.summaries
+    }
+    let screen = StatusScreen(status: view.status, isWide: width.isWide)
     var printer = Printer()
     switch output.format {
     case .json:
@@ -44,30 +47,29 @@ struct StatusCommand: AsyncParsableCommand {
       }
     }
     try printer.flush()
-    guard view.status.leader != nil else {
-      if let node = view.status.nodes.first(where: \.isSuperseded) {
-        throw CommandFailure(
-          "the cluster accepts no writes: node \(node.id.number) \(node.remarks[0])",
-          status: .unavailable)
-      }
+    let outages = screen.assessment.problems.filter(\.isOutage)
+    guard let cause = outages.first else { return }
+    if view.status.leader == nil {
+      let effect = cause.code == .superseded ? "accepts no writes" : "has no leader"
+      let subject = cause.node.map { "node \($0.number) " } ?? ""
       throw CommandFailure(
-        "the cluster has no leader: a majority of the voters must be running and able to reach "
-          + "each other",
-        status: .unavailable)
+        "the cluster \(effect): \(subject)\(cause.message); \(cause.remedy)", status: .unavailable)
     }
-    if check, let outage = screen.outages.first { throw CommandFailure(outage) }
+    if check { throw CommandFailure("\(cause); \(cause.remedy)") }
   }
 
-  /// Lists the service addresses if `--check` or a warning calls for it. Without `--check`, the
-  /// warnings are enough if the request fails.
+  /// Lists the service addresses if the status lacks them, as from a server below feature level 6,
+  /// or if a new leader is still waiting for their reports. Without `--check`, the leader's
+  /// conditions are enough if the request fails.
   private func addresses(
     of view: MergedClusterStatus, dialer: Dialer
   ) async throws -> ServiceAddressList? {
-    let hasWarning = view.status.nodes.flatMap(\.remarks)
-      .contains { $0.hasSuffix(ServiceAddressCondition.warningSuffix) }
-    guard let leader = view.status.leader, view.status.level > .first, check || hasWarning else {
-      return nil
+    let status = view.status
+    let isAbridged = status.nodes.contains {
+      $0.has(.addressDown) || $0.has(.addressUnknown) || $0.has(.addressNoFailover)
     }
+    let isNeeded = status.addresses?.contains { $0.state == .unknown } ?? (check || isAbridged)
+    guard let leader = status.leader, status.level > .first, isNeeded else { return nil }
     // The configured endpoints may begin with the node that has just failed.
     let endpoint = await view.endpoint(of: leader, within: timeout, dialer: dialer)
     do {

@@ -39,7 +39,8 @@ struct TopCommand: AsyncParsableCommand {
         lines = StatusScreen(status: status).lines + view.warnings.map { Terminal.styled($0, .red) }
         if let before, revision >= before.revision {
           let rate = Double(revision - before.revision) / ((now - before.at) / .seconds(1))
-          lines.insert("writes   \(NumberFormat.grouped(Int(rate.rounded()))) /s", at: 3)
+          let end = lines.firstIndex(of: "") ?? lines.endIndex
+          lines.insert("writes   \(NumberFormat.grouped(Int(rate.rounded()))) /s", at: end)
         }
         before = (revision, now)
       } catch {

@@ -71,8 +71,22 @@ enum ExitHandler {
       exit(Status.done.rawValue)
     }
     let message = Kvctl.message(for: error)
-    Terminal.printError(
-      message + (".?".contains(message.last ?? " ") ? "" : ".") + " See kvctl --help.")
+    let help = helpCommand(for: Array(CommandLine.arguments.dropFirst()))
+    Terminal.printError(message + (".?".contains(message.last ?? " ") ? "" : ".") + " See \(help).")
     exit(Status.usage.rawValue)
+  }
+
+  /// The command line that prints the help of the subcommand that `arguments` name.
+  static func helpCommand(for arguments: [String]) -> String {
+    var (command, path): (any ParsableCommand.Type, [String]) = (Kvctl.self, ["kvctl"])
+    for word in LeadingOptionReorderer.moved(arguments) {
+      let next = command.configuration.subcommands.first {
+        $0._commandName == word || $0.configuration.aliases.contains(word)
+      }
+      guard let next else { break }
+      command = next
+      path.append(next._commandName)
+    }
+    return (path + ["--help"]).joined(separator: " ")
   }
 }

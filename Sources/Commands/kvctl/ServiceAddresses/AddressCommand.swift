@@ -41,11 +41,10 @@ struct AddressCommand: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
-      let client = try connection.client(dialer: Dialer())
-      let (list, document): (ServiceAddressList, [UInt8])
-      do { (list, document) = try await client.serviceAddressesDocument() } catch {
-        throw error.withPinAdvice(command: "pin", isForced: false)
-      }
+      try await connection.client(dialer: Dialer()).withAddressesOrStaleCopy(print)
+    }
+
+    private func print(_ list: ServiceAddressList, _ document: [UInt8]) throws {
       var printer = Printer()
       switch output.format {
       case .json: try printer.line(document)
@@ -65,7 +64,8 @@ struct AddressCommand: AsyncParsableCommand {
       discussion: """
         Examples:
           kvctl address rm 10.0.0.50
-        """)
+        """,
+      aliases: ["remove"])
 
     @Argument(help: nameHelp) var address: String
     @OptionGroup var connection: ConnectionOptions

@@ -132,7 +132,8 @@ struct BalancerCommand: AsyncParsableCommand {
 
         Examples:
           kvctl balancer rm web-tls
-        """)
+        """,
+      aliases: ["remove"])
 
     @Argument(help: "Balancer name, or IP[:PORT[/PROTOCOL]].") var name: String
     @OptionGroup var connection: ConnectionOptions

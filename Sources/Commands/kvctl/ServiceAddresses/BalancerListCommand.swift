@@ -22,11 +22,12 @@ struct BalancerListCommand: AsyncParsableCommand {
   @OptionGroup var output: OutputOptions
 
   func run() async throws {
-    let list = try await connection.client(dialer: Dialer()).serviceAddresses()
-    let reports = try BalancerReport.all(matching: name, in: list)
-    let lines = reports.map { $0.lines(isWide: width.isWide) }.joined(separator: [""])
-    try output.print(Array(lines)) { json in
-      json.member("balancers", each: reports) { $1.write(to: &$0) }
+    try await connection.client(dialer: Dialer()).withAddressesOrStaleCopy { list, _ in
+      let reports = try BalancerReport.all(matching: name, in: list)
+      let lines = reports.map { $0.lines(isWide: width.isWide) }.joined(separator: [""])
+      try output.print(Array(lines)) { json in
+        json.member("balancers", each: reports) { $1.write(to: &$0) }
+      }
     }
   }
 }

@@ -15,8 +15,8 @@ struct NodeCommand: AsyncParsableCommand {
       discussion: """
         The node keeps its vote and its data. Waits until its addresses have moved and another \
         node is the leader, and exits with 1 if that takes longer than --timeout. The only voter \
-        keeps leading, with a warning. The node stays drained across restarts, until kvctl node \
-        undrain.
+        keeps leading. A warning says if stopping the node would cause an outage. The node stays \
+        drained across restarts, until kvctl node undrain.
 
         Examples:
           kvctl node drain 2
@@ -58,6 +58,11 @@ struct NodeCommand: AsyncParsableCommand {
       }
       if isOnlyVoter {
         Terminal.printError("warning: node \(id) is the only voter, so it remains the leader")
+      } else if let status = try? await client.status(),
+        let node = status.nodes.first(where: { $0.id.number == id.number }),
+        let obstacle = StopCheck(status).obstacle(toStopping: node)
+      {
+        Terminal.printError("warning: do not stop node \(id) yet: \(obstacle)")
       }
     }
   }

@@ -1,102 +1,92 @@
 internal import ClientProtocol
-internal import KeyValueClient
 internal import LineOutput
 internal import RaftTypes
 
 /// The human-readable output of `kvctl status`: one screen, with overall health first.
 struct StatusScreen {
   let status: ClusterStatus
+  let assessment: ClusterAssessment
   /// Whether to show the columns that do not fit 80 characters.
-  var isWide = false
-  /// If present, replaces the leader's abridged warnings about service addresses.
-  var addresses: ServiceAddressList?
+  private let isWide: Bool
 
-  static let twoVotersWarning =
-    "two voters tolerate no failure: add a third or a witness (kvctl setup --join TOKEN "
-    + "--witness), or, before shutting one down, run kvctl member demote NODE"
+  init(status: ClusterStatus, isWide: Bool = false) {
+    (self.status, self.isWide) = (status, isWide)
+    assessment = ClusterAssessment(status)
+  }
 
   var lines: [String] {
-    let summary = [healthLine, leaderLine, addressLine] + backupLines + learnerLines + levelLines
-    let outageLines = outages.map { Terminal.styled("outage   \($0)", .red) }
-    return outageLines + summary + [""]
-      + nodeTable.omitting(isWide ? [] : ["TERM", "APPLIED", "STATE"]).lines
-      + warnings
-  }
-
-  /// The addresses that are not known to be served. Without a leader, the health line says it all.
-  var outages: [String] {
-    guard status.leader != nil else { return [] }
-    return (vipOutage.map { [ControlCharacterEscaper.escape($0)] } ?? [])
-      + addressProblems(in: [.down, .unknown])
-  }
-
-  private var vipOutage: String? {
-    guard let vip = status.vip else { return nil }
-    guard let holder = status.nodes.first(where: { $0.id == vip.holder }) else {
-      return "the VIP \(vip.address) has no holder: see kvctl vip status"
+    let outages = listed(assessment.problems.filter(\.isOutage)).map {
+      Terminal.styled("outage   \($0)", .red)
     }
-    return holder.remarks.first { $0.hasPrefix(NodeStatus.vipBlockedWarning) }
-      .map { "\(holder.id) \($0)" }
-  }
-
-  private func addressProblems(in states: [ServiceAddressCondition.State]) -> [String] {
-    guard let list = addresses else { return [] }
-    let all = states.flatMap { state in
-      list.addresses.compactMap { address -> String? in
-        let condition = list.condition(of: address)
-        guard condition.state == state, !condition.problem.isEmpty else { return nil }
-        return "\(address.name) at \(address.address) \(condition.problem)"
-      }
+    let warnings = listed(assessment.problems.filter { !$0.isOutage }).map {
+      Terminal.styled($0, .yellow)
     }
-    let rest = all.count - Limits.statusAddresses
-    return all.prefix(Limits.statusAddresses).map { ControlCharacterEscaper.escape($0) }
-      + (rest > 0 ? ["and \(rest) more" + ServiceAddressCondition.warningSuffix] : [])
+    // The health line is about the quorum, so it is not the worst news if only an address is down.
+    let isAddressOutage = [.vipDown, .addressDown].contains(assessment.verdict)
+    let head = isAddressOutage ? outages + [healthLine] : [healthLine] + outages
+    let summary =
+      [leaderLine, addressLine] + serviceLines + backupLines + learnerLines + levelLines
+      + adviceLines
+    return head + summary + [""]
+      + nodeTable.omitting(isWide ? [] : ["TERM", "APPLIED", "KEYS", "DISK", "HASH"]).lines
+      + (warnings.isEmpty ? [] : [""] + warnings)
   }
 
-  private func isShownElsewhere(_ warning: String) -> Bool {
-    let hasConditions = addresses?.addresses.allSatisfy { $0.condition != nil } == true
-    return hasConditions && warning.hasSuffix(ServiceAddressCondition.warningSuffix)
+  /// Limits the lines about service addresses, and omits the one that the health line shows.
+  private func listed(_ problems: [ClusterAssessment.Problem]) -> [String] {
+    let general = problems.filter { $0.address == nil && $0.code != .noQuorum }
+    let addresses = problems.filter { $0.address != nil }
+    let rest = addresses.count - Limits.statusAddresses
+    return (general + addresses.prefix(Limits.statusAddresses)).map {
+      ControlCharacterEscaper.escape($0.description)
+    } + (rest > 0 ? ["and \(rest) more: see kvctl address ls"] : [])
   }
 
-  private var voters: [NodeStatus] {
-    status.nodes.filter { $0.standing == .voter || $0.standing == .leaving }
+  /// The remedies for the worst problem and, without a leader, for the addresses.
+  private var adviceLines: [String] {
+    guard let worst = assessment.problems.first, worst.isOutage else { return [] }
+    guard status.leader == nil else { return ["next     \(worst.remedy)"] }
+    let address = assessment.problems.first { $0.isOutage && $0.address != nil }
+    return ["stale    without a leader, this is only what the reachable nodes last knew"]
+      + [worst, address].compactMap { $0.map { "next     \($0.remedy)" } }
   }
-  private var reachable: Int { voters.count { $0.reachable } }
-  private var needed: Int { voters.count / 2 + 1 }
 
   private var healthLine: String {
-    guard !voters.isEmpty else {
+    let quorum = assessment.quorum
+    let detail =
+      "\(quorum.reachable) of \(quorum.voters) voters reachable, \(quorum.needed) needed"
+      + laggingNote + nonVoterNote
+    func outage(_ title: String) -> String { Terminal.styled(title, .red) + "   \(detail)" }
+    switch assessment.verdict {
+    case .notMember:
       return Terminal.styled("not a member", .red) + "   this node has not joined a cluster"
+    case .superseded: return outage("superseded")
+    case .noQuorum: return outage("no quorum")
+    case .noLeader: return outage("no leader")
+    case .cannotWrite: return outage("cannot write")
+    case .clientsRefused: return outage("clients refused")
+    case .vipDown, .addressDown, .degraded, .healthy:
+      let spare = assessment.toleratedFailures
+      let tolerance = spare > 0 ? "can lose \(spare) more" : "cannot lose any more"
+      return Terminal.styled(tolerance, spare > 0 ? .green : .yellow) + "   \(detail)"
     }
-    let quorum =
-      "\(reachable) of \(voters.count) voters reachable, \(needed) needed" + laggingNote
-      + nonVoterNote
-    guard status.leader != nil, reachable >= needed else {
-      let problem = status.nodes.contains(where: \.isSuperseded) ? "superseded" : "no quorum"
-      return Terminal.styled(problem, .red) + "   \(quorum)"
-    }
-    guard voters.count(where: \.canStore) >= needed else {
-      return Terminal.styled("cannot write", .red) + "   \(quorum); too few have a working disk"
-    }
-    let style: Terminal.Style = status.canLose > 0 ? .green : .yellow
-    let tolerance = status.canLose > 0 ? "can lose \(status.canLose) more" : "cannot lose any more"
-    return Terminal.styled(tolerance, style) + "   \(quorum)"
   }
 
   /// A note that some voters are lagging. It is shown if the cluster's fault tolerance is lower
-  /// than expected for its number of reachable voters. It is omitted during joint consensus,
+  /// than expected for its number of working voters. It is omitted during joint consensus,
   /// because the membership change itself can lower the fault tolerance.
   private var laggingNote: String {
-    guard status.leader != nil, !voters.contains(where: { $0.standing == .leaving }) else {
+    guard assessment.quorum.isLed, !status.nodes.contains(where: { $0.standing == .leaving }) else {
       return ""
     }
-    return status.canLose < reachable - needed ? ", some are lagging" : ""
+    let working = status.nodes.count { $0.isVoter && $0.canStore && status.isConnected($0) }
+    return assessment.toleratedFailures < working - assessment.quorum.needed
+      ? ", some are lagging" : ""
   }
 
   /// Lists the nodes that are not voters, each with its member status.
   private var nonVoterNote: String {
-    status.nodes.filter { !voters.contains($0) }.map { ", \($0.id) \(Self.label($0.standing))" }
-      .joined()
+    status.nodes.filter { !$0.isVoter }.map { ", \($0.id) \(Self.label($0.standing))" }.joined()
   }
 
   private static func label(_ status: MemberStatus) -> String {
@@ -125,8 +115,19 @@ struct StatusScreen {
       return "address  none configured" + (hasWitness ? " on this node" : "")
         + " as the cluster VIP" + cluster
     }
-    let holder = vip.holder.map { "held by \($0)" } ?? Terminal.styled("held by nobody", .red)
+    let absent = assessment.vip == .unknown ? "held by no reachable node" : "held by nobody"
+    let holder = vip.holder.map { "held by \($0)" } ?? Terminal.styled(absent, .red)
     return "address  \(vip.address) \(holder)" + cluster
+  }
+
+  /// One line for the service addresses that work. The others are among the problems.
+  private var serviceLines: [String] {
+    guard let addresses = status.addresses else { return [] }
+    let served = addresses.filter { $0.state == .serving }
+    guard !served.isEmpty else { return [] }
+    let names = served.prefix(Limits.statusAddresses).map(\.name).joined(separator: ", ")
+    let more = served.count > Limits.statusAddresses ? ", ..." : ""
+    return ["services \(served.count) of \(addresses.count) up: \(names)\(more)"]
   }
 
   /// The backup status. Empty if it is unknown because a node's version does not report it.
@@ -167,48 +168,29 @@ struct StatusScreen {
   private var nodeTable: Table {
     var table = Table([
       ("NODE", .left), ("ROLE", .left), ("CLIENTS", .left), ("PID", .right), ("TERM", .right),
-      ("APPLIED", .right), ("LAG", .right), ("KEYS", .right), ("DISK", .right), ("STATE", .left),
+      ("APPLIED", .right), ("LAG", .right), ("KEYS", .right), ("DISK", .right), ("FREE", .right),
+      ("STATE", .left), ("HOST", .left), ("HASH", .left),
     ])
     let newest = status.nodes.map(\.commitIndex).max() ?? .zero
     for node in status.nodes {
       guard node.reachable else {
-        table.add([
-          "\(node.id)", "unreachable", node.clientAddress, "-", "-", "-", "-", "-", "-", "-",
-        ])
+        let isRunning = status.cutOff.contains(node.id)
+        table.add(
+          ["\(node.id)", isRunning ? "cut_off" : "unreachable", node.clientAddress]
+            + Array(repeating: "-", count: 10))
         continue
       }
+      let problem = assessment.problems.first { $0.node == node.id }
       table.add([
-        "\(node.id)", Self.role(of: node),
-        node.clientAddress, "\(node.pid)",
+        "\(node.id)", Self.role(of: node), node.clientAddress, "\(node.pid)",
         "\(node.term.number)", NumberFormat.grouped(node.appliedIndex.number),
         NumberFormat.grouped(newest.distance(from: node.appliedIndex)),
-        NumberFormat.grouped(node.keys),
-        NumberFormat.bytes(node.diskBytes), NumberFormat.hash(node.stateHash),
+        NumberFormat.grouped(node.keys), NumberFormat.bytes(node.diskBytes),
+        node.details?.diskFreeBytes.map(NumberFormat.bytes) ?? "-", problem?.code.rawValue ?? "ok",
+        node.details.map { ControlCharacterEscaper.escape($0.host) } ?? "-",
+        NumberFormat.hash(node.stateHash),
       ])
     }
     return table
-  }
-
-  /// The nodes' own warnings, plus any state hash mismatch. Nodes at the same applied index must
-  /// have the same state, so a mismatch is a serious defect.
-  private var warnings: [String] {
-    let alive = status.nodes.filter(\.reachable)
-    var found = alive.flatMap { node in
-      node.remarks.filter { !isShownElsewhere($0) }.map {
-        Terminal.styled("\(node.id) \($0)", .red)
-      }
-    }
-    for (index, node) in alive.enumerated() {
-      for other in alive[(index + 1)...]
-      where node.appliedIndex == other.appliedIndex && node.stateHash != other.stateHash {
-        let text =
-          "\(node.id) and \(other.id) differ in state hash at index "
-          + "\(node.appliedIndex.number); stop writes, run kvctl wal verify"
-        found.append(Terminal.styled(text, .red))
-      }
-    }
-    found += addressProblems(in: [.serving]).map { Terminal.styled($0, .yellow) }
-    if voters.count == 2 { found.append(Terminal.styled(Self.twoVotersWarning, .yellow)) }
-    return found.isEmpty ? [] : [""] + found
   }
 }

@@ -105,20 +105,49 @@ struct ServiceAddressController: Sendable {
     return balancers.complete(overview, at: node.now)
   }
 
-  /// Service address warnings for the leader's status, outages first: at most three, plus a count
-  /// of the rest.
-  func warnings(_ node: ReplicaState) -> [String] {
-    guard isInUse, let lines = overview(node)?.lines else { return [] }
-    let all = [ServiceAddressCondition.State.down, .unknown, .serving].flatMap { state in
-      lines.filter { $0.condition?.state == state && $0.condition?.problem != "" }
+  /// Nil except on the leader.
+  func summaries(_ node: ReplicaState) -> [AddressSummary]? {
+    guard node.isEstablishedLeader else { return nil }
+    return isInUse ? overview(node)?.summaries : []
+  }
+
+  /// The addresses as far as this node knows them without a leader. It cannot know whether the
+  /// other hosts serve them.
+  func localOverview(_ node: ReplicaState) -> ServiceAddressOverview {
+    let lines = forcedPins.entries(of: node.store.services).map { entry in
+      let address = entry.service.address
+      var line = ServiceAddressOverview.AddressStatus(entry: entry, mayFail: 0)
+      let here = "node \(node.settings.id.number)"
+      line.condition =
+        if !holder.held.contains(address) {
+          .init(.unknown, "is not held on \(here); a majority of the voters may be serving it")
+        } else if holder.isServing(address) {
+          .init(.serving, "is served by \(here), with no known standby")
+        } else {
+          .init(.down, "is held on \(here), but is not healthy there")
+        }
+      return line
     }
-    let first = all.prefix(3).map {
-      "that \($0.entry.service.name) at \($0.entry.service.address) \($0.condition?.problem ?? "")"
+    return ServiceAddressOverview(lines: lines, candidates: [])
+  }
+
+  /// The leader's conditions about service addresses, outages first: at most three, plus a count of
+  /// the rest.
+  static func conditions(for addresses: [AddressSummary]) -> [NodeCondition] {
+    var all: [(code: HealthCode, text: String)] = []
+    for code in [HealthCode.addressDown, .addressUnknown, .addressNoFailover] {
+      for address in addresses where address.code == code {
+        all.append((code, "that \(address.name) at \(address.address) \(address.problem)"))
+      }
     }
-    let rest = all.count > 3 ? ["\(all.count - 3) more problems with service addresses"] : []
-    let suffix = ServiceAddressCondition.warningSuffix
-    return (first + rest).map {
-      "reports \($0)".clipped(to: Limits.warningBytes - suffix.utf8.count) + suffix
+    var shown = Array(all.prefix(3))
+    if all.count > 3 {
+      shown.append((.addressNoFailover, "\(all.count - 3) more problems with service addresses"))
+    }
+    let suffix = ReleasedRemarks.addressSuffix
+    return shown.map { code, text in
+      NodeCondition(
+        code, "reports \(text)".clipped(to: Limits.warningBytes - suffix.utf8.count) + suffix)
     }
   }
 
@@ -169,18 +198,21 @@ struct ServiceAddressController: Sendable {
 
   func rejectedPins(at now: Instant) -> [IPAddress] { holder.rejectedPins(at: now) }
 
-  /// Warnings about this host's pins that no leader's status shows.
-  func pinWarnings(_ node: ReplicaState) -> [String] {
+  /// Conditions of this host's pins that no leader's status shows.
+  func pinConditions(_ node: ReplicaState) -> [NodeCondition] {
     func names(_ addresses: [IPAddress]) -> String? {
       addresses.first.map {
         "\($0)" + (addresses.count > 1 ? " and \(addresses.count - 1) more" : "")
       }
     }
     let kept = names(node.core.leader == nil ? holder.pinned : []).map {
-      "keeps \($0) pinned, without failover"
+      NodeCondition(.addressPinned, "keeps \($0) pinned, without failover")
     }
     let rejected = names(rejectedPins(at: node.now)).map {
-      "had a pin of \($0) that the cluster rejected: two hosts may have served it; check its data"
+      NodeCondition(
+        .pinRejected,
+        "had a pin of \($0) that the cluster rejected: two hosts may have served it; check its data"
+      )
     }
     return [kept, rejected].compactMap { $0 }
   }

@@ -192,19 +192,24 @@ struct VIPController: Sendable {
 
   func failureReason(at now: Instant) -> String? { failures.persistentReason(at: now) }
 
-  /// The virtual IP warning for the node's status, if any.
-  func warning(_ addressProblem: String?, at now: Instant) -> String? {
+  /// What keeps this node from serving the virtual IP, if anything.
+  func condition(_ addressProblem: String?, at now: Instant) -> NodeCondition? {
     guard leasePolicy != nil else { return nil }
-    if isHeld, let addressProblem { return "\(NodeStatus.vipBlockedWarning): \(addressProblem)" }
-    if isHeld, let unverifiedReason {
-      return "holds the VIP, but cannot verify that clients reach it: \(unverifiedReason)"
+    if isHeld, let addressProblem {
+      return NodeCondition(.vipBlocked, "\(ReleasedRemarks.vipBlockedPrefix): \(addressProblem)")
     }
-    return failureReason(at: now).map { "is leader but cannot acquire the VIP: \($0)" }
-      ?? addressProblem.map { "cannot hold the VIP: \($0)" }
+    if isHeld, let reason = unverifiedReason {
+      return NodeCondition(
+        .vipUnverified, "holds the VIP, but cannot verify that clients reach it: \(reason)")
+    }
+    if let reason = failureReason(at: now) {
+      return NodeCondition(.vipLacking, "is leader but cannot acquire the VIP: \(reason)")
+    }
+    return addressProblem.map { NodeCondition(.vipUnable, "cannot hold the VIP: \($0)") }
   }
 
-  /// A warning if this node holds the virtual IP and none of the other voters is fit to.
-  func standbyWarning(_ node: ReplicaState) -> String? {
+  /// Set if this node holds the virtual IP and none of the other voters is fit to.
+  func standbyCondition(_ node: ReplicaState) -> NodeCondition? {
     guard isHeld, case .leader(let leadership) = node.core.role else { return nil }
     let others = leadership.progress.filter { peer, _ in
       peer != node.settings.id && node.core.membership?.isVoter(peer) == true
@@ -214,7 +219,8 @@ struct VIPController: Sendable {
       return progress.isFit && node.now < contact + node.settings.consensus.electionMost
     }
     guard !others.isEmpty, !hasStandby else { return nil }
-    return "reports that the VIP has no standby: no other voter could hold it"
+    return NodeCondition(
+      .vipNoStandby, "reports that the VIP has no standby: no other voter could hold it")
   }
 
   // MARK: Connections

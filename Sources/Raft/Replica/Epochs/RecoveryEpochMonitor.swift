@@ -108,18 +108,19 @@ package struct RecoveryEpochMonitor: Sendable {
   }
 
   /// Status warnings, one per conflicting recovery epoch, most serious first.
-  package var warnings: [String] {
+  package var conditions: [NodeCondition] {
     var shown = record.supersessions.map(\.epoch)
-    var warnings = record.supersessions.map(\.warning)
+    var found = record.supersessions.map { NodeCondition(.superseded, $0.warning) }
     let dialed = recent.map(\.report).filter { $0.source != .incoming }
     let alerts = (dialed + recent.map(\.report)).filter { state(of: $0.cluster) == .seen }
     // Warn about each member that this node dialed and found in another recovery epoch, even if the
     // operator chose to ignore that epoch. The warning explains why the member is unreachable.
     for report in alerts + dialed where !shown.contains(report.cluster) {
       shown.append(report.cluster)
-      warnings.append(warning(report))
+      found.append(
+        NodeCondition(report.source == .incoming ? .otherEpoch : .rejected, warning(report)))
     }
-    return Array(warnings.prefix(Limits.epochWarnings))
+    return Array(found.prefix(Limits.epochWarnings))
   }
 
   private func state(of epoch: ClusterID) -> RecoveryEpochReport.RecoveryEpochReaction {
@@ -132,7 +133,7 @@ package struct RecoveryEpochMonitor: Sendable {
     let subject =
       report.source == .incoming
       ? "was contacted by node \(number) at \(report.address)"
-      : "\(NodeStatus.rejectedWarning) node \(number)"
+      : "\(ReleasedRemarks.rejectedPrefix) node \(number)"
     let fact = "\(subject): it is in recovery \(other.epochText)"
     guard state(of: other) != .dismissed else {
       return "\(fact), which was dismissed; rejoin that node, or run kvctl member remove \(number)"

@@ -10,13 +10,14 @@ internal import RaftTypes
 struct ClusterStatusCollector: Sendable {
   private struct PendingRequest: Sendable {
     let sequence: UInt64
+    let wallClock: LogTime
     var reports: SortedMap<NodeID, NodeStatusReport>
   }
 
   var duplicates = DuplicateNodeTracker()
   /// Why this node's backups fail.
   var backupError: String?
-  var host: (details: NodeProcessInfo, warnings: [String])?
+  var host: (details: NodeProcessInfo, conditions: [NodeCondition])?
   private var pending = ChunkedMap<RequestID, PendingRequest>()
   /// The pending requests by sequence number. All have the same timeout, so they expire in order.
   private var deadlines = ChunkedMap<UInt64, (requestID: RequestID, time: Instant)>()
@@ -48,11 +49,12 @@ struct ClusterStatusCollector: Sendable {
   ) -> Bool {
     lastSequence += 1
     deadlines[lastSequence] = (requestID, node.now + node.settings.statusTimeout)
+    var own = own
+    own.status.details?.clockOffsetSeconds = 0
     pending[requestID] = PendingRequest(
-      sequence: lastSequence, reports: SortedMap([(node.settings.id, own)]))
-    let query =
-      node.store.level > FeatureLevel(3)
-      ? NodeStatusReport.queryWithBackups : NodeStatusReport.query
+      sequence: lastSequence, wallClock: node.wallClock,
+      reports: SortedMap([(node.settings.id, own)]))
+    let query = NodeStatusReport.query(at: node.store.level)
     for peer in node.otherMembers {
       node.send(.statusRequest(PeerRPCMessage(id: id, bytes: query)), to: peer)
     }
@@ -64,8 +66,14 @@ struct ClusterStatusCollector: Sendable {
   mutating func receive(
     _ bytes: Bytes, from peer: NodeID, for requestID: RequestID, _ node: inout ReplicaState
   ) -> Bool {
-    guard let report = try? NodeStatusReport(decoding: bytes), report.status.id == peer else {
+    guard var report = try? NodeStatusReport(decoding: bytes), report.status.id == peer else {
       return false
+    }
+    if let clock = report.clock, let sent = pending[requestID]?.wallClock {
+      // The peer read its clock between the request and now, so a slow reply shows no offset.
+      let nearest = min(max(clock, sent), node.wallClock)
+      let offset = Int64(clamping: clock.milliseconds) - Int64(clamping: nearest.milliseconds)
+      report.status.details?.clockOffsetSeconds = Int32(clamping: offset / 1000)
     }
     _ = pending.update(requestID) { $0.reports[peer] = report }
     return pending[requestID]?.reports.count ?? 0 > node.otherMembers.count
@@ -85,13 +93,18 @@ struct ClusterStatusCollector: Sendable {
       return status
     }
     if members[own.id] == nil { nodes.append(own) }
-    let holder = reports.values.first { $0.holdsAddress }?.status.id
-    return ClusterStatus(
+    let holder = reports.values.first { $0.holdsAddress }?.status
+    // The holder's setting may differ from this node's, as halfway through changing the VIP.
+    let vip = node.settings.virtualAddress.map {
+      VirtualAddressStatus(address: holder?.details?.vipAddress ?? $0, holder: holder?.id)
+    }
+    var status = ClusterStatus(
       cluster: node.cluster ?? ClusterID(0, epoch: 0), term: node.core.term,
-      leader: node.core.leader, revision: node.store.revision,
-      vip: node.settings.virtualAddress.map { VirtualAddressStatus(address: $0, holder: holder) },
-      nodes: nodes, canLose: Self.spareVoters(reports, &node), level: node.store.level,
+      leader: node.core.leader, revision: node.store.revision, vip: vip, nodes: nodes,
+      canLose: Self.spareVoters(reports, &node), level: node.store.level,
       behindNewest: outdatedNodes)
+    status.addresses = node.core.leader.flatMap { reports[$0]?.addresses }
+    return status
   }
 
   /// The number of further voter failures that the cluster tolerates. Zero without the leader's
@@ -121,7 +134,7 @@ struct ClusterStatusCollector: Sendable {
       revision: Revision(0), keys: 0, diskBytes: 0, reachable: false)
   }
 
-  func ownStatus(_ node: ReplicaState, addressProblem: String?) -> NodeStatus {
+  func ownStatus(_ node: ReplicaState, vip: NodeCondition?) -> NodeStatus {
     let id = node.settings.id
     var status = NodeStatus(
       id: id, pid: node.settings.pid, clientAddress: node.settings.clientAddress,
@@ -132,28 +145,43 @@ struct ClusterStatusCollector: Sendable {
       revision: node.store.revision, keys: UInt64(node.store.statistics.keys),
       diskBytes: node.diskBytes, reachable: true, standing: node.memberStatus(of: id))
     status.details = host?.details
-    status.remarks = (host?.warnings ?? []) + duplicates.warnings(of: id, at: node.now)
-    if let addressProblem { status.remarks.append(addressProblem) }
-    if node.diskIsFull { status.remarks.append(NodeStatus.diskFullWarning) }
-    if node.diskIsHung, !node.diskIsFull { status.remarks.append(NodeStatus.diskHungWarning) }
-    if node.hasSnapshotFailed { status.remarks.append(NodeStatus.snapshotFailedWarning) }
     status.makesBackups = node.settings.makesBackups
-    if node.isMemoryLow { status.remarks.append(NodeStatus.memoryFullWarning) }
-    if let backupError { status.remarks.append("has a backup problem: \(backupError.prefix(200))") }
+    status.conditions = (host?.conditions ?? []) + duplicates.conditions(of: id, at: node.now)
+    if let vip { status.conditions.append(vip) }
+    status.conditions += ownConditions(node)
+    return status
+  }
+
+  private func ownConditions(_ node: ReplicaState) -> [NodeCondition] {
+    var found: [NodeCondition] = []
+    func add(_ code: HealthCode, _ message: String) { found.append(NodeCondition(code, message)) }
+    if node.diskIsFull { add(.diskFull, ReleasedRemarks.diskFull) }
+    if node.diskIsHung, !node.diskIsFull { add(.diskHung, ReleasedRemarks.diskHung) }
+    if node.hasSnapshotFailed { add(.snapshotFailed, ReleasedRemarks.snapshotFailed) }
+    if node.isMemoryLow { add(.memoryFull, ReleasedRemarks.memoryFull) }
+    if let index = node.core.log.faulty.first {
+      add(
+        .logCorrupt,
+        "has a corrupt log entry at index \(index.number), and cannot lead until a peer repairs it")
+    }
+    if !node.core.stateIsSound {
+      add(.stateCorrupt, "has a corrupt state, and serves no reads until it is replaced")
+    }
+    if let backupError { add(.backupFailing, "has a backup problem: \(backupError.prefix(200))") }
+    let id = node.settings.id
     if node.store.services.drained.contains(id) {
-      status.remarks.append(
-        "is drained; to return it to service, run kvctl node undrain \(id.number)")
+      add(.drained, "is drained; to return it to service, run kvctl node undrain \(id.number)")
     }
     let (log, own) = (
       node.store.appliedTime.milliseconds / 60_000, node.wallClock.milliseconds / 60_000
     )
     if node.wallClock > .zero, log > own + 1 {
-      status.remarks.append(
+      add(
+        .clockSkew,
         "has a clock that is \(log - own) minutes behind the latest Raft log timestamp; "
-          + "check NTP on this node and on previous leaders"
-      )
+          + "check NTP on this node and on previous leaders")
     }
-    return status
+    return found
   }
 }
 

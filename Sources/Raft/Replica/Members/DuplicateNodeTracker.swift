@@ -1,3 +1,4 @@
+internal import ClientProtocol
 internal import Determinism
 internal import RaftTypes
 
@@ -21,14 +22,16 @@ struct DuplicateNodeTracker: Sendable {
     duplicates[node] = DetectedClone(address: address, at: now)
   }
 
-  /// The status warnings for the local node `own`.
-  func warnings(of own: NodeID, at now: Instant) -> [String] {
+  /// The conditions of the local node `own`.
+  func conditions(of own: NodeID, at now: Instant) -> [NodeCondition] {
     duplicates.filter { now < $0.1.at + Self.retention }.map { node, duplicate in
-      node == own
+      let message =
+        node == own
         ? "has a duplicate: another process at \(duplicate.address) runs as node \(node.number) "
           + "on a copy of its disk. Stop the copy"
         : "rejects a second node \(node.number) at \(duplicate.address), which runs on a copy "
           + "of that node's disk (a cloned machine, for example). Stop the copy"
+      return NodeCondition(.duplicateNode, message)
     }
   }
 }

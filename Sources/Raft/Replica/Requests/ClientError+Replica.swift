@@ -27,7 +27,8 @@ extension ClientError {
     "the write timed out while it waited for the leader or for other pipelined writes; retry")
   static let noQuorum = transient(
     .noQuorum,
-    "no leader: fewer than a majority of the voters can reach each other; start the missing nodes")
+    "no leader: a majority of the voters must be running, connected and able to vote; see `kvctl "
+      + "status`")
   static let noLeaderInTime = transient(
     .noQuorum,
     "the timeout expired before a leader received the request; allow more time (--timeout or "

@@ -106,9 +106,13 @@ extension ClientAPIBackend {
   }
 
   private func writeHealth(of replica: Replica, to page: inout MetricsPage) {
-    page.gauge(
-      "quoin_disk_log_bytes", "Size of log segments in use.",
-      Double(replica.localStatus.diskBytes))
+    let status = replica.localStatus
+    let name = "quoin_node_condition"
+    page.begin(name, "1 for each condition that this node reports.", type: "gauge")
+    for code in HealthCode.allCases where status.has(code) {
+      page.sample(name, labels: #"code="\#(code.rawValue)""#, 1)
+    }
+    page.gauge("quoin_disk_log_bytes", "Size of log segments in use.", Double(status.diskBytes))
     page.gauge(
       "quoin_memory_short", "1 while the node is at its memory limit.",
       replica.isMemoryLow ? 1 : 0)

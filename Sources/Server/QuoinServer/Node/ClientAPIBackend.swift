@@ -98,8 +98,8 @@ final class ClientAPIBackend: NodeStateSource {
           name: "leader", isPassed: hasLeader,
           detail: hasLeader
             ? ""
-            : reporter?.exclusion.map { "this node \($0)" }
-              ?? "no leader is known; check that a majority of the voters is running"),
+            : reporter?.exclusion.map { "this node \($0.message)" }
+              ?? "no leader is known; see kvctl status"),
         .init(name: "caught_up", isPassed: lagReason.isEmpty, detail: lagReason),
         .init(
           name: "state", isPassed: replica.state.core.stateIsSound,
@@ -149,6 +149,10 @@ final class ClientAPIBackend: NodeStateSource {
 
   var vipClaimHistory: VIPClaimHistory {
     replica?.replica.state.store.addresses ?? VIPClaimHistory()
+  }
+
+  var localAddresses: ServiceAddressOverview {
+    replica?.replica.localServiceOverview ?? ServiceAddressOverview(lines: [], candidates: [])
   }
 
   func announceAddress() { address?.announce() }

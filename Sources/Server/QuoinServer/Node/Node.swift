@@ -116,7 +116,7 @@ final class Node: RunningNode {
     gateway.snapshots = snapshots
     gateway.security = security
     gateway.version = configuration.version
-    gateway.reporter = ProcessStatusReporter(gateway, configuration.leadership, on: loop)
+    gateway.reporter = ProcessStatusReporter(gateway, configuration, on: loop)
     gateway.epochs = RecoveryEpochService(disk, on: loop, log: log)
     gateway.epochs?.didChange = { [weak gateway] in
       gateway?.replica?.enqueue(.superseded($0))

@@ -1,9 +1,13 @@
+import Certificates
 import ClientProtocol
 internal import ClientServices
 import Determinism
 import Glibc
 import KeyValueStore
+import NIOConcurrencyHelpers
 import NIOCore
+import NIOPosix
+import NodeConfig
 import NodeRuntime
 import PeerProtocol
 import PeerSockets
@@ -11,11 +15,11 @@ import RaftCore
 import RaftTypes
 import Replica
 
-/// Sends process-level status (host, uptime, backup age, lag) to the replica once a second.
+/// Sends process-level status (host, settings, resources, lag) to the replica once a second.
 /// Confined to the node's event loop.
 final class ProcessStatusReporter {
   /// The reason that each peer gave for rejecting this node's connections.
-  var rejections = SortedMap<NodeID, String>()
+  var rejections = SortedMap<NodeID, NodeCondition>()
   private(set) var lag = ReplicationLag()
   private unowned let gateway: ClientAPIBackend
   private let loop: any EventLoop
@@ -23,13 +27,18 @@ final class ProcessStatusReporter {
   private var next: Scheduled<Void>?
   private var details = NodeProcessInfo()
   private var certificateProblem: String?
+  /// The fields of `details` that only a restart changes.
+  private let settings: NodeProcessInfo
+  /// Measured on another thread, because a hung file system would block the call.
+  private let freeSpace = NIOLockedValueBox<(bytes: UInt64?, isPending: Bool)>((nil, false))
 
   private let leadership: LeadershipPreference
   /// The number of consecutive seconds for which this node has been a follower that is fit to lead.
   private var healthySeconds: UInt64 = 0
 
-  init(_ gateway: ClientAPIBackend, _ leadership: LeadershipPreference, on loop: any EventLoop) {
-    self.leadership = leadership
+  init(_ gateway: ClientAPIBackend, _ configuration: NodeConfiguration, on loop: any EventLoop) {
+    leadership = configuration.leadership
+    settings = configuration.comparedSettings
     self.gateway = gateway
     self.loop = loop
   }
@@ -65,37 +74,55 @@ final class ProcessStatusReporter {
         """
       case .refused, .unexpectedPeer, .unreachable: nil
       }
-    rejections[peer] = cause.map { "\(NodeStatus.rejectedWarning) node \(peer.number): \($0)" }
+    rejections[peer] = cause.map {
+      NodeCondition(.rejected, "\(ReleasedRemarks.rejectedPrefix) node \(peer.number): \($0)")
+    }
   }
 
-  /// The warning for the first current member that rejects this node's connections, or nil if none
-  /// does.
-  private var rejection: String? {
+  /// The rejection by the first current member that rejects this node's connections, if any.
+  private var rejection: NodeCondition? {
     let members = gateway.replica?.replica.state.core.membership?.members
     return rejections.first { members?[$0.0] != nil }?.1
   }
 
   /// Problems between this node and its peers or clients, the most serious first.
-  private var warnings: [String] {
-    (gateway.epochs?.monitor.warnings ?? []) + [rejection, certificateProblem].compactMap { $0 }
+  private var conditions: [NodeCondition] {
+    let certificate = certificateProblem.map { NodeCondition(.certificateInvalid, $0) }
+    return (gateway.epochs?.monitor.conditions ?? []) + [rejection, certificate].compactMap { $0 }
   }
 
-  /// The first warning that says that this node is excluded from Raft or is rejected by another
-  /// member, if any.
-  var exclusion: String? {
-    warnings.first {
-      $0.hasPrefix(NodeStatus.supersededWarning) || $0.hasPrefix(NodeStatus.rejectedWarning)
-    }
+  /// Why this node is excluded from Raft or is rejected by another member, if it is.
+  var exclusion: NodeCondition? {
+    conditions.first { $0.code == .superseded || $0.code == .rejected }
   }
 
   /// Updates the node's status without waiting for the next report.
-  func publishWarnings() { gateway.replica?.enqueue(.details(details, warnings: warnings)) }
+  func publishWarnings() { gateway.replica?.enqueue(.details(details, conditions: conditions)) }
+
+  /// Returns the previous measurement, and starts the next.
+  private func sampleFreeSpace() -> UInt64? {
+    let last = freeSpace.withLockedValue { state in
+      defer { state.isPending = true }
+      return state
+    }
+    if !last.isPending, let directory = gateway.directory {
+      NIOThreadPool.singleton.submit { [freeSpace] _ in
+        let bytes = FreeDiskSpace.bytes(at: directory)
+        freeSpace.withLockedValue { $0 = (bytes, false) }
+      }
+    }
+    return last.bytes
+  }
 
   private func report() {
     guard let loop = gateway.replica else { return }
     gateway.epochs?.update()
     let now = time(nil)
-    details = NodeProcessInfo()
+    details = settings
+    details.diskFreeBytes = sampleFreeSpace()
+    (details.memoryBytes, details.memoryLimitBytes) = (MemoryUsage.used, gateway.memoryLimit)
+    details.clientTLS = gateway.security.map { "\($0.modes.clients)" }
+    details.memberTLS = gateway.security.map { "\($0.modes.members)" }
     (details.host, details.version) = (host, gateway.version)
     details.uptimeSeconds = ProcessMetadata.uptimeSeconds
     if let made = gateway.backups?.lastSnapshotTime, made > 0 {
@@ -135,6 +162,19 @@ final class ProcessStatusReporter {
     gateway.services?.synchronize(timeout: .seconds(3600)) { [weak self] result in
       self?.lag.probeEnded(succeeded: (try? result.get()) != nil, at: BootClock.now())
     }
+  }
+}
+
+extension NodeConfiguration {
+  fileprivate var comparedSettings: NodeProcessInfo {
+    var info = NodeProcessInfo()
+    if leadership != .witness { info.vipAddress = virtualAddress.text ?? "none" }
+    info.profile = sharedSettings.first { $0.key == ConfigurationKey.profile.rawValue }?.value
+    let limits = [history.age.map { "\($0.milliseconds / 1000)s" }, history.revisions?.description]
+    let kept = limits.compactMap { $0 }.joined(separator: ",")
+    info.history = kept.isEmpty ? "all" : kept
+    info.leaseReads = consensus.leaseReads ? "on" : "off"
+    return info
   }
 }
 

@@ -63,6 +63,7 @@ final class UninitializedNodeResponder: ClientCallPort, NodeStateSource {
   var servedAddresses: ServedAddresses? { nil }
   var vipReport: VIPReport { VIPReport() }
   var vipClaimHistory: VIPClaimHistory { VIPClaimHistory() }
+  var localAddresses: ServiceAddressOverview { ServiceAddressOverview(lines: [], candidates: []) }
   var epochReport: RecoveryEpochReport? { nil }
   var view: AccessControlledView { AccessControlledView(Store().view()) }
   var snapshot: EtcdSnapshot? { nil }

@@ -25,6 +25,7 @@ final class NodeProxy: HTTPNodeDelegate, EtcdNodeDelegate {
   private lazy var addresses = query { $0.addresses }
   private lazy var vipReport = query { $0.vipReport }
   private lazy var vipHistory = query { $0.vipHistory }
+  private lazy var localAddresses = query { $0.localAddresses }
   private lazy var announcement = query { $0.announcement }
   private lazy var epochs = query { $0.epochs }
   private lazy var summary = query { $0.summary }
@@ -74,6 +75,10 @@ final class NodeProxy: HTTPNodeDelegate, EtcdNodeDelegate {
 
   func fetchVIPHistory(_ completion: @escaping Completion<VIPClaimHistory>) {
     vipHistory.request(completion)
+  }
+
+  func fetchLocalAddresses(_ completion: @escaping Completion<ServiceAddressOverview>) {
+    localAddresses.request(completion)
   }
 
   func fetchEpochs(_ completion: @escaping Completion<RecoveryEpochReport?>) {

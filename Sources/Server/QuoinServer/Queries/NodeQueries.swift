@@ -15,6 +15,7 @@ final class NodeQueries {
   private(set) lazy var addresses = query { $0.servedAddresses }
   private(set) lazy var vipReport = query { $0.vipReport }
   private(set) lazy var vipHistory = query { $0.vipClaimHistory }
+  private(set) lazy var localAddresses = query { $0.localAddresses }
   private(set) lazy var epochs = query { $0.epochReport }
   private(set) lazy var summary = query { $0.summary }
   private(set) lazy var snapshot = query { $0.snapshot }

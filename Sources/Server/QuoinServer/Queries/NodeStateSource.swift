@@ -20,6 +20,7 @@ protocol NodeStateSource: AnyObject {
   var servedAddresses: ServedAddresses? { get }
   var vipReport: VIPReport { get }
   var vipClaimHistory: VIPClaimHistory { get }
+  var localAddresses: ServiceAddressOverview { get }
   var epochReport: RecoveryEpochReport? { get }
   var summary: EtcdNodeSummary { get }
   var view: AccessControlledView { get }

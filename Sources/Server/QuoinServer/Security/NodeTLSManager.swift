@@ -16,7 +16,7 @@ final class NodeTLSManager {
   private let settings: SecuritySettings
   private let loop: any EventLoop
   private let log: Logger
-  private var modes = TLSModes.off
+  private(set) var modes = TLSModes.off
   private var certificates: NodeCertificates?
   private weak var hub: PeerConnectionManager?
   private weak var workers: IOWorkerPool?

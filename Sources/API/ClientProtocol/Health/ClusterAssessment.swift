@@ -1,0 +1,128 @@
+package import RaftTypes
+
+/// The one judgment of a cluster's health. `kvctl status`, the HTTP API and the dashboard render
+/// it. It depends only on the status, and on no message in it (decision 82).
+package struct ClusterAssessment: Hashable, Sendable {
+  package enum Availability: String, CaseIterable, Sendable { case working, failing, unknown }
+
+  /// The worst thing that is true of the cluster. The raw value is the name used in JSON.
+  package enum Verdict: String, CaseIterable, Sendable {
+    case notMember = "not_member"
+    case superseded
+    case noQuorum = "no_quorum"
+    case noLeader = "no_leader"
+    case cannotWrite = "cannot_write"
+    case clientsRefused = "clients_refused"
+    case vipDown = "vip_down"
+    case addressDown = "address_down"
+    case degraded, healthy
+
+    package var isOutage: Bool { self != .degraded && self != .healthy }
+  }
+
+  package struct Problem: Hashable, Sendable, CustomStringConvertible {
+    package let code: HealthCode
+    /// Whether clients are affected now, or may be. Otherwise the problem is a warning.
+    package let isOutage: Bool
+    package var node: NodeID?
+    /// The service address that the problem is about, if any.
+    package var address: String?
+    /// If there is a node, this completes a sentence that starts with its name.
+    package let message: String
+    package var remedy: String
+
+    init(_ code: HealthCode, of node: NodeID? = nil, _ message: String, isOutage: Bool = false) {
+      (self.code, self.node, self.message, self.isOutage) = (code, node, message, isOutage)
+      remedy = code.remedy
+    }
+
+    package var description: String { node.map { "\($0) \(message)" } ?? message }
+  }
+
+  package let verdict: Verdict
+  package let reads: Availability
+  package let writes: Availability
+  /// Nil if the cluster has no virtual IP.
+  package let vip: Availability?
+  package let quorum: QuorumEvidence
+  /// How many more voters may fail before writes stop.
+  package let toleratedFailures: Int
+  /// Outages first, and causes before their effects.
+  package let problems: [Problem]
+
+  package init(_ status: ClusterStatus) {
+    let quorum = QuorumEvidence(status)
+    let found = ProblemFinder(status: status, quorum: quorum).problems
+    problems = found.filter(\.isOutage) + found.filter { !$0.isOutage }
+    self.quorum = quorum
+    toleratedFailures = quorum.isLed ? status.canLose : 0
+    (reads, writes) = (quorum.reads, quorum.writes)
+    vip = status.vip.map { vip in
+      guard let holder = status.nodes.first(where: { $0.id == vip.holder }) else {
+        // A majority that this node cannot reach may have a holder.
+        return quorum.leader == nil && !quorum.isComplete ? .unknown : .failing
+      }
+      return holder.has(.vipBlocked) ? .failing : holder.has(.vipUnverified) ? .unknown : .working
+    }
+    verdict = Self.verdict(on: problems, quorum, toleratedFailures: toleratedFailures)
+  }
+
+  private static func verdict(
+    on problems: [Problem], _ quorum: QuorumEvidence, toleratedFailures: Int
+  ) -> Verdict {
+    func hasOutage(_ codes: HealthCode...) -> Bool {
+      problems.contains { $0.isOutage && codes.contains($0.code) }
+    }
+    if hasOutage(.superseded) { return .superseded }
+    if quorum.voters == 0 { return .notMember }
+    if !quorum.isLed { return quorum.reachable < quorum.needed ? .noQuorum : .noLeader }
+    if !quorum.canCommit || quorum.leader?.isOutOfSpace == true { return .cannotWrite }
+    if hasOutage(.certificateInvalid) { return .clientsRefused }
+    if hasOutage(.vipDown, .vipBlocked) { return .vipDown }
+    if hasOutage(.addressDown, .addressUnknown) { return .addressDown }
+    return problems.isEmpty && toleratedFailures > 0 ? .healthy : .degraded
+  }
+}
+
+/// What a status shows about the voters and their leader.
+package struct QuorumEvidence: Hashable, Sendable {
+  package let voters: Int
+  /// The voters that responded to the reporting node.
+  package let reachable: Int
+  /// Of those, the ones whose disks work.
+  let storing: Int
+  /// Nil unless the leader responded to the reporting node.
+  let leader: NodeStatus?
+  private let isLeaderKnown: Bool
+
+  init(_ status: ClusterStatus) {
+    let connected = status.nodes.filter(status.isConnected)
+    voters = status.nodes.count(where: \.isVoter)
+    reachable = connected.count(where: \.isVoter)
+    storing = connected.count { $0.isVoter && $0.canStore }
+    leader = connected.first { $0.id == status.leader }
+    isLeaderKnown = status.leader != nil
+  }
+
+  package var needed: Int { voters / 2 + 1 }
+  package var isLed: Bool { leader != nil && reachable >= needed }
+  var canCommit: Bool { isLed && storing >= needed }
+  var isComplete: Bool { reachable == voters }
+
+  /// For the clients of the reporting node. A leader that it follows may only have been late.
+  var reads: ClusterAssessment.Availability {
+    guard isLed else { return isLeaderKnown ? .unknown : .failing }
+    return leader?.has(.certificateInvalid) == true ? .failing : .working
+  }
+
+  var writes: ClusterAssessment.Availability {
+    isLed && (!canCommit || leader?.isOutOfSpace == true) ? .failing : reads
+  }
+}
+
+extension ClusterStatus {
+  /// Whether `node` responded to the reporting node over the peer connection.
+  package func isConnected(_ node: NodeStatus) -> Bool {
+    node.reachable && !cutOff.contains(node.id)
+  }
+}

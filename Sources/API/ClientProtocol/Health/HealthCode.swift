@@ -1,0 +1,84 @@
+/// The stable identifier of a node's condition or a cluster's problem. The raw value is the name
+/// used in JSON and metrics. Problems of equal severity are listed in this order, so a cause comes
+/// before its effects.
+package enum HealthCode: String, CaseIterable, Comparable, Sendable {
+  case superseded
+  case notMember = "not_member"
+  case rejected
+  case peerUnreachable = "peer_unreachable"
+  case nodeUnreachable = "node_unreachable"
+  case diskFull = "disk_full"
+  case diskHung = "disk_hung"
+  case logCorrupt = "log_corrupt"
+  case stateCorrupt = "state_corrupt"
+  case stateDiffers = "state_differs"
+  case memoryFull = "memory_full"
+  case certificateInvalid = "certificate_invalid"
+  case noQuorum = "no_quorum"
+  case noLeader = "no_leader"
+  case vipBlocked = "vip_blocked"
+  case vipLacking = "vip_lacking"
+  case vipDown = "vip_down"
+  case addressDown = "address_down"
+  case addressUnknown = "address_unknown"
+  case duplicateNode = "duplicate_node"
+  case otherEpoch = "other_epoch"
+  case pinRejected = "pin_rejected"
+  case settingsDiffer = "settings_differ"
+  case diskLow = "disk_low"
+  case memoryLow = "memory_low"
+  case certificateExpiring = "certificate_expiring"
+  case clockSkew = "clock_skew"
+  case snapshotFailed = "snapshot_failed"
+  case backupFailing = "backup_failing"
+  case vipUnable = "vip_unable"
+  case vipUnverified = "vip_unverified"
+  case vipNoStandby = "vip_no_standby"
+  case backendsDown = "backends_down"
+  case addressNoFailover = "address_no_failover"
+  case addressPinned = "address_pinned"
+  case drained
+  case twoVoters = "two_voters"
+  /// A condition of another release that this one does not know.
+  case other
+
+  package static func < (a: Self, b: Self) -> Bool {
+    allCases.first { $0 == a || $0 == b } != b
+  }
+
+  package init(name: String) { self = Self(rawValue: name) ?? .other }
+
+  /// The next step for an operator.
+  package var remedy: String {
+    switch self {
+    case .superseded, .otherEpoch: "decide which cluster to keep: see docs/guides/RECOVERY.md"
+    case .notMember: "stop the node, or add it with kvctl member add"
+    case .rejected: "compare the node's log with kvctl member ls"
+    case .peerUnreachable: "check that the firewall opens the peer port between all members"
+    case .nodeUnreachable: "start the node, or check its network"
+    case .diskFull, .diskLow, .snapshotFailed: "free up space on the node's data volume"
+    case .diskHung: "check the node's storage device"
+    case .logCorrupt: "start all other voters; if none has the entry, see kvctl recover plan"
+    case .stateCorrupt: "wait for another node's snapshot, and check this node's memory and disk"
+    case .stateDiffers: "stop writes, and run kvctl wal verify on both nodes"
+    case .memoryFull, .memoryLow: "delete keys and run kvctl compact, or raise memory.limit"
+    case .certificateInvalid, .certificateExpiring: "check the clock, or replace the certificate"
+    case .noQuorum: "restore a majority of the voters, or see kvctl recover if their disks are lost"
+    case .noLeader: "if no election succeeds within seconds, read the voters' logs"
+    case .vipBlocked, .vipLacking, .vipUnable, .vipUnverified:
+      "run kvctl vip doctor on the node's host"
+    case .vipDown, .vipNoStandby: "see kvctl vip status"
+    case .addressDown, .addressUnknown, .addressNoFailover: "see kvctl address ls"
+    case .backendsDown: "see kvctl balancer ls"
+    case .addressPinned: "run kvctl address unpin once the cluster has a quorum"
+    case .pinRejected: "check the service's data on both hosts"
+    case .duplicateNode: "stop the copy"
+    case .settingsDiffer: "give every voter the same value"
+    case .clockSkew: "check NTP on the node's host"
+    case .backupFailing: "check backup.to, backup.command and the node's log"
+    case .drained: "run kvctl node undrain when the maintenance is over"
+    case .twoVoters: "add a third voter or a witness"
+    case .other: "read the node's log"
+    }
+  }
+}

@@ -1,0 +1,38 @@
+package import BinaryCodec
+
+/// A problem that a node reports about itself. Programs read only the code.
+package struct NodeCondition: Hashable, Sendable {
+  package let code: HealthCode
+  /// The evidence, for people. It completes a sentence that starts with the node's name.
+  package let message: String
+
+  package init(_ code: HealthCode, _ message: String) {
+    (self.code, self.message) = (code, message)
+  }
+
+  package init(from reader: inout ByteReader) throws(BinaryDecodingError) {
+    code = HealthCode(name: try reader.readText(limit: Limits.name))
+    message = try reader.readText(limit: Limits.name)
+  }
+
+  package func write(to writer: inout ByteWriter) {
+    writer.write(text: code.rawValue)
+    writer.write(text: message.clipped(to: Limits.name))
+  }
+}
+
+extension NodeStatus {
+  package func condition(_ code: HealthCode) -> NodeCondition? {
+    conditions.first { $0.code == code }
+  }
+
+  package func has(_ code: HealthCode) -> Bool { condition(code) != nil }
+
+  /// Whether the node is reachable and its disk can store log entries.
+  package var canStore: Bool { reachable && !has(.diskFull) && !has(.diskHung) }
+
+  package var isOutOfSpace: Bool { has(.diskFull) || has(.memoryFull) }
+
+  /// Whether the node counts toward a quorum, also during a membership change.
+  package var isVoter: Bool { standing == .voter || standing == .leaving }
+}

@@ -1,0 +1,169 @@
+internal import RaftTypes
+
+/// Derives the problems of `ClusterAssessment` from the nodes' conditions and measurements.
+struct ProblemFinder {
+  typealias Problem = ClusterAssessment.Problem
+
+  let status: ClusterStatus
+  let quorum: QuorumEvidence
+
+  /// In the order of their codes, and otherwise in that of the nodes and addresses.
+  var problems: [Problem] {
+    let all =
+      status.nodes.flatMap(problems) + leadership + vip + addresses + differingSettings + clocks
+      + differingStates
+    return HealthCode.allCases.flatMap { code in all.filter { $0.code == code } }
+  }
+
+  private var responding: [NodeStatus] { status.nodes.filter(\.reachable) }
+
+  private func problems(of node: NodeStatus) -> [Problem] {
+    var conditions = node.reachable ? node.conditions + measuredConditions(of: node) : []
+    if status.cutOff.contains(node.id) {
+      let message = "runs, but does not respond to its peers at \(node.peerAddress)"
+      conditions.append(NodeCondition(.peerUnreachable, message))
+    } else if !node.reachable {
+      conditions.append(NodeCondition(.nodeUnreachable, "is unreachable"))
+    }
+    if node.standing == .stranger {
+      let message = "is not a member (it was removed, or has not been added)"
+      conditions.append(NodeCondition(.notMember, message))
+    }
+    // The leader's conditions abridge the list of addresses.
+    let abridged: [HealthCode] = [.addressDown, .addressUnknown, .addressNoFailover]
+    return conditions.filter { status.addresses == nil || !abridged.contains($0.code) }.map {
+      Problem($0.code, of: node.id, $0.message, isOutage: causesOutage($0.code, on: node))
+    }
+  }
+
+  private func causesOutage(_ code: HealthCode, on node: NodeStatus) -> Bool {
+    let isLeader = node.id == status.leader
+    switch code {
+    case .superseded, .notMember, .rejected: return !quorum.isLed
+    case .logCorrupt, .stateCorrupt: return node.isVoter && !quorum.isLed
+    case .peerUnreachable, .nodeUnreachable: return node.isVoter && !quorum.canCommit
+    case .diskHung: return node.isVoter && !quorum.canCommit
+    case .diskFull: return isLeader || node.isVoter && !quorum.canCommit
+    case .memoryFull: return isLeader
+    case .certificateInvalid: return isLeader || node.details?.isWitness != true
+    case .vipLacking: return status.vip?.holder == nil
+    case .vipBlocked, .addressDown, .addressUnknown: return true
+    case _: return false
+    }
+  }
+
+  /// The conditions that follow from a node's measurements, before they affect clients.
+  private func measuredConditions(of node: NodeStatus) -> [NodeCondition] {
+    guard let details = node.details else { return [] }
+    var found: [NodeCondition] = []
+    let used = details.memoryBytes ?? 0
+    // A snapshot needs at most as much space as the data takes in memory.
+    if let free = details.diskFreeBytes, !node.has(.diskFull),
+      free < Limits.diskReserve || free - Limits.diskReserve < used
+    {
+      found.append(NodeCondition(.diskLow, "has only \(free >> 20) MiB of free disk space"))
+    }
+    if let limit = details.memoryLimitBytes, used >= limit / 10 * 9, !node.has(.memoryFull) {
+      let message = "uses \(used >> 20) MiB, close to its memory.limit of \(limit >> 20) MiB"
+      found.append(NodeCondition(.memoryLow, message))
+    }
+    if let left = details.certificateSecondsLeft, left < Limits.certificateWarningSeconds,
+      !node.has(.certificateInvalid)
+    {
+      let hours = left / 3600
+      let time = hours < 48 ? "\(hours + 1) h" : "\(hours / 24 + 1) days"
+      let expiry = left == 0 ? "has expired" : "expires within \(time)"
+      found.append(NodeCondition(.certificateExpiring, "has a certificate that \(expiry)"))
+    }
+    return found
+  }
+
+  private var leadership: [Problem] {
+    let twoVoters = Problem(.twoVoters, ClusterStatus.twoVotersWarning)
+    guard !quorum.isLed, quorum.voters > 0 else { return quorum.voters == 2 ? [twoVoters] : [] }
+    guard quorum.reachable >= quorum.needed else {
+      let message = "no quorum: \(quorum.reachable) of \(quorum.voters) voters can be reached"
+      return [Problem(.noQuorum, message, isOutage: true)]
+    }
+    let message =
+      status.leader.map { "the leader, \($0), does not respond" }
+      ?? "no leader, although a majority of the voters responds"
+    return [Problem(.noLeader, message, isOutage: true)]
+  }
+
+  private var vip: [Problem] {
+    guard let vip = status.vip, vip.holder == nil else { return [] }
+    let state = quorum.isComplete || quorum.isLed ? "no holder" : "no holder that can be reached"
+    return [Problem(.vipDown, "the VIP \(vip.address) has \(state)", isOutage: true)]
+  }
+
+  private var addresses: [Problem] {
+    (status.addresses ?? []).flatMap { address in
+      var found: [Problem] = []
+      let subject = "\(address.name) at \(address.address)"
+      if let code = address.code {
+        found.append(
+          Problem(code, "\(subject) \(address.problem)", isOutage: address.state != .serving))
+        if status.leader == nil, address.state != .serving {
+          found[0].remedy =
+            "restore the quorum or, if all other hosts are off, run kvctl address pin "
+            + "\(address.address) --force"
+        }
+      }
+      if address.state == .serving, address.failedBackends > 0 {
+        let share = "\(address.failedBackends) of \(address.backends)"
+        found.append(Problem(.backendsDown, "\(subject) has \(share) backends down"))
+      }
+      for index in found.indices { found[index].address = address.address }
+      return found
+    }
+  }
+
+  /// Learners are exempt, because those of a second site have settings of their own.
+  private var differingSettings: [Problem] {
+    NodeInfoField.all.compactMap { field in
+      guard let setting = field.setting else { return nil }
+      let values = responding.filter(\.isVoter).compactMap { node in
+        node.details.flatMap(field.read).map { (node: node.id, text: $0) }
+      }
+      guard values.contains(where: { $0.text != values[0].text }) else { return nil }
+      let list = values.map { "\($0.text) on \($0.node)" }.joined(separator: ", ")
+      return Problem(.settingsDiffer, "the voters disagree on \(setting): \(list)")
+    }
+  }
+
+  /// Compares with the median, because the reporting node's own clock may be the wrong one.
+  private var clocks: [Problem] {
+    let offsets = responding.compactMap { node in
+      node.details?.clockOffsetSeconds.map { (node: node, seconds: Int64($0)) }
+    }
+    guard !offsets.isEmpty else { return [] }
+    let median = offsets.map(\.seconds).sorted()[offsets.count / 2]
+    return offsets.compactMap { node, seconds in
+      let skew = seconds - median
+      guard abs(skew) >= Limits.clockSkewSeconds, !node.has(.clockSkew) else { return nil }
+      let direction = skew > 0 ? "ahead of" : "behind"
+      return Problem(
+        .clockSkew, of: node.id, "has a clock that is \(abs(skew)) s \(direction) its peers'")
+    }
+  }
+
+  private var differingStates: [Problem] {
+    let nodes = responding
+    return nodes.enumerated().flatMap { index, node in
+      nodes[(index + 1)...]
+        .filter { $0.appliedIndex == node.appliedIndex && $0.stateHash != node.stateHash }
+        .map {
+          Problem(
+            .stateDiffers,
+            "\(node.id) and \($0.id) differ in state hash at index \(node.appliedIndex.number)")
+        }
+    }
+  }
+}
+
+extension ClusterStatus {
+  package static let twoVotersWarning =
+    "two voters tolerate no failure: add a third or a witness (kvctl setup --join TOKEN "
+    + "--witness), or, before shutting one down, run kvctl member demote NODE"
+}

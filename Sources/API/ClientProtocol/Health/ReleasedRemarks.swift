@@ -1,0 +1,57 @@
+/// The sentences that releases up to 0.3.0 send in place of conditions, and act on. Below feature
+/// level 6 every node sends them, so their wording is frozen. No other code reads a node's remarks.
+package enum ReleasedRemarks {
+  package static let diskFull = "has a full disk, and rejects writes while it leads"
+  package static let memoryFull = "is at its memory.limit, and rejects puts while it leads"
+  package static let diskHung = "has a disk that does not respond; check the storage device"
+  package static let snapshotFailed =
+    "could not write its latest snapshot; check its log and its free disk space"
+  package static let vipBlockedPrefix = "holds the VIP, but cannot serve clients on it"
+  package static let rejectedPrefix = "is rejected by"
+  package static let supersededPrefix = "is superseded by recovery"
+  package static let addressSuffix = ": see kvctl address ls"
+
+  private static let prefixes: [(text: String, code: HealthCode)] = [
+    (diskFull, .diskFull), (memoryFull, .memoryFull), (diskHung, .diskHung),
+    (snapshotFailed, .snapshotFailed), (vipBlockedPrefix, .vipBlocked),
+    (rejectedPrefix, .rejected), (supersededPrefix, .superseded),
+    ("was contacted by node", .otherEpoch),
+    ("has a certificate for clients that", .certificateInvalid),
+    ("has a duplicate", .duplicateNode), ("rejects a second node", .duplicateNode),
+    ("holds the VIP, but cannot verify", .vipUnverified),
+    ("is leader but cannot acquire the VIP", .vipLacking), ("cannot hold the VIP", .vipUnable),
+    ("reports that the VIP has no standby", .vipNoStandby),
+    ("has a backup problem", .backupFailing), ("is drained", .drained),
+    ("has a clock that", .clockSkew), ("keeps ", .addressPinned), ("had a pin of", .pinRejected),
+  ]
+
+  package static func condition(for remark: String) -> NodeCondition {
+    let code =
+      remark.hasSuffix(addressSuffix)
+      ? addressCode(for: remark) : prefixes.first { remark.hasPrefix($0.text) }?.code
+    return NodeCondition(code ?? .other, remark)
+  }
+
+  /// Parses "reports that NAME at ADDRESS PROBLEM". The only other form counts further problems,
+  /// which are no worse than those before it.
+  private static func addressCode(for remark: String) -> HealthCode {
+    let words = remark.dropLast(addressSuffix.count).split(separator: " ", maxSplits: 5)
+    guard words.count == 6, words[1] == "that" else { return .addressNoFailover }
+    let problem = words[5]
+    if problem.hasPrefix("has no standby") || problem.hasSuffix("does not fail over") {
+      return .addressNoFailover
+    }
+    let isDown =
+      problem.hasPrefix("has no holder") || problem.hasPrefix("is down")
+      || problem.contains("but is down there")
+    return isDown ? .addressDown : .addressUnknown
+  }
+
+  /// The remarks to send below feature level 6: those that 0.3.0 would have sent.
+  package static func remarks(for conditions: [NodeCondition]) -> [String] {
+    conditions.filter { $0.code != .logCorrupt && $0.code != .stateCorrupt }.map(\.message)
+  }
+
+  /// Whether the detail of a failed readiness check says that a peer rejects the node.
+  package static func isRejection(_ detail: String) -> Bool { detail.contains(rejectedPrefix) }
+}

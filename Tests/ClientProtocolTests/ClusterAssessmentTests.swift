@@ -1,0 +1,122 @@
+import BinaryCodec
+import RaftTypes
+import Testing
+
+@testable import ClientProtocol
+
+@Suite("The assessment of a cluster's health")
+struct ClusterAssessmentTests {
+  @Test("a healthy cluster has no problem, and any node may stop")
+  func healthy() {
+    let status = healthyCluster()
+    let assessment = ClusterAssessment(status)
+    #expect(assessment.verdict == .healthy && assessment.problems.isEmpty)
+    #expect(
+      [assessment.reads, assessment.writes, assessment.vip] == [.working, .working, .working])
+    #expect(status.nodes.compactMap(StopCheck(status).obstacle).isEmpty)
+  }
+
+  @Test("the cause comes first", arguments: AssessedState.outages + AssessedState.warnings)
+  func cause(state: AssessedState) {
+    let assessment = ClusterAssessment(state.status)
+    #expect(assessment.verdict == state.verdict && assessment.writes == state.writes)
+    #expect(assessment.problems.first?.code == state.cause)
+    #expect(assessment.problems.first?.isOutage == state.verdict.isOutage)
+  }
+
+  @Test("no message changes a verdict", arguments: AssessedState.outages + AssessedState.warnings)
+  func wording(state: AssessedState) {
+    func judgment(_ status: ClusterStatus) -> [String] {
+      let found = ClusterAssessment(status)
+      return ["\(found.verdict) \(found.reads) \(found.writes) \(found.vip as Any)"]
+        + found.problems.map { "\($0.code) \($0.isOutage)" }
+        + status.nodes.map { "\(StopCheck(status).obstacle(toStopping: $0) == nil)" }
+    }
+    for message in ["", ReleasedRemarks.diskFull, ReleasedRemarks.supersededPrefix] {
+      var status = state.status
+      for index in status.nodes.indices {
+        status.nodes[index].conditions = status.nodes[index].conditions.map {
+          NodeCondition($0.code, message)
+        }
+      }
+      #expect(judgment(status) == judgment(state.status))
+    }
+  }
+
+  @Test("the node whose clock differs from the median is named, even if it reports")
+  func clocks() {
+    var status = healthyCluster()
+    for index in 1...2 { status.nodes[index].details?.clockOffsetSeconds = 30 }
+    #expect(
+      ClusterAssessment(status).problems.map(\.description)
+        == ["n1 has a clock that is 30 s behind its peers'"])
+  }
+
+  @Test("a learner's settings may differ")
+  func learner() {
+    var status = healthyCluster()
+    status.nodes[2].standing = .learner
+    status.nodes[2].details?.profile = "wan"
+    #expect(!ClusterAssessment(status).problems.contains { $0.code == .settingsDiffer })
+  }
+
+  @Test(
+    "the remarks of older nodes become conditions",
+    arguments: [
+      ("has a full disk, and rejects writes while it leads", HealthCode.diskFull),
+      ("is at its memory.limit, and rejects puts while it leads", .memoryFull),
+      ("reports that a at 10.0.0.8 has no holder: x: see kvctl address ls", .addressDown),
+      (
+        "reports that a at 10.0.0.8 has no standby: is down: see kvctl address ls",
+        .addressNoFailover
+      ),
+      ("reports that a at ::8 is in an unknown state (x): see kvctl address ls", .addressUnknown),
+      ("reports 2 more problems with service addresses: see kvctl address ls", .addressNoFailover),
+      ("has something new", .other),
+    ])
+  func released(remark: String, code: HealthCode) {
+    var node = healthyCluster().nodes[0]
+    node.remarks = [remark]
+    #expect(node.conditions == [NodeCondition(code, remark)] && node.remarks == [remark])
+  }
+
+  @Test("a node must not stop if the quorum or an address depends on it")
+  func stopping() {
+    var status = healthyCluster()
+    func mayStop() -> [Bool] {
+      status.nodes.map { StopCheck(status).obstacle(toStopping: $0) == nil }
+    }
+    status.addresses?[0].hasStandby = false
+    #expect(mayStop() == [true, false, true])
+    status.report(.vipNoStandby, on: 1)
+    #expect(mayStop() == [false, false, true])
+    status = healthyCluster()
+    status.canLose = 0
+    status.report(.diskFull, on: 3)
+    #expect(mayStop() == [false, false, true])
+  }
+
+  @Test("a removed node is told apart from a cluster without a leader")
+  func removedNode() {
+    var status = healthyCluster()
+    status.loseLeader(unreachable: 1, 3)
+    func pending() -> String { StopCheck(status).pendingRecovery(through: .zero) ?? "" }
+    #expect(pending() == "the cluster has no leader")
+    status.nodes[1].conditions = [NodeCondition(.rejected, "is rejected by node 1")]
+    #expect(pending() == "node 2 is rejected by node 1")
+    status.nodes[1].standing = .stranger
+    #expect(pending().hasPrefix("node 2 is not a member (it was removed"))
+  }
+
+  @Test("every field of the process information survives the peers' format")
+  func fields() throws {
+    var details = NodeProcessInfo()
+    for field in NodeInfoField.all { field.write(&details, field.kind == .boolean ? "true" : "7") }
+    #expect(NodeInfoField.all.allSatisfy { $0.read(details) != $0.read(NodeProcessInfo()) })
+    #expect(Mirror(reflecting: details).children.count == NodeInfoField.all.count)
+    var writer = ByteWriter(capacity: 0)
+    details.writeFields(to: &writer)
+    var reader = ByteReader(writer.bytes[...])
+    #expect(try NodeProcessInfo(fieldsFrom: &reader) == details)
+  }
+}
