@@ -33,12 +33,16 @@ export const transferLeadership = (id) => confirmAction({
   run: () => transferTo(id),
 });
 
-export const drain = (id) => confirmAction({
-  title: `Drain node ${id}?`,
-  text: "Leadership and addresses move to other nodes until you undrain it.",
-  verb: "Drain",
-  run: () => postAcrossFailover(`v1/cluster/members/${id}/drain`),
-});
+export function drain(id, health) {
+  const obstacle = health.must_not_stop.find(({ node }) => node === id);
+  return confirmAction({
+    title: `Drain node ${id}?`,
+    text: "Leadership and addresses move to other nodes until you undrain it."
+      + (obstacle ? ` Do not stop it yet: ${obstacle.reason}.` : ""),
+    verb: "Drain",
+    run: () => postAcrossFailover(`v1/cluster/members/${id}/drain`),
+  });
+}
 
 export const undrain = (id) => confirmAction({
   title: `Undrain node ${id}?`,

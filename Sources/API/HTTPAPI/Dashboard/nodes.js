@@ -36,7 +36,7 @@ function row(node, { status, services, lastReports }) {
     cell("Lag", reachable ? lag(node, status) : "–"),
     cell("Disk", optional(report.disk_bytes, size)),
     cell("Backup", optional(report.backup_age_seconds, (age) => `${seconds(age)} ago`)),
-    cell("Certificate", optional(report.certificate_seconds_left, certificate)),
+    cell("Certificate", optional(report.certificate_seconds_left, (left) => certificate(id, left))),
     actionsCell(user.isRoot && actions(node, status, isDrained)));
 }
 
@@ -57,8 +57,8 @@ function lag(node, status) {
   ];
 }
 
-const certificate = (left) => make(
-  "span", { "data-level": certificateLevel(left) }, left > 0 ? `${seconds(left)} left` : "expired");
+const certificate = (id, left) => make(
+  "span", { "data-level": certificateLevel(id) }, left > 0 ? `${seconds(left)} left` : "expired");
 
 function actions({ id, reachable, standing }, status, isDrained) {
   // A witness neither keeps leadership nor holds addresses, so there is nothing to give or drain.
@@ -67,7 +67,7 @@ function actions({ id, reachable, standing }, status, isDrained) {
   return [
     canLead && action("Make leader", `Make leader: node ${id}`, () => transferLeadership(id)),
     isDrained && action("Undrain", `Undrain node ${id}`, () => undrain(id)),
-    canServe && action("Drain", `Drain node ${id}`, () => drain(id)),
+    canServe && action("Drain", `Drain node ${id}`, () => drain(id, status.health)),
     action("Remove", `Remove node ${id}`, () => removeNode(id)),
   ];
 }

@@ -15,6 +15,7 @@ import { showNodes } from "./nodes.js";
 import { loadPermissions, user } from "./permissions.js";
 import { commitIndex, state, trackCluster } from "./state.js";
 import { showSummary } from "./summary.js";
+import { paced } from "./throttle.js";
 import { showTimeline } from "./timeline.js";
 
 // Unlike a token, Basic credentials and certificates stay valid when permissions change.
@@ -29,7 +30,6 @@ function showCluster() {
   showBanner(state);
   if (!state.status) return;
   setText("cluster", state.status.cluster);
-  observe(state.status);
   for (const show of [showSummary, showNodes, showAddresses, showBalancers, showTimeline]) {
     show(state);
   }
@@ -49,11 +49,16 @@ async function start() {
     overview: {}, keys: keysView(), coordination: coordinationView(), access: accessView(),
   });
   let rendered;
-  trackCluster(() => {
+  const redraw = paced(() => {
     showCluster();
     const version = `${state.status && commitIndex(state.status)} ${state.isStale}`;
     if (version !== rendered) views.refresh();
     rendered = version;
+  });
+  trackCluster(() => {
+    // The timeline needs every status, also one that is never drawn.
+    if (state.status) observe(state.status);
+    redraw();
   });
   showGraphs();
   for (;;) {

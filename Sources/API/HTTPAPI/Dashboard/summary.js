@@ -63,5 +63,5 @@ function certificateTile(nodes) {
   const left = first.certificate_seconds_left;
   return tile(
     "certificate", "Certificate expiry", left > 0 ? `in ${seconds(left)}` : "Expired",
-    `first on node ${first.id}`, certificateLevel(left));
+    `first on node ${first.id}`, certificateLevel(first.id));
 }

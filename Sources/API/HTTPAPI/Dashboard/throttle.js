@@ -1,4 +1,27 @@
-// Limits the load that an open dashboard puts on the cluster.
+// Limits the load that an open dashboard puts on the cluster and on the browser.
+
+/**
+ * Returns a function that schedules `draw`. Each run is followed by a pause of four times its
+ * duration, layout included, so that a slow browser stays responsive.
+ */
+export function paced(draw) {
+  let [isPending, isPausing] = [false, false];
+  return function schedule() {
+    isPending = isPausing;
+    if (isPausing) return;
+    isPausing = true;
+    const start = performance.now();
+    try {
+      draw();
+      document.body.getBoundingClientRect();
+    } finally {
+      setTimeout(() => {
+        isPausing = false;
+        if (isPending) schedule();
+      }, Math.min(5000, 4 * (performance.now() - start)));
+    }
+  };
+}
 
 /**
  * Returns a function that schedules `job`. Runs never overlap, and each is followed by a pause of
