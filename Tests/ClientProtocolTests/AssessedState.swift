@@ -96,6 +96,11 @@ struct AssessedState: Sendable, CustomTestStringConvertible {
       $0.report(.drained, on: 3)
       $0.addresses?[0].state = .down
     },
+    // As seen from a witness, which has no VIP setting.
+    Self(.vipLacking, .vipDown) {
+      $0.vip = nil
+      $0.report(.vipLacking, on: 1)
+    },
     Self(.addressUnknown, .addressDown) { $0.addresses?[0].state = .unknown },
     Self(.addressDown, .addressDown) {
       $0.addresses = nil

@@ -119,6 +119,14 @@ struct StatusTests {
     #expect(MergedClusterStatus([lost, old])?.status.leader == NodeID(1))
   }
 
+  @Test("the leader's own response wins over that of a follower that reaches fewer nodes")
+  func leaderFirst() {
+    var follower = response(7382, term: 3, leader: 1, [node(1, reachable: false), node(2)])
+    var leader = response(7381, term: 3, leader: 1, [node(1), node(2)])
+    (follower.node, leader.node) = (NodeID(2), NodeID(1))
+    #expect(MergedClusterStatus([follower, leader])?.status == leader.status)
+  }
+
   @Test("a node that the leader cannot reach is shown from its own response")
   func merging() {
     let leader = response(
@@ -166,7 +174,9 @@ struct StatusTests {
   @Test("states that differ at one index are pointed out")
   func difference() {
     let status = response(7381, term: 3, leader: 1, [node(1, hash: 1), node(2, hash: 2)]).status
-    #expect(StatusScreen(status: status).lines.contains { $0.contains("n1 and n2 differ") })
+    let lines = StatusScreen(status: status).lines
+    #expect(lines.contains { $0.contains("n1 differs from n2") && $0.contains("kvctl wal verify") })
+    #expect(lines.count { $0.contains("state_differs") } == 2)
   }
 
   @Test("without a quorum the screen says so first")

@@ -78,7 +78,7 @@ package struct ClusterAssessment: Hashable, Sendable {
     if !quorum.isLed { return quorum.reachable < quorum.needed ? .noQuorum : .noLeader }
     if !quorum.canCommit || quorum.leader?.isOutOfSpace == true { return .cannotWrite }
     if hasOutage(.certificateInvalid) { return .clientsRefused }
-    if hasOutage(.vipDown, .vipBlocked) { return .vipDown }
+    if hasOutage(.vipDown, .vipBlocked, .vipLacking) { return .vipDown }
     if hasOutage(.addressDown, .addressUnknown) { return .addressDown }
     return problems.isEmpty && toleratedFailures > 0 ? .healthy : .degraded
   }

@@ -148,16 +148,18 @@ struct ProblemFinder {
     }
   }
 
+  /// Names both nodes, because neither is known to be right.
   private var differingStates: [Problem] {
-    let nodes = responding
-    return nodes.enumerated().flatMap { index, node in
-      nodes[(index + 1)...]
-        .filter { $0.appliedIndex == node.appliedIndex && $0.stateHash != node.stateHash }
-        .map {
-          Problem(
-            .stateDiffers,
-            "\(node.id) and \($0.id) differ in state hash at index \(node.appliedIndex.number)")
-        }
+    responding.compactMap { node in
+      let other = responding.first {
+        $0.appliedIndex == node.appliedIndex && $0.stateHash != node.stateHash
+      }
+      return other.map {
+        Problem(
+          .stateDiffers, of: node.id,
+          "differs from \($0.id) in state hash at index \(node.appliedIndex.number); "
+            + HealthCode.stateDiffers.remedy)
+      }
     }
   }
 }

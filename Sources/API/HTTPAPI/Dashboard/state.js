@@ -55,6 +55,8 @@ export function trackCluster(onChange) {
     publish();
   });
   subscribe(() => "v1/cluster", (status) => {
+    // During an upgrade the VIP can move to an older node, whose status needs its own dashboard.
+    if (!status.health) return location.reload();
     const isNewTerm = status.term !== state.status?.term || status.leader !== state.status.leader;
     record(status);
     publish();

@@ -50,9 +50,16 @@ package struct MergedClusterStatus {
     queried = responses.map { ($0.endpoint, $0.node) }
   }
 
-  private static func rank(_ responses: [EndpointStatus], _ index: Int) -> (Int, UInt64, Int, Int) {
+  private static func rank(_ responses: [EndpointStatus], _ index: Int)
+    -> (Int, UInt64, Int, Int, Int)
+  {
     let status = responses[index].status
-    return (status.leader == nil ? 0 : 1, status.term.number, status.vip == nil ? 0 : 1, -index)
+    // A follower may be cut off from nodes that the leader reaches.
+    let isLeader = status.leader != nil && responses[index].node == status.leader
+    return (
+      status.leader == nil ? 0 : 1, status.term.number, status.vip == nil ? 0 : 1, isLeader ? 1 : 0,
+      -index
+    )
   }
 }
 

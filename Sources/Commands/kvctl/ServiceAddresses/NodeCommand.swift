@@ -58,11 +58,18 @@ struct NodeCommand: AsyncParsableCommand {
       }
       if isOnlyVoter {
         Terminal.printError("warning: node \(id) is the only voter, so it remains the leader")
-      } else if let status = try? await client.status(),
-        let node = status.nodes.first(where: { $0.id.number == id.number }),
-        let obstacle = StopCheck(status).obstacle(toStopping: node)
-      {
+      } else if let obstacle = await obstacleToStopping(client) {
         Terminal.printError("warning: do not stop node \(id) yet: \(obstacle)")
+      }
+    }
+
+    private func obstacleToStopping(_ client: KeyValueClient) async -> String? {
+      do {
+        let status = try await client.status()
+        return status.nodes.first { $0.id.number == id.number }
+          .flatMap(StopCheck(status).obstacle)
+      } catch {
+        return "the cluster's status is unknown: \(error.message)"
       }
     }
   }
