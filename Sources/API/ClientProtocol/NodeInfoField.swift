@@ -26,7 +26,10 @@ package struct NodeInfoField: Sendable {
       name: "lag_seconds", kind: .number,
       read: { $0.lagMilliseconds.map { "\(Double($0) / 1000)" } },
       write: { info, text in
-        info.lagMilliseconds = Double(text).flatMap { UInt64(exactly: ($0 * 1000).rounded()) }
+        // `rounded()` needs libm, which a program without Foundation does not link.
+        info.lagMilliseconds = Double(text).flatMap {
+          (0..<1e15).contains($0) ? UInt64($0 * 1000 + 0.5) : nil
+        }
       }),
     flag("preferred_leader", \.isPreferredLeader),
     integer("disk_free_bytes", \.diskFreeBytes),
