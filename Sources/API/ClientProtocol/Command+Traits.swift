@@ -47,6 +47,8 @@ extension Command.Operation {
     case .lease, .settle:
       FeatureAndAuditTraits(level: FeatureLevel(2), auditAction: "lease", isAudited: false)
     case .release: FeatureAndAuditTraits(level: FeatureLevel(2), auditAction: "release")
+    case .service(.resume):
+      FeatureAndAuditTraits(level: .outageHistory, auditAction: "change addresses")
     case .service(let operation) where operation.needsLevel5:
       FeatureAndAuditTraits(level: .addressConditions, auditAction: "change addresses")
     case .service(.define(let service)) where service.needsLevel4:

@@ -62,9 +62,13 @@ extension MessageFormat {
   private static func readVoteReply(
     from reader: inout ByteReader
   ) throws(BinaryDecodingError) -> VoteReply {
-    VoteReply(
-      candidacy: Term(try reader.readNumber()), granted: try reader.readBool(),
+    let (candidacy, vote) = (Term(try reader.readNumber()), try reader.readUInt8())
+    guard vote <= 3 else { throw .unknown("vote", value: UInt64(vote)) }
+    var reply = VoteReply(
+      candidacy: candidacy, granted: vote & 1 != 0,
       leaderSilence: TimeSpan(nanoseconds: try reader.readNumber()))
+    reply.hasKnownLeader = vote & 2 != 0
+    return reply
   }
 
   private static func readAppend(from reader: inout ByteReader) throws(BinaryDecodingError)

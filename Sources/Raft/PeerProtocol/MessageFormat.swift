@@ -116,7 +116,7 @@ enum MessageFormat {
   {
     writer.write(code.rawValue)
     writer.write(reply.candidacy.number)
-    writer.write(reply.granted)
+    writer.write(UInt8(reply.granted ? 1 : 0) | (reply.hasKnownLeader ? 2 : 0))
     writer.write(reply.leaderSilence.nanoseconds)
   }
 

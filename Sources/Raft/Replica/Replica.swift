@@ -218,6 +218,9 @@ package struct Replica: Sendable {
       if envelope.from == peer { state.queue.inputs.append(.received(envelope)) }
       if peer == state.core.leader, envelope.term == state.core.term {
         state.leaderContact = LeaderContact(node: peer, term: envelope.term, at: state.now)
+        state.leaderLoss.heardFromLeader(at: state.now)
+      } else if case .voteReply(let vote) = envelope.message, vote.hasKnownLeader {
+        state.recordLeaderLoss(vote, from: peer)
       }
       if case .heartbeatReply = envelope.message {
         members.handleHeartbeatReply(from: peer, &state)
@@ -319,12 +322,26 @@ package struct Replica: Sendable {
     // term.
     let (term, wasLeader) = (state.core.term, state.core.isLeader)
     state.core.holdsBackEntries = !applier.isEmpty
+    if state.store.level >= .outageHistory { prepareHistory() }
     let output = state.core.step(state.queue.take(proposingAt: time), at: state.now)
     if output.relinquish { address.relinquish(in: term, &state) }
     execute(output)
-    snapshots.consensusStepped(
-      endingLeadership: wasLeader && (!state.core.isLeader || state.core.term != term))
+    let hasSteppedDown = wasLeader && (!state.core.isLeader || state.core.term != term)
+    if hasSteppedDown { state.leaderLoss.steppedDown(at: state.now) }
+    snapshots.consensusStepped(endingLeadership: hasSteppedDown)
     if requests.hasDelegatedWork { dispatchDelegatedWork() }
+  }
+
+  /// Gives the core the time for the entries that begin and end a leadership. `logClock` never goes
+  /// back, so a follower does not read it: its wall clock may be wrong only for the moment.
+  private mutating func prepareHistory() {
+    state.core.reportsKnownLeader = true
+    switch state.core.role {
+    case .follower, .preCandidate: break
+    case .leader, .candidate:
+      state.core.clock = logClock.read(
+        at: state.now, date: state.wallClock, last: state.store.appliedTime)
+    }
   }
 
   private mutating func execute(_ output: Effects) {

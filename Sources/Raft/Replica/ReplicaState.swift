@@ -35,6 +35,7 @@ package struct ReplicaState: Sendable {
   /// received the log entry that removed it.
   var rejectingPeers: [NodeID] = []
   var leaderContact: LeaderContact?
+  var leaderLoss = LeaderLossEstimate()
   /// The error returned for requests that need a leader. Set only while this node is suspended
   /// because a disaster recovery has replaced its cluster.
   var supersededError: ClientError?

@@ -7,7 +7,7 @@ enum CommandKind: CaseIterable {
   case openSession, renewSession, closeSession
   case grantLease, renewLeases, revokeLease, expireLeases
   case defineService, removeService, moveService, drainNode, revokeService, assignService
-  case redefineService, confirmService, pinService
+  case redefineService, confirmService, pinService, resumeService
   case enable, disable, addUser, setPassword, removeUser, grantRole, revokeRole
   case addRole, removeRole, permit, forbid
 
@@ -38,6 +38,7 @@ enum CommandKind: CaseIterable {
     case .service(.redefine): [.redefineService]
     case .service(.pin): [.pinService]
     case .service(.confirm): [.confirmService]
+    case .service(.resume): [.resumeService]
     case .rights(let changes): changes.map(kind)
     }
   }

@@ -131,6 +131,7 @@ struct MaxSizeCommandGenerator {
     case .moveService: return [define, .service(.move(address, to: node))]
     case .drainNode: return [.service(.drain(node, pick([true, false])))]
     case .redefineService: return [.service(.redefine(Self.service(number), ifVersion: nil))]
+    case .resumeService: return [.service(.resume(address, assignment ?? 0, downtime: .seconds(1)))]
     case .confirmService: return [.service(.confirm(address, store.appliedIndex))]
     case .pinService: return [define] + pinOperations(address, node, over: assignment)
     case .revokeService: return [.service(.recall(address, assignment ?? 0))]

@@ -60,7 +60,7 @@ struct RoundTripTests {
     }
     try pair.apply(.command(Command(.rights(administrators)).encoded()[...]))
     let later: [CommandKind] =
-      level < .newest ? [.redefineService, .confirmService, .pinService] : []
+      level < .newest ? [.redefineService, .confirmService, .pinService, .resumeService] : []
     let available = CommandKind.allCases.filter { !later.contains($0) }
     var (kinds, tables) = (Set(available), Set(SnapshotTableTag.allCases))
     // Only a store that was compacted at level 1 has this table; `fullTable` covers it.

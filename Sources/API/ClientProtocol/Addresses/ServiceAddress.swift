@@ -208,4 +208,13 @@ public struct ServiceAddressEntry: Hashable, Sendable {
     if past.count > Limits.pastAssignments { past.removeFirst(past.count - Limits.pastAssignments) }
     self.hold = nil
   }
+
+  /// Splits the current assignment in the history, around `downtime` that ended at `time`.
+  package mutating func resume(after downtime: TimeSpan, at time: LogTime) {
+    guard var resumed = hold else { return }
+    let start = time.milliseconds - min(time.milliseconds, downtime.milliseconds)
+    end(at: max(resumed.since, LogTime(milliseconds: start)))
+    (resumed.since, resumed.reason, resumed.downtime) = (time, .lost, downtime)
+    hold = resumed
+  }
 }

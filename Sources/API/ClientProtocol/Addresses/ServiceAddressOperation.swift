@@ -32,6 +32,9 @@ public enum ServiceAddressOperation: Hashable, Sendable {
   case removeVersion(IPAddress, UInt64)
   /// Changes the address's pin. Requires feature level 5.
   case pin(IPAddress, AddressPinChange)
+  /// Records that the assignment with this number is served again after a loss of quorum. It
+  /// changes only the history. Only the leader proposes this. Requires feature level 6.
+  case resume(IPAddress, UInt64, downtime: TimeSpan)
 
   /// The new holder of an address. The fields match those of `AddressAssignment`.
   public struct Assignment: Hashable, Sendable {
@@ -63,12 +66,13 @@ extension ServiceAddressOperation {
     static let confirm: UInt8 = 8
     static let removeVersion: UInt8 = 9
     static let pin: UInt8 = 10
+    static let resume: UInt8 = 11
   }
 
   var needsLevel5: Bool {
     switch self {
     case .define(let service): service.options.needsLevel5
-    case .redefine, .confirm, .removeVersion, .pin: true
+    case .redefine, .confirm, .removeVersion, .pin, .resume: true
     case .pass(_, _, let next): next?.downtime != nil
     case .remove, .move, .drain, .recall: false
     }
@@ -78,7 +82,7 @@ extension ServiceAddressOperation {
     switch self {
     case .define(let service): 1 + service.encodedSize
     case .redefine(let service, _): 10 + service.encodedSize
-    case .remove, .move, .drain, .recall, .pass, .confirm, .removeVersion, .pin: 64
+    case .remove, .move, .drain, .recall, .pass, .confirm, .removeVersion, .pin, .resume: 64
     }
   }
 
@@ -103,6 +107,11 @@ extension ServiceAddressOperation {
       writer.write(WireTag.pin)
       address.write(to: &writer)
       change.write(to: &writer)
+    case .resume(let address, let number, let downtime):
+      writer.write(WireTag.resume)
+      address.write(to: &writer)
+      writer.write(number)
+      writer.write(downtime.nanoseconds)
     case .remove(let address):
       writer.write(WireTag.remove)
       address.write(to: &writer)
@@ -141,6 +150,9 @@ extension ServiceAddressOperation {
       self = .removeVersion(address, try reader.readUInt64())
     case WireTag.pin:
       self = .pin(try IPAddress(from: &reader), try AddressPinChange(from: &reader))
+    case WireTag.resume:
+      let (address, number) = (try IPAddress(from: &reader), try reader.readUInt64())
+      self = .resume(address, number, downtime: TimeSpan(nanoseconds: try reader.readUInt64()))
     case WireTag.remove: self = .remove(try IPAddress(from: &reader))
     case WireTag.move:
       let address = try IPAddress(from: &reader)

@@ -27,6 +27,8 @@ package struct AddressClusterView: Hashable, Sendable {
   package var spareVoters: UInt64 = 0
   package var drained: [NodeID] = []
   package var previousLeader: LeaderContact?
+  /// When the cluster lost its previous leader. Nil if unknown, and below feature level 6.
+  package var leaderlessSince: Instant?
   /// Whether the leader is about to transfer leadership, which would prolong a move.
   package var isLeaderYielding = false
   package var firstLeader: FirstLeader?

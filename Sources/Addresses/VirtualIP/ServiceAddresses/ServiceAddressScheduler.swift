@@ -21,8 +21,7 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
   private var proposals = SortedMap<IPAddress, PendingAssignment>()
   /// When each unassigned address began waiting for the candidates' first health results.
   private var unassignedSince = SortedMap<IPAddress, Instant>()
-  /// The last evidence in this term that a holder served each address.
-  private var servedAt = SortedMap<IPAddress, Instant>()
+  private var downtimes = AddressDowntimeTracker()
   private var evidence = PlacementEvidence()
   private var takeovers: UnitTakeoverTracker
   private var electedAt = Instant(nanoseconds: 0)
@@ -48,7 +47,7 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     subleases.retain(entries, through: index.number)
     let isAssigned = SortedMap(entries.map { ($0.service.address, $0.hold != nil) })
     proposals.removeAll { address, _ in isAssigned[address] == nil }
-    servedAt.removeAll { address, _ in isAssigned[address] == nil }
+    downtimes.retain { isAssigned[$0] != nil }
     unassignedSince.removeAll { address, _ in isAssigned[address] != false }
   }
 
@@ -60,7 +59,7 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     electedAt = now
     subleases.begin(at: now)
     takeovers.begin(at: now)
-    servedAt = SortedMap()
+    downtimes = AddressDowntimeTracker()
     reports = SortedMap()
     proposals = SortedMap()
     unassignedSince = SortedMap()
@@ -106,7 +105,7 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
       guard subleases.renew(assignment, at: now) else { continue }
       allowed.append(assignment.number)
       let address = entry.service.address
-      if report.health[address]?.state == .healthy { servedAt[address] = now }
+      if report.health[address]?.state == .healthy { downtimes.servedAt[address] = now }
     }
     return allowed
   }
@@ -180,13 +179,17 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     // Re-evaluate when a node's report would time out. This is also the clock for failback.
     for received in reports.values { scheduleWakeup(at: received.staleAt, after: now) }
     for last in proposals.values { scheduleWakeup(at: last.until, after: now) }
-    return entries.compactMap { entry in
-      if let step = pins(at: now).step(for: entry) {
-        return makeOperation(step, entry, cluster, at: now)
+    let leaseEnd = cluster.leaderlessSince.map { $0 + times.sublease }
+    let resumed = downtimes.resumptions(
+      entries, leaseEnd: leaseEnd.flatMap { $0 < electedAt ? $0 : nil })
+    return resumed
+      + entries.compactMap { entry in
+        if let step = pins(at: now).step(for: entry) {
+          return makeOperation(step, entry, cluster, at: now)
+        }
+        guard let decision = decisions[entry.service.address] else { return nil }
+        return makeOperation(decision, entry, cluster, at: now) ?? confirmation(of: entry, at: now)
       }
-      guard let decision = decisions[entry.service.address] else { return nil }
-      return makeOperation(decision, entry, cluster, at: now) ?? confirmation(of: entry, at: now)
-    }
   }
 
   private mutating func makeOperation(
@@ -320,7 +323,7 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
         return nil
       }
       if !hasUnit { moveBudget -= 1 }
-      servedAt[address] = now
+      downtimes.servedAt[address] = now
     }
     // Stop renewing, so that the holder loses the address even if it sees the revocation late.
     subleases.close(assignment.number)
@@ -333,13 +336,11 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     _ cluster: AddressClusterView, at now: Instant
   ) -> ServiceAddressOperation {
     let address = entry.service.address
-    if servedAt[address] == nil, let contact = cluster.previousLeader, let hold = entry.hold,
-      hold.node == contact.node, !hold.isRecalled, reports[hold.node]?.report.life != hold.life
-    {
-      servedAt[address] = contact.at
-    }
+    let downtime = downtimes.downtime(
+      of: entry, holderRunID: entry.hold.flatMap { reports[$0.node]?.report.life },
+      previousLeader: cluster.previousLeader, at: now)
     var next = next
-    if cluster.level >= .addressConditions { next?.downtime = servedAt[address].map(now.since) }
+    if cluster.level >= .addressConditions { next?.downtime = downtime }
     return propose(.pass(address, over: entry.hold?.number, next: next), entry, at: now)
   }
 

@@ -27,7 +27,7 @@ struct UnitTakeoverTracker: Hashable, Sendable {
     let at: Instant
     let assignment: UInt64?
     /// When the latest assignment without the unit began.
-    let lastStart: LogTime?
+    var lastStart: LogTime?
     /// Since when each member has been responsive, with the unit's definition in its log.
     var informedSince = SortedMap<NodeID, Instant>()
   }
@@ -62,6 +62,8 @@ struct UnitTakeoverTracker: Hashable, Sendable {
       if let old, old.unit?.name == unit?.name { record = old }
       record.unit = unit
       if let hold = entry.hold, hold.number != record.first?.assignment { record.first = nil }
+      // An assignment that resumes after a loss of quorum gets a new start time.
+      if let hold = entry.hold { record.first?.lastStart = hold.since }
       // An assignment may begin and end within one batch of entries.
       if entry.hold == nil, let last = entry.past.last, last.from != record.first?.lastStart {
         record.first = nil

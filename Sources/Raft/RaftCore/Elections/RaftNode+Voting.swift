@@ -62,6 +62,8 @@ extension RaftNode {
 
   func reply(to request: VoteRequest, granted: Bool) -> VoteReply {
     let silence = isLeader ? TimeSpan.zero : now.since(leaderContact)
-    return VoteReply(candidacy: request.candidacy, granted: granted, leaderSilence: silence)
+    var reply = VoteReply(candidacy: request.candidacy, granted: granted, leaderSilence: silence)
+    reply.hasKnownLeader = reportsKnownLeader && leaderContact != startTime
+    return reply
   }
 }

@@ -115,6 +115,11 @@ public struct RaftNode: Hashable, Sendable {
   package var isSuspended = false
   /// Makes a leader `resign` at the next call to `step`.
   package var isResigning = false
+  /// Whether votes may set `VoteReply.hasKnownLeader`.
+  package var reportsKnownLeader = false
+  /// The earliest time of new entries. Without it, those that this node creates itself would have
+  /// the time of the previous entry, which is old in an idle cluster.
+  package var clock = LogTime.zero
   /// The record that releases the virtual IP, to be committed before a leadership transfer. Opaque
   /// to Raft. Nil if there is nothing to release.
   public var farewell: Bytes?

@@ -19,7 +19,7 @@ extension RaftNode {
   /// Appends proposals to the local log in the current term. They are sent to the followers at the
   /// end of the current call to `step`.
   mutating func appendAsLeader(_ proposals: [Proposal], _ time: LogTime, announce: Bool) {
-    logTime = max(logTime, time)
+    logTime = max(logTime, time, clock)
     var entries: [Entry] = []
     entries.reserveCapacity(proposals.count)
     var weight = 0

@@ -23,10 +23,24 @@ extension ReplicaState {
       view.replicated[peer] = progress.match
     }
     // A leader in between, including this node, may have had later evidence.
-    if leaderContact?.term == core.log.term(at: LogIndex(leadership.termStart.number - 1)) {
-      view.previousLeader = leaderContact
-    }
+    if leaderContact?.term == precedingTerm { view.previousLeader = leaderContact }
+    if store.level >= .outageHistory { view.leaderlessSince = leaderLoss.time }
     return view
+  }
+
+  /// On a leader, the term of the last entry that an earlier leader wrote.
+  var precedingTerm: Term? {
+    guard case .leader(let leadership) = core.role else { return nil }
+    return core.log.term(at: LogIndex(leadership.termStart.number - 1))
+  }
+
+  /// Uses a reply to this node's current election. The previous leader's counts even if it is late.
+  mutating func recordLeaderLoss(_ vote: VoteReply, from voter: NodeID) {
+    guard vote.candidacy == core.term, vote.leaderSilence > .zero else { return }
+    let lastTerm = precedingTerm ?? core.log.last.term
+    let hasLed = leaderContact?.node == voter && leaderContact?.term == lastTerm
+    guard hasLed || core.leader == nil else { return }
+    leaderLoss.add(vote, fromLeader: hasLed, at: now)
   }
 
   /// Nil until the log has an entry of a known leader's term.

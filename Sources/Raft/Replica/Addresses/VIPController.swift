@@ -161,14 +161,16 @@ struct VIPController: Sendable {
     tickles = TickleACKSchedule(flows, at: node.now)
   }
 
-  /// Nil unless the last leader that this node followed was also the last holder, and did not log
-  /// its release.
+  /// Nil unless the previous leader was also the last holder, and did not log its release.
   private func failoverRecord(_ node: inout ReplicaState) -> VIPFailoverRecord? {
-    guard node.store.level >= .addressConditions, let contact = node.leaderContact,
+    guard node.store.level >= .addressConditions,
       let last = node.store.addresses.entries.last(where: { $0.heldAt != nil }),
-      last.term == contact.term, last.releasedAt == nil
+      last.releasedAt == nil
     else { return nil }
-    return VIPFailoverRecord(downtime: node.now.since(contact.at))
+    let contact = node.leaderContact.flatMap { $0.term == last.term ? $0.at : nil }
+    let isPredecessor = node.store.level >= .outageHistory && last.term == node.precedingTerm
+    let end = isPredecessor ? node.leaderLoss.time : contact
+    return end.map { VIPFailoverRecord(downtime: node.now.since($0)) }
   }
 
   /// Queues a virtual IP action for the host. An attempt to acquire the address (`.claim`) also

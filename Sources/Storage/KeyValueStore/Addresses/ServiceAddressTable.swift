@@ -83,6 +83,9 @@ public struct ServiceAddressTable: Sendable {
     case .pass(let address, let replacing, let next):
       if let rejection = entries[address]?.pinRejection { return .refused(rejection) }
       reassign(address, replacing: replacing, next, at: index, time: time)
+    case .resume(let address, let number, let downtime):
+      guard entries[address]?.hold?.number == number else { break }
+      _ = entries.update(address) { $0.resume(after: downtime, at: time) }
     case .pin(let address, let change):
       guard var entry = entries[address] else { return .refused(.serviceNotFound) }
       if let rejection = entry.apply(change, at: index, time: time) { return .refused(rejection) }
@@ -190,7 +193,7 @@ extension ServiceAddressOperation {
     case .define(let service), .redefine(let service, _): service.address
     case .confirm(let address, _), .removeVersion(let address, _), .remove(let address),
       .move(let address, _), .recall(let address, _), .pass(let address, _, _),
-      .pin(let address, _):
+      .pin(let address, _), .resume(let address, _, _):
       address
     case .drain: nil
     }

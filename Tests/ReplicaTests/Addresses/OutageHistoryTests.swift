@@ -1,0 +1,75 @@
+import ClientProtocol
+import Determinism
+import KeyValueStore
+import NetworkTypes
+import RaftTypes
+import Testing
+
+@testable import Replica
+
+@Suite("Outages in the address histories")
+struct OutageHistoryTests {
+  private let service = ServiceAddressTestCluster.service(1)
+
+  private func isNear(_ span: TimeSpan?, seconds: Int) -> Bool {
+    span.map { abs(Int($0.milliseconds) - seconds * 1000) < 2500 } ?? false
+  }
+
+  @Test(
+    "a loss of quorum is logged from level 6, whoever leads and holds afterwards",
+    arguments: zip(
+      [FeatureLevel(5), .newest, .newest, .newest, .newest], [1, 1, 2, 4, 5] as [UInt64]))
+  func quorumLoss(level: FeatureLevel, seed: UInt64) throws {
+    var cluster = ServiceAddressTestCluster(seed: seed, [service], level: level)
+    cluster.advance(.seconds(6))
+    let survivor = Int(seed % 3) + 1
+    let others = (1...3).filter { $0 != survivor }
+    for node in others {
+      if seed > 3 { cluster.powerOff(node) } else { cluster.replicas.isolate(node) }
+    }
+    cluster.advance(.seconds(8))
+    #expect(cluster.holders(service.address).isEmpty)
+    cluster.replicas.heal()
+    cluster.start(others[0])
+    cluster.reportHealth(others[0], [service.address])
+    #expect(cluster.waitUntil(.seconds(20)) { !$0.holders(service.address).isEmpty })
+    cluster.advance(.seconds(1))
+    let store = cluster.replicas[survivor].replica.store
+    let entry = try #require(store.services.entries[service.address])
+    guard level == .newest else { return #expect(entry.hold?.downtime ?? .zero < .seconds(5)) }
+    #expect(entry.past.count == 1)
+    let downtime = try #require(entry.hold?.downtime)
+    #expect(downtime > .seconds(5) && downtime < .seconds(13))
+    #expect(isNear(store.addresses.entries.last?.downtime, seconds: 9))
+  }
+
+  @Test("a node that was cut off for long does not count that time, even if it wins")
+  func cutOffWinner() throws {
+    var cluster = ServiceAddressTestCluster(seed: 1, [service], level: .newest)
+    cluster.advance(.seconds(2))
+    let old = try #require(cluster.replicas.leader)
+    let away = try #require((1...3).first { $0 != old && cluster.holders(service.address) != [$0] })
+    cluster.replicas.isolate(away)
+    cluster.advance(.seconds(7))
+    cluster.kill(old)
+    cluster.replicas.heal()
+    cluster.advance(.seconds(4))
+    let store = cluster.replicas[away].replica.store
+    #expect(isNear(store.addresses.entries.last?.downtime, seconds: 1))
+    #expect(store.services.entries[service.address]?.hold?.downtime ?? .zero < .seconds(5))
+  }
+
+  @Test("idle time before a move of the VIP is no gap", arguments: [FeatureLevel(5), .newest])
+  func idleMove(level: FeatureLevel) throws {
+    var cluster = ServiceAddressTestCluster(seed: 1, [], level: level)
+    cluster.advance(.seconds(4))
+    let old = try #require(cluster.replicas.leader)
+    _ = cluster.replicas.call(old, .transferLeadership(to: nil))
+    cluster.advance(.seconds(2))
+    let claims = cluster.replicas[old].replica.store.addresses.entries.suffix(2)
+    let released = try #require(claims.first?.releasedAt)
+    let gap = try #require(claims.last?.heldAt).milliseconds - released.milliseconds
+    // What is logged below level 6 is frozen.
+    #expect(level == .newest ? gap < 500 : gap > 3500)
+  }
+}
