@@ -199,6 +199,9 @@ let ioTargets: [Target] = [
       "LoopEnvironment",
     ],
     external: nio + crypto),
+  library(
+    "Sources/Server/HostProbes", base + ["ClientProtocol", "NetworkTypes", "PosixStorage"],
+    external: nio),
   library("Sources/Server/LoopEnvironment", ["ClientServices", "Determinism"], external: nio),
   library("Sources/Server/NodeConfig", base + ["JSONText", "NetworkTypes"], external: ["CYAML"]),
   library(
@@ -214,7 +217,7 @@ let ioTargets: [Target] = [
       "GuardProtocol", "HTTPAPI", "JSONText", "KeyValueClient", "KeyValueStore", "LinuxNetwork",
       "LoopEnvironment", "NetworkTypes", "NodeConfig", "NodeRuntime", "PeerProtocol", "PeerSockets",
       "PosixStorage", "RaftCore", "Replica", "VirtualIP", "WriteAheadLog", "AddressHosting",
-      "AddressRuntime", "DurableFiles",
+      "AddressRuntime", "DurableFiles", "HostProbes",
     ], external: nio + tls + concurrency + log + ["CProcess"]),
   library("Sources/Admin/AdminSupport", base + ["ClientProtocol"], external: system),
   library(
@@ -232,7 +235,7 @@ let ioTargets: [Target] = [
       "AdminSupport", "GuardProtocol", "JSONText", "Certificates", "ChildProcesses",
       "ClientProtocol", "ClusterBootstrap", "KeyValueClient", "KeyValueStore", "LinuxNetwork",
       "NetworkTypes", "NodeConfig", "PosixStorage", "Replica", "WriteAheadLog", "AddressGuard",
-      "UnitSupervision", "DurableFiles",
+      "UnitSupervision", "DurableFiles", "HostProbes",
     ], external: nio + system + ["CProcess"]),
   library(
     "Sources/Admin/ClusterManifest",

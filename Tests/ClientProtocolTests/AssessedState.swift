@@ -74,6 +74,11 @@ struct AssessedState: Sendable, CustomTestStringConvertible {
       $0.loseLeader()
       $0.report(.logCorrupt, on: 2)
     },
+    // Nodes 1 and 2 are a majority of all three, but not of the old voters.
+    Self(.nodeUnreachable, .noQuorum, writes: .unknown) {
+      $0.jointVoters = [[NodeID(1), NodeID(3)], [NodeID(1), NodeID(2)]]
+      $0.nodes[2].reachable = false
+    },
     Self(.nodeUnreachable, .noLeader, writes: .unknown) { $0.nodes[0].reachable = false },
     Self(.superseded, .superseded, writes: .failing) {
       $0.loseLeader(unreachable: 2, 3)
@@ -110,6 +115,10 @@ struct AssessedState: Sendable, CustomTestStringConvertible {
 
   static let warnings: [Self] = [
     Self(.nodeUnreachable, .degraded) { $0.nodes[2].reachable = false },
+    Self(.linkDown, .degraded) {
+      for index in 1...2 { $0.nodes[index].details?.uptimeSeconds = 60 }
+      $0.nodes[1].details?.failedLinks = [NodeID(3)]
+    },
     Self(.diskFull, .degraded) { $0.report(.diskFull, on: 2) },
     Self(.diskHung, .degraded) { $0.report(.diskHung, on: 1) },
     Self(.memoryFull, .degraded) { $0.report(.memoryFull, on: 2) },

@@ -181,6 +181,7 @@ extension APIScenario {
     try await rootHTTP.call("DELETE", "/v1/addresses/\(address)")
     #expect(try await http.call("GET", "/v1/addresses").addresses == .array([]))
     #expect(try await http.call("GET", "/v1/status/addresses").stale == .flag(true))
+    _ = try await http.call("GET", "/v1/status/checks")
   }
 
   /// Changes membership through the target's API, using /v1 for steps that etcd's API lacks.

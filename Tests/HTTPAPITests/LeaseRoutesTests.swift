@@ -35,6 +35,7 @@ struct LeaseRoutesTests {
     #expect(
       try send("POST", "/v1/leases/renew", #"{"leases":[\#(lease),99]}"#).text
         == #"{"ttl_ms":[10000,0]}"#)
+    #expect(try send("GET", "/v1/leases/renew").status == 405)
     #expect(try send("DELETE", "/v1/leases/\(lease)").text == granted.text)
     #expect(try send("GET", "/v1/kv/a").status == 404)
     for (method, path) in [("GET", ""), ("DELETE", ""), ("POST", "/renew")] {

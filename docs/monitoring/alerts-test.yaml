@@ -119,6 +119,25 @@ tests:
           - {labels: '{alertname="QuoinLearnerLags"}', value: 1}
           - {labels: '{alertname="QuoinServiceDown"}', value: 1}
 
+  - name: an outage counts only if every node reports it
+    interval: 15s
+    input_series:
+      - {series: 'quoin_raft_has_leader{job="quoin", instance="n1"}', values: 1x80}
+      - {series: 'quoin_health_outage{job="quoin", instance="n1", verdict="no_quorum"}', values: 1x80}
+      - {series: 'quoin_health_outage{job="quoin", instance="n2", verdict="degraded"}', values: 0x39 stale}
+      - {series: 'quoin_health_outage{job="quoin", instance="n2", verdict="cannot_write"}', values: _x40 1x40}
+      - {series: 'quoin_health_problems{job="quoin", instance="n2", code="clock_skew"}', values: 1x80}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 9m
+        exp_samples:
+          - {labels: '{alertname="QuoinProblem"}', value: 1}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="QuoinProblem"}', value: 1}
+          - {labels: '{alertname="QuoinOutage"}', value: 1}
+
   - name: each service address has its own alerts
     interval: 15s
     input_series:

@@ -12,6 +12,25 @@ groups:
           summary: The cluster has no leader and cannot accept writes.
           action: "Start the voters that kvctl status shows as unreachable. If most disks are lost, see docs/guides/RECOVERY.md."
 
+      - alert: QuoinOutage
+        # A node that is cut off from a working majority reports an outage alone.
+        expr: min by (job) (quoin_health_outage) == 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "Clients cannot write, are refused, or do not reach an address."
+          action: "Run kvctl doctor."
+
+      - alert: QuoinProblem
+        # The codes that have no alert of their own.
+        expr: >-
+          max by (job, code) (quoin_health_problems{code=~"rejected|link_down|disk_hung|disk_low|log_corrupt|state_corrupt|state_differs|memory_low|duplicate_node|settings_differ|tls_reload_failed|clock_skew|snapshot_failed|vip_unverified|vip_no_standby"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The cluster has the problem {{ $labels.code }}."
+          action: "Run kvctl doctor."
+
       - alert: QuoinSuperseded
         expr: quoin_superseded == 1
         labels: {severity: critical}
@@ -134,7 +153,8 @@ groups:
           action: "Check the node's log and kvctl status. Once the cause is fixed, it writes a new snapshot automatically."
 
       - alert: QuoinCertificateEnds
-        expr: (quoin_certificate_end_timestamp_seconds > 0) - time() < 21 * 86400
+        # Fires together with the problem certificate_expiring, and also names the node.
+        expr: (quoin_certificate_end_timestamp_seconds > 0) - time() < 14 * 86400
         labels: {severity: warning}
         annotations:
           summary: "A certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}."

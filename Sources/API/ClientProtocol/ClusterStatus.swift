@@ -20,6 +20,8 @@ public struct ClusterStatus: Hashable, Sendable {
   /// The service addresses according to the leader or, without one, to the responding node. Nil if
   /// unknown, as on a follower below feature level 6.
   package var addresses: [AddressSummary]?
+  /// During a joint membership change, the old and the new voters. Otherwise empty.
+  package var jointVoters: [[NodeID]] = []
   /// The nodes that respond to a client, but not to the responding node. Only a client sets this.
   package var cutOff: [NodeID] = []
 

@@ -1,3 +1,5 @@
+internal import RaftTypes
+
 /// One field of `NodeProcessInfo`. The JSON writer, its parser, the OpenAPI schema and the peers'
 /// format are derived from `all`.
 package struct NodeInfoField: Sendable {
@@ -32,6 +34,16 @@ package struct NodeInfoField: Sendable {
         }
       }),
     flag("preferred_leader", \.isPreferredLeader),
+    flag("no_service_addresses", \.servesNoAddresses),
+    Self(
+      name: "failed_links", kind: .string,
+      read: { info in
+        let ids = info.failedLinks.map { "\($0.number)" }
+        return ids.isEmpty ? nil : ids.joined(separator: ",")
+      },
+      write: {
+        $0.failedLinks = $1.split(separator: ",").compactMap { UInt64($0).map(NodeID.init) }
+      }),
     integer("disk_free_bytes", \.diskFreeBytes),
     integer("memory_bytes", \.memoryBytes),
     integer("memory_limit_bytes", \.memoryLimitBytes),

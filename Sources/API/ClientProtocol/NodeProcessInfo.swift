@@ -1,4 +1,5 @@
 package import BinaryCodec
+package import RaftTypes
 
 /// Process and host information in a node's status. The durations are at most one second out of
 /// date.
@@ -15,6 +16,10 @@ package struct NodeProcessInfo: Hashable, Sendable {
   package var lagMilliseconds: UInt64?
   package var isWitness = false
   package var isPreferredLeader = false
+  /// Whether the node is known to have no `addresses.networks`.
+  package var servesNoAddresses = false
+  /// The members to which the node's latest attempt to connect has failed.
+  package var failedLinks: [NodeID] = []
   package var diskFreeBytes: UInt64?
   /// The memory that counts against `memory.limit`, and that limit.
   package var memoryBytes: UInt64?

@@ -22,6 +22,8 @@ package protocol HTTPNodeDelegate: AnyObject {
   func fetchVIPHistory(_ completion: @escaping Completion<VIPClaimHistory>)
   /// Reports the service addresses according to the applied log entries.
   func fetchLocalAddresses(_ completion: @escaping Completion<ServiceAddressOverview>)
+  /// Tests this node's disk, its paths to the other members and its host's limits.
+  func checkHost(_ completion: @escaping Completion<[HostCheck]>)
   /// Reports this node's recovery epoch and any others that it has detected. The result is nil if
   /// the node belongs to no cluster.
   func fetchEpochs(_ completion: @escaping Completion<RecoveryEpochReport?>)
@@ -53,6 +55,10 @@ extension HTTPNodeDelegate {
 
   package func fetchLocalAddresses(_ completion: @escaping Completion<ServiceAddressOverview>) {
     completion(.success(ServiceAddressOverview(lines: [], candidates: [])))
+  }
+
+  package func checkHost(_ completion: @escaping Completion<[HostCheck]>) {
+    completion(.success([]))
   }
 
   package func fetchEpochs(_ completion: @escaping Completion<RecoveryEpochReport?>) {

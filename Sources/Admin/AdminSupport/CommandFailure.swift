@@ -17,6 +17,8 @@ package struct CommandFailure: Error, CustomStringConvertible {
   package let message: String
   /// The cause of the client error that `message` reports, if any.
   package let cause: ClientError.Cause?
+  /// Whether no node responded at all.
+  package var isSilence = false
 
   package init(_ message: String, status: Status = .failed, cause: ClientError.Cause? = nil) {
     self.status = status

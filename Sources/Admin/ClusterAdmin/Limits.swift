@@ -1,5 +1,13 @@
 /// Size limits and timeouts of the ClusterAdmin module.
 enum Limits {
+  /// How long `kvctl doctor` waits for a node to identify itself, and for its checks. Those take up
+  /// to 3 s, after any that are already running.
+  static let hostLookup = Duration.seconds(2)
+  static let hostChecks = Duration.seconds(8)
+  /// How long a program that only reports something may run.
+  static let reportTimeout = Duration.seconds(10)
+  /// The most lines of one log in a bundle.
+  static let bundleLogLines = 2000
   /// The wait for a new address's first check result: the 4 s conflict probe, plus a margin.
   static let firstCheckWait = Duration.seconds(6)
   /// How long `setup` waits for a host in the same subnet to claim the new VIP.

@@ -90,7 +90,7 @@ package struct LocalCluster: Sendable {
 
   /// Returns the paths of all `n<ID>` entries in `directory`, or an empty array if it does not
   /// exist.
-  static func nodeDirectories(_ directory: String) throws(CommandFailure) -> [String] {
+  package static func nodeDirectories(_ directory: String) throws(CommandFailure) -> [String] {
     try names(in: directory).filter { name in
       name.first == "n" && UInt64(name.dropFirst()) != nil
     }

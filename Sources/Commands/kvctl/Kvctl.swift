@@ -38,7 +38,8 @@ struct Kvctl: AsyncParsableCommand {
       CommandGroup(
         name: "Cluster",
         subcommands: [
-          SetupCommand.self, StatusCommand.self, TopCommand.self, MemberCommand.self,
+          SetupCommand.self, StatusCommand.self, DoctorCommand.self, TopCommand.self,
+          MemberCommand.self,
           LeaderCommand.self, NodeCommand.self, ClusterCommand.self, ApplyCommand.self,
           DumpCommand.self,
         ]),

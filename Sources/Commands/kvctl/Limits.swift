@@ -3,6 +3,8 @@ enum Limits {
   /// The least timeout of a forced pin. The node waits for its lease to end and its unit to stop,
   /// and then probes the address for four seconds.
   static let forcedPinTimeout = Duration.seconds(60)
+  /// Each forced pin in progress needs a connection.
+  static let concurrentPins = 32
   /// Maximum bytes of a value or transaction read from a file: the capacity of one log entry
   /// (`EntryFormat.payloadLimit`). The server enforces its own lower limits.
   static let inputBytes = 16 << 20

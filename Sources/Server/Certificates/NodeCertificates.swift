@@ -62,6 +62,11 @@ package final class NodeCertificates: Sendable {
     files.withLock { _ in reload(since: since, hosts: hosts, at: now) }
   }
 
+  private let lastProblem = Mutex<String?>(nil)
+
+  /// Why the latest reload rejected a file, if it did.
+  package var reloadProblem: String? { lastProblem.withLock { $0 } }
+
   /// Stores an update of the cluster's CA, and uses it for all later connections.
   package func apply(_ update: CARotationStep, at now: Date) throws(CertificateManagementError)
     -> [Event]
@@ -91,8 +96,10 @@ package final class NodeCertificates: Sendable {
         try use(contents)
         if events.isEmpty { events = [.reloaded] }
       }
+      lastProblem.withLock { [problem] in $0 = problem.map { "\($0)" } }
       return events + (problem.map { deduplicated(.unusable($0)) } ?? expiryWarnings(at: now))
     } catch {
+      lastProblem.withLock { $0 = "\(error)" }
       return deduplicated(.unusable(error))
     }
   }

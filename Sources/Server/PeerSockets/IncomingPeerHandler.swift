@@ -28,8 +28,14 @@ final class IncomingPeerHandler: ChannelInboundHandler {
   private var decoder = FrameDecoder(limit: Limits.handshakeBody)
   private var closeReason = ConnectionCloseReason()
   private var delivered = false
+  private var hasReceived = false
 
   init(of hub: PeerConnectionManager) { self.hub = hub }
+
+  /// `kvctl doctor` tests the path with a segment of zeros, which starts no handshake.
+  static func isMTUProbe(_ start: ByteBuffer) -> Bool {
+    start.readableBytes >= 512 && start.readableBytesView.allSatisfy { $0 == 0 }
+  }
 
   func channelActive(context: ChannelHandlerContext) {
     channel = context.channel
@@ -47,6 +53,8 @@ final class IncomingPeerHandler: ChannelInboundHandler {
     if case .closed = state { return }
     let bytes = unwrapInboundIn(data)
     hub.receivedBytes += UInt64(bytes.readableBytes)
+    if !hasReceived, Self.isMTUProbe(bytes) { return disconnect() }
+    hasReceived = true
     bytes.withUnsafeReadableBytes { decoder.feed($0) }
     do throws(PeerError) {
       while let raw = try nextFrame() {

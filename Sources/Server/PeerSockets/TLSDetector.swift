@@ -32,7 +32,7 @@ final class TLSDetector: ChannelInboundHandler, RemovableChannelHandler {
       } catch {
         return connection.reject("cannot start TLS: \(error.shortDescription)")
       }
-    } else if !security.allowsPlaintext {
+    } else if !security.allowsPlaintext, !IncomingPeerHandler.isMTUProbe(bytes) {
       return connection.reject(
         "the peer does not use TLS, but tls.members is on here; rejoin it with kvctl setup --join")
     }

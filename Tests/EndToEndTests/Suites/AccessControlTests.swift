@@ -141,7 +141,7 @@ extension EndToEnd {
       "GET /v1/cluster/limits", "GET /v1/cluster/members", "GET /v1/vip", "GET /v1/vip/history",
       "GET /v1/addresses", "GET /v1/moment", "GET /v1/auth", "GET /v1/users", "GET /v1/roles",
       "POST /v1/leases", "GET /v1/operations/{name}", "POST /v1/operations/{name}",
-      "GET /openapi.json", "GET /v1/status/addresses",
+      "GET /openapi.json", "GET /v1/status/addresses", "GET /v1/status/checks",
     ]
   }
 }

@@ -18,6 +18,8 @@ final class NetworkHost: Sendable {
     try namespace.sh("echo 1 >/proc/sys/net/ipv4/ip_forward")
   }
 
+  var commandPrefix: [String] { namespace.commandPrefix }
+
   /// Starts a command on this host. It may begin with environment variables, as for env(1).
   func launch(_ command: [String]) throws -> Cluster.RunningCommand {
     try cluster.launch("env", namespace.commandPrefix + ["env"] + command)

@@ -23,7 +23,7 @@ package struct ClusterAssessment: Hashable, Sendable {
   package struct Problem: Hashable, Sendable, CustomStringConvertible {
     package let code: HealthCode
     /// Whether clients are affected now, or may be. Otherwise the problem is a warning.
-    package let isOutage: Bool
+    package var isOutage: Bool
     package var node: NodeID?
     /// The service address that the problem is about, if any.
     package var address: String?
@@ -31,7 +31,9 @@ package struct ClusterAssessment: Hashable, Sendable {
     package let message: String
     package var remedy: String
 
-    init(_ code: HealthCode, of node: NodeID? = nil, _ message: String, isOutage: Bool = false) {
+    package init(
+      _ code: HealthCode, of node: NodeID? = nil, _ message: String, isOutage: Bool = false
+    ) {
       (self.code, self.node, self.message, self.isOutage) = (code, node, message, isOutage)
       remedy = code.remedy
     }
@@ -55,7 +57,7 @@ package struct ClusterAssessment: Hashable, Sendable {
     let found = ProblemFinder(status: status, quorum: quorum).problems
     problems = found.filter(\.isOutage) + found.filter { !$0.isOutage }
     self.quorum = quorum
-    toleratedFailures = quorum.isLed ? status.canLose : 0
+    toleratedFailures = quorum.isLed ? max(0, status.canLose - status.votersBehindFailedLinks) : 0
     (reads, writes) = (quorum.reads, quorum.writes)
     vip = status.vip.map { vip in
       guard let holder = status.nodes.first(where: { $0.id == vip.holder }) else {
@@ -97,11 +99,23 @@ package struct QuorumEvidence: Hashable, Sendable {
 
   init(_ status: ClusterStatus) {
     let connected = status.nodes.filter(status.isConnected)
-    voters = status.nodes.count(where: \.isVoter)
-    reachable = connected.count(where: \.isVoter)
-    storing = connected.count { $0.isVoter && $0.canStore }
+    let all = status.nodes.filter(\.isVoter).map(\.id)
+    let counts = status.jointVoters.map { Self.count($0, among: connected) }
+    // A joint configuration needs a majority of each set, so the weaker one decides.
+    let weakest = counts.min { a, b in
+      (a.reachable > a.voters / 2 ? 1 : 0, a.storing - a.voters / 2)
+        < (b.reachable > b.voters / 2 ? 1 : 0, b.storing - b.voters / 2)
+    }
+    (voters, reachable, storing) = weakest ?? Self.count(all, among: connected)
     leader = connected.first { $0.id == status.leader }
     isLeaderKnown = status.leader != nil
+  }
+
+  private static func count(_ voters: [NodeID], among connected: [NodeStatus])
+    -> (voters: Int, reachable: Int, storing: Int)
+  {
+    let reachable = connected.filter { voters.contains($0.id) }
+    return (voters.count, reachable.count, reachable.count(where: \.canStore))
   }
 
   package var needed: Int { voters / 2 + 1 }
@@ -124,5 +138,31 @@ extension ClusterStatus {
   /// Whether `node` responded to the reporting node over the peer connection.
   package func isConnected(_ node: NodeStatus) -> Bool {
     node.reachable && !cutOff.contains(node.id)
+  }
+
+  /// The failed links between nodes that both respond. Peers take a moment to find a new process.
+  var failedLinks: [(from: NodeStatus, to: NodeStatus)] {
+    let settled = nodes.filter {
+      isConnected($0) && $0.details?.uptimeSeconds ?? 0 >= Limits.reconnectSeconds
+    }
+    return settled.flatMap { from in
+      settled.filter { from.details?.failedLinks.contains($0.id) == true }.map { (from, $0) }
+    }
+  }
+
+  /// How many voters must be left out so that the rest all reach each other. A leader may get along
+  /// without a link between followers, but its successor would not.
+  fileprivate var votersBehindFailedLinks: Int {
+    var links = failedLinks.filter { $0.from.isVoter && $0.to.isVoter }.map {
+      [$0.from.id, $0.to.id]
+    }
+    var count = 0
+    while let worst = links.joined().max(by: { a, b in
+      links.count { $0.contains(a) } < links.count { $0.contains(b) }
+    }) {
+      links.removeAll { $0.contains(worst) }
+      count += 1
+    }
+    return count
   }
 }

@@ -11,7 +11,7 @@ struct ProblemFinder {
   var problems: [Problem] {
     let all =
       status.nodes.flatMap(problems) + leadership + vip + addresses + differingSettings + clocks
-      + differingStates
+      + differingStates + links
     return HealthCode.allCases.flatMap { code in all.filter { $0.code == code } }
   }
 
@@ -91,6 +91,14 @@ struct ProblemFinder {
     return [Problem(.noLeader, message, isOutage: true)]
   }
 
+  private var links: [Problem] {
+    status.failedLinks.map { from, to in
+      Problem(
+        .linkDown, of: from.id, "cannot connect to \(to.id) at \(to.peerAddress)",
+        isOutage: !quorum.isLed && from.isVoter && to.isVoter)
+    }
+  }
+
   private var vip: [Problem] {
     guard let vip = status.vip, vip.holder == nil else { return [] }
     let state = quorum.isComplete || quorum.isLed ? "no holder" : "no holder that can be reached"
@@ -107,7 +115,7 @@ struct ProblemFinder {
         if status.leader == nil, address.state != .serving {
           found[0].remedy =
             "restore the quorum or, if all other hosts are off, run kvctl address pin "
-            + "\(address.address) --force"
+            + "--all --force"
         }
       }
       if address.state == .serving, address.failedBackends > 0 {

@@ -10,6 +10,9 @@ package enum ReleasedRemarks {
   package static let rejectedPrefix = "is rejected by"
   package static let supersededPrefix = "is superseded by recovery"
   package static let addressSuffix = ": see kvctl address ls"
+  /// Below level 5, these stand for the flags `isLeaving` and `blocksTakeover` of a health report.
+  package static let leaving = "the node is stopping"
+  package static let survivorsPrefix = "the unit may still be running: "
 
   private static let prefixes: [(text: String, code: HealthCode)] = [
     (diskFull, .diskFull), (memoryFull, .memoryFull), (diskHung, .diskHung),
@@ -49,7 +52,20 @@ package enum ReleasedRemarks {
 
   /// The remarks to send below feature level 6: those that 0.3.0 would have sent.
   package static func remarks(for conditions: [NodeCondition]) -> [String] {
-    conditions.filter { $0.code != .logCorrupt && $0.code != .stateCorrupt }.map(\.message)
+    conditions.filter { ![.logCorrupt, .stateCorrupt, .tlsReloadFailed].contains($0.code) }
+      .map(\.message)
+  }
+
+  package static func isLeaving(_ health: ServiceHealth) -> Bool { health.remark == leaving }
+
+  package static func reportsSurvivors(_ health: ServiceHealth) -> Bool {
+    health.state == .unable && health.remark.hasPrefix(survivorsPrefix)
+  }
+
+  /// The rest of an address's problem, if it begins by restating the address's state.
+  package static func detail(ofAddressProblem problem: String) -> Substring? {
+    ["is down ", "is in an unknown state "].first(where: problem.hasPrefix)
+      .map { problem.dropFirst($0.count) }
   }
 
   /// Whether the detail of a failed readiness check says that a peer rejects the node.

@@ -36,13 +36,10 @@ extension RequestContext {
   }
 
   /// Pins or releases an address on this node, which must have no quorum.
-  /// - Parameter hasRootCertificate: The certificate was accepted without a look at the users,
-  ///   which a restarted node may not have loaded.
   package func forcePin(
-    _ name: String, isPinned: Bool, hasRootCertificate: Bool,
+    _ name: String, isPinned: Bool,
     _ completion: @escaping Completion<IPAddress>
   ) {
-    let caller = hasRootCertificate ? Caller.user(AuthChange.root, password: 0) : caller
     submit(.services(.forcePin(name, isPinned)), as: caller) { reply in
       guard case .services(.forced(let address)) = reply.body else {
         return completion(.failure(reply.body.failure))

@@ -85,17 +85,24 @@ package final class ClientRequestDispatcher {
   /// Requests a leadership transfer to `node`, unless the current leader is itself a preferred
   /// leader.
   package func requestLeadership(for node: NodeID) {
-    func send(_ request: ClientRequest, _ next: @escaping (ClientReply) -> Void) {
-      submit(
-        request, as: .cluster, timeout: Limits.synchronizeTimeout, minIndex: nil,
-        to: ReplyHandler(next), tag: 0)
+    fetchOwnStatus { status in
+      let leader = status?.nodes.first { $0.id == status?.leader }
+      guard leader?.details?.isPreferredLeader == false else { return }
+      self.submitOwn(.transferLeadership(to: node)) { _ in }
     }
-    send(.clusterStatus) { reply in
-      guard case .status(let status) = reply.body,
-        status.nodes.first(where: { $0.id == status.leader })?.details?.isPreferredLeader == false
-      else { return }
-      send(.transferLeadership(to: node)) { _ in }
+  }
+
+  /// Collects the cluster's status for the node's own use. The result is nil after an error.
+  package func fetchOwnStatus(_ completion: @escaping (ClusterStatus?) -> Void) {
+    submitOwn(.clusterStatus) { reply in
+      if case .status(let status) = reply.body { completion(status) } else { completion(nil) }
     }
+  }
+
+  private func submitOwn(_ request: ClientRequest, _ next: @escaping (ClientReply) -> Void) {
+    submit(
+      request, as: .cluster, timeout: Limits.synchronizeTimeout, minIndex: nil,
+      to: ReplyHandler(next), tag: 0)
   }
 
   /// Validates and encodes a write, generating the ID of any lease that it creates.

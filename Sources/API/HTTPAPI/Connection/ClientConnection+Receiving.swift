@@ -292,7 +292,7 @@ extension ClientConnection {
     if certificate == .rootCertificate, request.fields.credential == nil,
       Routes.openToRootCertificate.contains(where: { $0 === request.route })
     {
-      request.credential = .rootCertificate
+      (request.credential, request.caller) = (.rootCertificate, .user(AuthChange.root, password: 0))
       dispatch(request)
     } else if server.services.requiresAuthentication || request.fields.credential != nil {
       authenticate(request)

@@ -85,6 +85,16 @@ extension JSONWriter {
     beginArray()
     for node in status.nodes { write(node) }
     endArray()
+    if !status.jointVoters.isEmpty {
+      name("joint_voters")
+      beginArray()
+      for voters in status.jointVoters {
+        beginArray()
+        for node in voters { value(node.number) }
+        endArray()
+      }
+      endArray()
+    }
     if let addresses = status.addresses { write(addresses) }
     name("health")
     writeAssessment(of: status)

@@ -65,6 +65,23 @@ extension JSONWriter {
     endArray()
   }
 
+  mutating func write(_ checks: [HostCheck]) {
+    beginObject()
+    name("checks")
+    beginArray()
+    for check in checks {
+      beginObject()
+      member("name", check.name)
+      member("result", check.result.rawValue)
+      if let code = check.code { member("code", code.rawValue) }
+      if let peer = check.peer { member("peer", peer.number) }
+      member("message", check.message)
+      endObject()
+    }
+    endArray()
+    endObject()
+  }
+
   mutating func writeHealth(of status: ClusterStatus, _ assessment: ClusterAssessment) {
     beginObject()
     member("healthy", assessment.survivesFailure)

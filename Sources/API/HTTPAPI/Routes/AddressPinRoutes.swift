@@ -50,8 +50,7 @@ enum AddressPinRoutes {
   {
     let name = try request.addressOrName()
     return try request.serve(limits) {
-      $0.forcePin(
-        name, isPinned: isPinned, hasRootCertificate: request.credential == .rootCertificate, $1)
+      $0.forcePin(name, isPinned: isPinned, $1)
     } render: { _, response in
       response.json.beginObject()
       response.json.member("done", true)

@@ -5,19 +5,21 @@ internal import RaftTypes
 
 /// Routes for cluster status, leadership, upgrades and limits.
 enum ClusterRoutes {
+  static let cluster = Route(
+    .get, "/v1/cluster",
+    """
+    returns leader, term, VIP, nodes and the cluster's [`health`](HEALTH.md); streams changes \
+    with `Accept: text/event-stream`
+    """
+  ) { request, limits throws(ClientError) in
+    guard !request.fields.accepts.prefersEvents else {
+      return .run { ClusterStatusStream(request, from: $0) }
+    }
+    return try fullStatus(request, limits)
+  }
+
   static let all = [
-    Route(
-      .get, "/v1/cluster",
-      """
-      returns leader, term, VIP, nodes and the cluster's [`health`](HEALTH.md); streams changes \
-      with `Accept: text/event-stream`
-      """
-    ) { request, limits throws(ClientError) in
-      guard !request.fields.accepts.prefersEvents else {
-        return .run { ClusterStatusStream(request, from: $0) }
-      }
-      return try fullStatus(request, limits)
-    },
+    cluster,
     Route(
       .get, "/v1/cluster/leader", "returns `leader`, its `client` address and `term`",
       action: status { $0.json.writeLeader(of: $1) }),

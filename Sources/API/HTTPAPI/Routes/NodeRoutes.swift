@@ -18,6 +18,16 @@ enum NodeRoutes {
     response.json.write(health, founding: founding)
   }
 
+  static let hostChecks = Route(
+    .get, "/v1/status/checks",
+    "runs this node's tests for [`kvctl doctor`](HEALTH.md#doctor); takes up to 3 s",
+    reporting: [HostCheck].self
+  ) { _, server, completion in
+    server.port.checkHost(completion)
+  } render: { result, _, _, response throws(ClientError) in
+    response.json.write(try result.get())
+  }
+
   private struct ProbeResult {
     let isPassed: Bool
     let checks: [NodeHealth.Check]
@@ -63,7 +73,7 @@ enum NodeRoutes {
   }
 
   static let all: [Route] = [
-    status,
+    status, hostChecks,
     probe("/livez", "liveness probe: 200 while the process is working") { _, server, completion in
       server.port.fetchHealth { result in
         completion(result.map { ProbeResult($0.checks, isPassed: $0.isAlive) })

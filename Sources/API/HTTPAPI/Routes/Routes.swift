@@ -14,7 +14,8 @@ enum Routes {
   /// on nodes that have no leader and may not have loaded any users.
   static let openToRootCertificate = [
     NodeRoutes.status, RecoveryEpochRoutes.list, RecoveryEpochRoutes.dismiss,
-    AddressPinRoutes.forcePin, AddressPinRoutes.forceUnpin,
+    AddressPinRoutes.forcePin, AddressPinRoutes.forceUnpin, ServiceAddressRoutes.localList,
+    NodeRoutes.hostChecks, ClusterRoutes.cluster,
   ]
 
   /// Routes that stay available while a restarted node replays its log. During the replay, callers
@@ -23,7 +24,7 @@ enum Routes {
   /// generation created by disaster recovery).
   static let openDuringLogReplay: Set = [
     "GET /v1/status", "GET /v1/vip", "GET /v1/vip/history", "GET /v1/cluster/limits",
-    "GET /v1/cluster/epochs", "GET /metrics", "GET /v1/status/addresses",
+    "GET /v1/cluster/epochs", "GET /metrics", "GET /v1/status/addresses", "GET /v1/status/checks",
   ]
 
   private static let keyPrefix: StaticString = "/v1/kv/"
@@ -42,13 +43,19 @@ enum Routes {
       }
     } else {
       for route in table where route.method == wanted {
-        if let name = route.path.match(in: path) { return (route, name) }
+        if let name = match(route, path) { return (route, name) }
       }
     }
     guard let allow = allowedMethods(at: path) else {
       throw HTTPRejection(.noSuchRoute(suggestedPath(for: path)))
     }
     throw HTTPRejection(.noSuchMethod(method.name, allow), allow: allow)
+  }
+
+  /// `/v1/leases/renew` is a route of its own, and never the lease "renew".
+  private static func match(_ route: Route, _ path: Bytes) -> Bytes? {
+    guard let name = route.path.match(in: path) else { return nil }
+    return !name.isEmpty && path.elementsEqual("/v1/leases/renew".utf8) ? nil : name
   }
 
   /// Returns `path` without redundant slashes if that matches a route, otherwise nil. Extra slashes
@@ -66,7 +73,7 @@ enum Routes {
   static func allowedMethods(at path: Bytes) -> String? {
     let isAny = path.elementsEqual("*".utf8)
     var methods: [String] = []
-    for route in table where isAny || route.path.match(in: path) != nil {
+    for route in table where isAny || match(route, path) != nil {
       let more = route.method == .get ? ["GET", "HEAD"] : [route.method.name]
       for method in more where !methods.contains(method) { methods.append(method) }
     }

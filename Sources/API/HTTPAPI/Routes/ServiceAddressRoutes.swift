@@ -8,7 +8,7 @@ internal import RaftTypes
 
 /// Routes that manage service addresses and drain nodes.
 enum ServiceAddressRoutes {
-  private static let localList = Route(
+  static let localList = Route(
     .get, "/v1/status/addresses",
     "lists service addresses as this node knows them; needs no leader, and may be stale",
     [.timeout], reporting: ServiceAddressOverview.self

@@ -28,6 +28,10 @@ extension JSONReplyParser {
       case "nodes":
         try scanner.beginArray()
         while try scanner.nextElement() { status.nodes.append(try node(&scanner)) }
+      case "joint_voters":
+        status.jointVoters = try array(&scanner) { scanner throws(JSONError) in
+          try array(&scanner) { scanner throws(JSONError) in NodeID(try scanner.readUInt64()) }
+        }
       case "addresses": status.addresses = try array(&scanner, of: addressSummary)
       default: return false
       }
@@ -138,6 +142,32 @@ extension JSONReplyParser {
       return true
     }
     return NodeCondition(code, message)
+  }
+
+  /// Parses the response to `GET /v1/status/checks`.
+  static func hostChecks(_ scanner: inout JSONScanner) throws(JSONError) -> [HostCheck] {
+    var checks: [HostCheck] = []
+    try members(&scanner) { name, scanner throws(JSONError) in
+      if name == "checks" { checks = try array(&scanner, of: hostCheck) }
+      return name == "checks"
+    }
+    return checks
+  }
+
+  private static func hostCheck(_ scanner: inout JSONScanner) throws(JSONError) -> HostCheck {
+    var check = HostCheck("", "")
+    try members(&scanner) { name, scanner throws(JSONError) in
+      switch name {
+      case "name": check.name = try scanner.readString()
+      case "result": check.result = .init(rawValue: try scanner.readString()) ?? .note
+      case "code": check.code = HealthCode(name: try scanner.readString())
+      case "peer": check.peer = try optionalNode(&scanner)
+      case "message": check.message = try scanner.readString()
+      default: return false
+      }
+      return true
+    }
+    return check
   }
 
   private static func addressSummary(

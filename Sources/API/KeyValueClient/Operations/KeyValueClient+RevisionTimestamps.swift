@@ -41,4 +41,11 @@ extension KeyValueClient {
     request.takesTimeout = false
     return try await perform(request, .read) { reply throws(ReplyDecodingError) in reply.body }
   }
+
+  /// Runs the node's tests for `kvctl doctor`.
+  package func hostChecks() async throws(ClientError) -> [HostCheck] {
+    var request = HTTPRequest(.get, "/v1/status/checks")
+    request.takesTimeout = false
+    return try await read(request, JSONReplyParser.hostChecks).0
+  }
 }

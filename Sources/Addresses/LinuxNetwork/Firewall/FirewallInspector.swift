@@ -49,7 +49,11 @@ package final class FirewallInspector {
     }
   }
 
-  /// Throws `inProgress` for as long as there is no result.
+  /// Throws EINPROGRESS for as long as there is no result.
+  package func result(for traffic: ServiceTraffic) throws(NetworkError) -> String? {
+    try result(for: traffic, at: BootClock.now())
+  }
+
   func result(for traffic: ServiceTraffic, at now: Instant) throws(NetworkError) -> String? {
     if now >= nextCleanup { cleanUp(at: now) }
     try monitor.update(at: now)

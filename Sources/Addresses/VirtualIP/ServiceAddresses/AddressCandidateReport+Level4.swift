@@ -4,13 +4,12 @@ internal import NetworkTypes
 
 // Below feature level 5, a report has no `isLeaving`, so a stopping node reports bad health.
 extension AddressCandidateReport {
-  static let leavingRemark = "the node is stopping"
-
   /// An older leader recalls a failing holder only if it has a successor, and assigns nothing to a
   /// node that is unable.
   mutating func encodeLeavingAsHealth(isAssigned: (IPAddress) -> Bool) {
     for (address, found) in health where found.state == .healthy {
-      health[address] = ServiceHealth(isAssigned(address) ? .failing : .unable, Self.leavingRemark)
+      health[address] = ServiceHealth(
+        isAssigned(address) ? .failing : .unable, ReleasedRemarks.leaving)
     }
   }
 
@@ -18,7 +17,7 @@ extension AddressCandidateReport {
   func decodingLeaving() -> Self {
     guard appliedIndex == nil else { return self }
     var report = self
-    for (address, found) in health where found.remark == Self.leavingRemark {
+    for (address, found) in health where ReleasedRemarks.isLeaving(found) {
       (report.isLeaving, report.health[address]) = (true, ServiceHealth(.healthy))
     }
     return report

@@ -450,7 +450,7 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
       // A stopping node is no standby.
       for entry in entries where received?.report.isLeaving == true && entry.hold?.node != node {
         guard health[entry.service.address]?.state == .healthy else { continue }
-        health[entry.service.address] = .init(.unknown, AddressCandidateReport.leavingRemark)
+        health[entry.service.address] = .init(.unknown, ReleasedRemarks.leaving)
       }
       return ServiceAddressOverview.Candidate(
         node: node, isDrained: isDrained,

@@ -107,7 +107,7 @@ struct ForwardingSetup {
   /// ifquery also prints defaults, and 1 is that of "inet6 dhcp" (interfaces(5)).
   private static func isResetByIfupdown(_ name: String) async throws(CommandFailure) -> Bool {
     guard access(ifquery, X_OK) == 0 else { return false }
-    let options = try await SystemdController.run([ifquery, "--", name]).output
+    let options = try await ProgramOutput([ifquery, "--", name]).text
     return options.contains("accept_ra: 1") || options.contains("accept-ra: 1")
   }
 

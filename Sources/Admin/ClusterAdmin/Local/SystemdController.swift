@@ -1,5 +1,4 @@
 internal import AdminSupport
-internal import ChildProcesses
 internal import ClusterBootstrap
 internal import Glibc
 
@@ -48,11 +47,11 @@ enum SystemdController {
       try await control([restarting ? "restart" : "start", unit], monitor: monitor)
     } catch {
       guard !monitor.isInterrupted else { throw error }
-      let log = try? await run([
+      let log = try? await ProgramOutput([
         "journalctl", "--quiet", "--identifier=kvnode", "--since=@\(startTime)", "--lines=1",
         "--output=cat",
       ])
-      guard let line = log?.output, !line.isEmpty else { throw error }
+      guard let line = log?.text, !line.isEmpty else { throw error }
       throw CommandFailure("the node failed to start: \(line.trimmingPrefix("kvnode: "))")
     }
   }
@@ -83,31 +82,8 @@ enum SystemdController {
   private static func control(
     _ arguments: [String], monitor: any ProgressMonitor = NoOpProgressMonitor()
   ) async throws(CommandFailure) -> String {
-    let (succeeded, output) = try await run(["systemctl"] + arguments, monitor: monitor)
-    guard !succeeded else { return output }
-    throw CommandFailure("systemctl \(arguments.joined(separator: " ")) failed: \(output)")
-  }
-
-  /// Runs a program, and returns its output as one line.
-  static func run(
-    _ arguments: [String], monitor: any ProgressMonitor = NoOpProgressMonitor()
-  ) async throws(CommandFailure) -> (succeeded: Bool, output: String) {
-    let log = "/run/kvctl-\(getpid()).log"
-    defer { unlink(log) }
-    let process: ChildProcess
-    do throws(SpawnError) {
-      process = try ChildProcess(ProcessInvocation(arguments), as: .daemon, log: log)
-    } catch {
-      throw CommandFailure(error.description)
-    }
-    while process.exitStatus() == nil {
-      guard !monitor.isInterrupted else {
-        process.kill()
-        throw CommandFailure("interrupted")
-      }
-      try? await Task.sleep(for: .milliseconds(20))
-    }
-    let lines = ((try? TextFileReader.contents(of: log)) ?? "").split(separator: "\n")
-    return (process.exitStatus() == .exited(0), lines.joined(separator: " "))
+    let output = try await ProgramOutput(["systemctl"] + arguments, monitor: monitor)
+    guard !output.succeeded else { return output.text }
+    throw CommandFailure("systemctl \(arguments.joined(separator: " ")) failed: \(output.text)")
   }
 }

@@ -5,7 +5,7 @@ internal import NIOCore
 internal import RaftTypes
 
 /// The cluster's status, merged from the responses of several endpoints.
-package struct MergedClusterStatus {
+package struct MergedClusterStatus: Sendable {
   /// The status reported by one endpoint.
   struct EndpointStatus: Equatable, Sendable {
     let endpoint: Endpoint
@@ -135,9 +135,11 @@ extension MergedClusterStatus {
       } else {
         "start the cluster (kvctl cluster up)"
       }
-    return CommandFailure(
+    var failure = CommandFailure(
       "no node responds at \(queried): \(advice) or pass --endpoints with the nodes' own addresses",
       status: .unavailable)
+    failure.isSilence = true
+    return failure
   }
 
   /// Throws if the endpoints belong to different clusters. Endpoints whose status request failed

@@ -33,9 +33,8 @@ struct StatusCommand: AsyncParsableCommand {
       connection.resolvedWithoutVIPCheck(dialer: dialer),
       timeout: timeout, dialer: dialer)
     for warning in view.warnings { Terminal.printError(warning) }
-    if let list = try await addresses(of: view, dialer: dialer) {
-      view.status.addresses = list.summaries
-    }
+    try await view.completeAddresses(
+      isRequired: check, by: connection, timeout: timeout, dialer: dialer)
     let screen = StatusScreen(status: view.status, isWide: width.isWide)
     var printer = Printer()
     switch output.format {
@@ -56,29 +55,5 @@ struct StatusCommand: AsyncParsableCommand {
         "the cluster \(effect): \(subject)\(cause.message); \(cause.remedy)", status: .unavailable)
     }
     if check { throw CommandFailure("\(cause); \(cause.remedy)") }
-  }
-
-  /// Lists the service addresses if the status lacks them, as from a server below feature level 6,
-  /// or if a new leader is still waiting for their reports. Without `--check`, the leader's
-  /// conditions are enough if the request fails.
-  private func addresses(
-    of view: MergedClusterStatus, dialer: Dialer
-  ) async throws -> ServiceAddressList? {
-    let status = view.status
-    let isAbridged = status.nodes.contains {
-      $0.has(.addressDown) || $0.has(.addressUnknown) || $0.has(.addressNoFailover)
-    }
-    let isNeeded = status.addresses?.contains { $0.state == .unknown } ?? (check || isAbridged)
-    guard let leader = status.leader, status.level > .first, isNeeded else { return nil }
-    // The configured endpoints may begin with the node that has just failed.
-    let endpoint = await view.endpoint(of: leader, within: timeout, dialer: dialer)
-    do {
-      let client =
-        try endpoint.map { dialer.client($0, within: timeout) } ?? connection.client(dialer: dialer)
-      return try await client.settledServiceAddresses()
-    } catch {
-      if check { throw error }
-      return nil
-    }
   }
 }

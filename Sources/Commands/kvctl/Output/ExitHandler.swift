@@ -26,10 +26,15 @@ enum ExitHandler {
         + "--context \(context.name); to use another cluster, run kvctl context unset")
   }
 
+  /// The failure's message, with the advice that fits this command's connection settings.
+  static func text(of failure: CommandFailure) -> String {
+    let hint = failure.cause == .tlsRequired ? hint.withLock(\.self) : nil
+    return hint.map { "this node requires TLS: \($0)" }
+      ?? advice(failure.message, in: context.withLock(\.self))
+  }
+
   private static func printError(_ message: String, cause: ClientError.Cause? = nil) {
-    let hint = cause == .tlsRequired ? hint.withLock(\.self) : nil
-    Terminal.printError(
-      hint.map { "this node requires TLS: \($0)" } ?? advice(message, in: context.withLock(\.self)))
+    Terminal.printError(text(of: CommandFailure(message, cause: cause)))
   }
 
   static func terminate(_ error: any Error) -> Never {

@@ -15,25 +15,39 @@ struct AddressPinCommand: AsyncParsableCommand {
       Otherwise two hosts may serve the address. Run it as root on that host, without --user, \
       because the node may be unable to verify a password. It waits up to a minute.
 
+      --all --force pins every address that this node may hold. It refuses if another node that \
+      may hold one of them responds.
+
       Examples:
         kvctl address pin db
         kvctl address pin db --force
+        kvctl address pin --all --force
       """)
 
-  @Argument(help: AddressCommand.nameHelp) var address: String
+  @Argument(help: AddressCommand.nameHelp) var address: String?
+  @Flag(help: "With --force: pin all addresses that this node may hold.") var all = false
   @Flag(help: "Take the address on this node, which has no quorum.") var force = false
   @Flag(help: "Confirm that the other hosts are off.") var yes = false
   @OptionGroup var connection: ConnectionOptions
 
+  func validate() throws {
+    guard all != (address != nil) else { throw ValidationError("Specify an address or --all.") }
+    if all, !force { throw ValidationError("--all needs --force.") }
+  }
+
   func run() async throws {
     do {
-      if force { try await runWithoutQuorum() } else { try await runWithQuorum() }
+      if let address, !force {
+        try await runWithQuorum(address)
+      } else {
+        try await runWithoutQuorum()
+      }
     } catch let error as ClientError {
       throw error.withPinAdvice(command: "pin", isForced: force)
     }
   }
 
-  private func runWithQuorum() async throws {
+  private func runWithQuorum(_ address: String) async throws {
     let client = try connection.client(dialer: Dialer())
     let address = try await AddressArgument.existing(address, in: client).address
     try await client.pinServiceAddress(address, ifUnknown: .sendAgain)
@@ -53,17 +67,52 @@ struct AddressPinCommand: AsyncParsableCommand {
 
   private func runWithoutQuorum() async throws {
     let (client, endpoint) = try await connection.clientForForcedPin()
+    var addresses = address.map { [$0] } ?? []
+    if all { addresses = try await ForcedPinSelection.addresses(on: endpoint, by: client) }
     let promise =
       "all hosts except \(endpoint) must be off, and stay off until they can reach it; otherwise "
-      + "two hosts may serve \(address) and run its unit"
+      + "two hosts may serve \(addresses.joined(separator: ", ")) and run "
+      + (addresses.count > 1 ? "their units" : "its unit")
     if !yes {
       guard Terminal.isInteractive else {
         throw CommandFailure("\(promise). Confirm this with --yes", status: .usage)
       }
       try Terminal.requireConfirmation("For a forced pin, \(promise).", toType: "off")
     }
-    try await client.forcePinServiceAddress(address)
-    try Printer.print("\(address) is pinned on \(endpoint) until kvctl address unpin or a reboot")
+    let errors = await Self.pin(addresses, by: client)
+    if !all, let error = errors.values.first { throw error }
+    for address in addresses {
+      if let error = errors[address] {
+        Terminal.printError("\(address): \(error.message)")
+      } else {
+        try Printer.print(
+          "\(address) is pinned on \(endpoint) until kvctl address unpin or a reboot")
+      }
+    }
+    guard errors.isEmpty else {
+      throw CommandFailure("\(errors.count) of \(addresses.count) addresses were not pinned")
+    }
+  }
+
+  /// Pins several addresses at once, because each is first probed for seconds. One that this host
+  /// cannot serve does not keep the others down.
+  private static func pin(_ addresses: [String], by client: KeyValueClient) async -> [String:
+    ClientError]
+  {
+    await withTaskGroup(of: (String, ClientError?).self) { group in
+      var errors: [String: ClientError] = [:]
+      for (index, address) in addresses.enumerated() {
+        if index >= Limits.concurrentPins, let done = await group.next() { errors[done.0] = done.1 }
+        group.addTask {
+          do throws(ClientError) { try await client.forcePinServiceAddress(address) } catch {
+            return (address, error)
+          }
+          return (address, nil)
+        }
+      }
+      for await (address, error) in group { errors[address] = error }
+      return errors
+    }
   }
 }
 

@@ -55,9 +55,8 @@ extension ServiceAddressList {
     let condition = condition(of: address)
     let standbys = condition.standbys.map { "\($0.number)" }.joined(separator: ",")
     let state = condition.state.rawValue
-    let restated = ["is down ", "is in an unknown state "].first(where: condition.problem.hasPrefix)
     let parts =
-      restated.map { ["\(state) \(condition.problem.dropFirst($0.count))"] }
+      ReleasedRemarks.detail(ofAddressProblem: condition.problem).map { ["\(state) \($0)"] }
       ?? [state, condition.problem]
     return (parts + [standbys.isEmpty ? "" : "standby \(standbys)"])
       .filter { !$0.isEmpty }.joined(separator: "; ")

@@ -22,6 +22,10 @@ struct ForcedPinCoordinator: Sendable {
   private var definitions = SortedMap<IPAddress, ServiceAddress>()
   private var definitionsIndex = LogIndex.zero
   private(set) var nextDeadline = Instant.distantFuture
+  /// The addresses according to the whole log, if this node has restarted and finds no leader. It
+  /// can then apply nothing after its snapshot.
+  private(set) var loggedEntries: [ServiceAddressEntry]?
+  private var leaderlessSince: Instant?
 
   var hasDefinitions: Bool { !definitions.isEmpty }
 
@@ -50,14 +54,17 @@ struct ForcedPinCoordinator: Sendable {
     _ node: inout ReplicaState
   ) -> Bool {
     while let id = requests.forcedPinCalls.popLast() { pending.append(Request(id: id)) }
-    guard !pending.isEmpty || hasDefinitions else { return false }
+    let needsEntries = needsLoggedEntries(node)
+    guard !pending.isEmpty || hasDefinitions || needsEntries || preview != nil else { return false }
     let before = definitions
     if !node.isReplayingLog,
       node.store.appliedIndex >= min(definitionsIndex, node.core.log.last.index)
     {
       definitions = SortedMap()
     }
-    let isReady = pending.allSatisfy { $0.address != nil } || advancePreview(&node)
+    let isReady =
+      pending.allSatisfy { $0.address != nil } && !needsEntries || advancePreview(&node)
+    if needsEntries, isReady { loggedEntries = preview?.services.entries.values }
     var remaining: [Request] = []
     for var request in pending {
       guard let call = requests.calls[request.id]?.call,
@@ -78,9 +85,21 @@ struct ForcedPinCoordinator: Sendable {
       }
     }
     pending = remaining
-    if isReady || pending.isEmpty { preview = nil }
-    nextDeadline = pending.isEmpty ? .distantFuture : node.now + Limits.forcedPinStep
+    if isReady || pending.isEmpty && !needsEntries { preview = nil }
+    let isIdle = pending.isEmpty && preview == nil
+    nextDeadline = isIdle ? .distantFuture : node.now + Limits.forcedPinStep
     return definitions != before
+  }
+
+  /// Waits for two elections first, so that a usual start does not read the log twice.
+  private mutating func needsLoggedEntries(_ node: ReplicaState) -> Bool {
+    guard node.core.leader == nil, node.isReplayingLog else {
+      (leaderlessSince, loggedEntries) = (nil, nil)
+      return false
+    }
+    let since = leaderlessSince ?? node.now
+    leaderlessSince = since
+    return loggedEntries == nil && node.now >= since + node.settings.consensus.electionMost * 2
   }
 
   /// Reads a bounded part of the unapplied log.

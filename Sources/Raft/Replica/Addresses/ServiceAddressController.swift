@@ -114,7 +114,8 @@ struct ServiceAddressController: Sendable {
   /// The addresses as far as this node knows them without a leader. It cannot know whether the
   /// other hosts serve them.
   func localOverview(_ node: ReplicaState) -> ServiceAddressOverview {
-    let lines = forcedPins.entries(of: node.store.services).map { entry in
+    let entries = forcedPins.loggedEntries ?? forcedPins.entries(of: node.store.services)
+    let lines = entries.map { entry in
       let address = entry.service.address
       var line = ServiceAddressOverview.AddressStatus(entry: entry, mayFail: 0)
       let here = "node \(node.settings.id.number)"

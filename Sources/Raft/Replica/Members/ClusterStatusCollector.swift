@@ -103,6 +103,9 @@ struct ClusterStatusCollector: Sendable {
       leader: node.core.leader, revision: node.store.revision, vip: vip, nodes: nodes,
       canLose: Self.spareVoters(reports, &node), level: node.store.level,
       behindNewest: outdatedNodes)
+    if let membership = node.core.membership, let outgoing = membership.outgoing {
+      status.jointVoters = [outgoing, membership.voters]
+    }
     status.addresses = node.core.leader.flatMap { reports[$0]?.addresses }
     return status
   }

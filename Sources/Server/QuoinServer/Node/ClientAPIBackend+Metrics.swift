@@ -14,7 +14,8 @@ extension ClientAPIBackend {
     var page = MetricsPage()
     writeMetrics(to: &page)
     return NodeMetricsSample.ReplicaSample(
-      page: page, openContexts: services?.openContexts ?? 0, version: version,
+      page: page, isLeader: replica?.replica.state.core.isLeader == true,
+      openContexts: services?.openContexts ?? 0, version: version,
       directory: directory, memoryLimit: memoryLimit, processMetrics: processMetrics)
   }
 
@@ -65,12 +66,6 @@ extension ClientAPIBackend {
     page.gauge(
       "quoin_raft_has_leader", "1 when a leader is known.", replica.state.core.leader == nil ? 0 : 1
     )
-    if replica.state.core.isLeader {
-      page.gauge(
-        "quoin_cluster_can_lose",
-        "Voters that can fail without losing quorum. Leader only.",
-        Double(replica.state.core.spareVoters))
-    }
     page.gauge("quoin_raft_last_index", "Last log index.", Double(status.lastIndex.number))
     page.gauge(
       "quoin_raft_commit_index", "Last committed log index.", Double(status.commitIndex.number))

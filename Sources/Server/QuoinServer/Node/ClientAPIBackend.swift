@@ -35,6 +35,7 @@ final class ClientAPIBackend: NodeStateSource {
   weak var services: ClientRequestDispatcher?
   weak var workers: IOWorkerPool?
   var queries: NodeQueries?
+  private let checker = NodeHostChecker()
   /// `memory.limit`, in bytes.
   var memoryLimit: UInt64 = 0
   var version = ProcessMetadata.version
@@ -153,6 +154,15 @@ final class ClientAPIBackend: NodeStateSource {
 
   var localAddresses: ServiceAddressOverview {
     replica?.replica.localServiceOverview ?? ServiceAddressOverview(lines: [], candidates: [])
+  }
+
+  func checkHost(_ completion: @escaping ([HostCheck]) -> Void) {
+    guard let replica, let directory else { return completion([]) }
+    checker.run(replica.replica.state, directory: directory, on: replica.eventLoop, completion)
+  }
+
+  func fetchClusterStatus(_ completion: @escaping (ClusterStatus?) -> Void) {
+    services?.fetchOwnStatus(completion) ?? completion(nil)
   }
 
   func announceAddress() { address?.announce() }

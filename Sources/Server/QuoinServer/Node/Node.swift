@@ -281,7 +281,7 @@ extension Node: PeerConnectionDelegate {
     services?.setNoticeRecipients(noticeRecipients)
   }
   func peerHub(_ hub: PeerConnectionManager, connectedTo peer: NodeID) {
-    gateway.reporter?.rejections[peer] = nil
+    gateway.reporter?.recordConnection(to: peer)
     gateway.epochs?.forget(peer)
     log.info("connected to node \(peer.number)")
   }
@@ -291,6 +291,7 @@ extension Node: PeerConnectionDelegate {
   ) {
     replica.enqueue(.peerLevel(peer, level))
     replica.enqueue(.peerDisk(peer, disk))
+    gateway.reporter?.recordHandshake(with: peer)
   }
   func peerHub(_ hub: PeerConnectionManager, foundDuplicateOf node: NodeID, at address: String) {
     replica.enqueue(.duplicateNode(node, at: address))

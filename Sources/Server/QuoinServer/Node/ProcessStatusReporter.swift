@@ -11,6 +11,7 @@ import NodeConfig
 import NodeRuntime
 import PeerProtocol
 import PeerSockets
+import PosixStorage
 import RaftCore
 import RaftTypes
 import Replica
@@ -19,7 +20,8 @@ import Replica
 /// Confined to the node's event loop.
 final class ProcessStatusReporter {
   /// The reason that each peer gave for rejecting this node's connections.
-  var rejections = SortedMap<NodeID, NodeCondition>()
+  private var rejections = SortedMap<NodeID, NodeCondition>()
+  private var failedLinks: Set<NodeID> = []
   private(set) var lag = ReplicationLag()
   private unowned let gateway: ClientAPIBackend
   private let loop: any EventLoop
@@ -30,7 +32,7 @@ final class ProcessStatusReporter {
   /// The fields of `details` that only a restart changes.
   private let settings: NodeProcessInfo
   /// Measured on another thread, because a hung file system would block the call.
-  private let freeSpace = NIOLockedValueBox<(bytes: UInt64?, isPending: Bool)>((nil, false))
+  private let freeSpace = NIOLockedValueBox<(bytes: UInt64?, pendingReports: Int)>((nil, 0))
 
   private let leadership: LeadershipPreference
   /// The number of consecutive seconds for which this node has been a follower that is fit to lead.
@@ -50,7 +52,17 @@ final class ProcessStatusReporter {
 
   func stop() { next?.cancel() }
 
+  func recordConnection(to peer: NodeID) {
+    rejections[peer] = nil
+    recordHandshake(with: peer)
+  }
+
+  func recordHandshake(with peer: NodeID) {
+    if failedLinks.remove(peer) != nil { publishWarnings() }
+  }
+
   func record(_ failure: PeerLinkError, of peer: NodeID) {
+    failedLinks.insert(peer)
     let epoch = gateway.replica?.replica.state.settings.cluster?.epoch ?? 0
     let cause: String? =
       switch failure {
@@ -88,7 +100,11 @@ final class ProcessStatusReporter {
   /// Problems between this node and its peers or clients, the most serious first.
   private var conditions: [NodeCondition] {
     let certificate = certificateProblem.map { NodeCondition(.certificateInvalid, $0) }
-    return (gateway.epochs?.monitor.conditions ?? []) + [rejection, certificate].compactMap { $0 }
+    let reload = gateway.security?.reloadProblem.map {
+      NodeCondition(.tlsReloadFailed, "keeps its earlier TLS settings: \($0)")
+    }
+    return (gateway.epochs?.monitor.conditions ?? [])
+      + [rejection, certificate, reload].compactMap { $0 }
   }
 
   /// Why this node is excluded from Raft or is rejected by another member, if it is.
@@ -97,21 +113,25 @@ final class ProcessStatusReporter {
   }
 
   /// Updates the node's status without waiting for the next report.
-  func publishWarnings() { gateway.replica?.enqueue(.details(details, conditions: conditions)) }
+  func publishWarnings() {
+    let members = gateway.replica?.replica.state.core.membership?.members.keys ?? []
+    details.failedLinks = members.filter(failedLinks.contains)
+    gateway.replica?.enqueue(.details(details, conditions: conditions))
+  }
 
-  /// Returns the previous measurement, and starts the next.
+  /// Returns the previous measurement unless it is several seconds old, and starts the next.
   private func sampleFreeSpace() -> UInt64? {
     let last = freeSpace.withLockedValue { state in
-      defer { state.isPending = true }
+      defer { state.pendingReports += 1 }
       return state
     }
-    if !last.isPending, let directory = gateway.directory {
+    if last.pendingReports == 0, let directory = gateway.directory {
       NIOThreadPool.singleton.submit { [freeSpace] _ in
-        let bytes = FreeDiskSpace.bytes(at: directory)
-        freeSpace.withLockedValue { $0 = (bytes, false) }
+        let bytes = try? UInt64(PosixFileSystem(root: directory).freeSpace())
+        freeSpace.withLockedValue { $0 = (bytes, 0) }
       }
     }
-    return last.bytes
+    return last.pendingReports < 5 ? last.bytes : nil
   }
 
   private func report() {
@@ -173,6 +193,7 @@ extension NodeConfiguration {
     let limits = [history.age.map { "\($0.milliseconds / 1000)s" }, history.revisions?.description]
     let kept = limits.compactMap { $0 }.joined(separator: ",")
     info.history = kept.isEmpty ? "all" : kept
+    info.servesNoAddresses = services.networks.isEmpty
     info.leaseReads = consensus.leaseReads ? "on" : "off"
     return info
   }

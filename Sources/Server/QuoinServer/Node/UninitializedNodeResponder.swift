@@ -64,6 +64,8 @@ final class UninitializedNodeResponder: ClientCallPort, NodeStateSource {
   var vipReport: VIPReport { VIPReport() }
   var vipClaimHistory: VIPClaimHistory { VIPClaimHistory() }
   var localAddresses: ServiceAddressOverview { ServiceAddressOverview(lines: [], candidates: []) }
+  func checkHost(_ completion: @escaping ([HostCheck]) -> Void) { completion([]) }
+  func fetchClusterStatus(_ completion: @escaping (ClusterStatus?) -> Void) { completion(nil) }
   var epochReport: RecoveryEpochReport? { nil }
   var view: AccessControlledView { AccessControlledView(Store().view()) }
   var snapshot: EtcdSnapshot? { nil }

@@ -1,12 +1,16 @@
+import ClientProtocol
 import ClientServices
 import EtcdAPI
 import HTTPAPI
+import PosixStorage
+import RaftTypes
 
 /// The metrics of all of a node's threads. Summing, formatting and system calls are left to
 /// `render`, which runs on an I/O thread.
 struct NodeMetricsSample: Sendable {
   struct ReplicaSample: Sendable {
     let page: MetricsPage
+    let isLeader: Bool
     let openContexts: Int
     let version: String
     let directory: String?
@@ -22,17 +26,21 @@ struct NodeMetricsSample: Sendable {
 
   private let replica: ReplicaSample?
   private let workers: [WorkerSample]
+  private let status: ClusterStatus?
 
   /// Runs and completes on the replica thread.
   static func collect(from source: any NodeStateSource, _ completion: @escaping (Self) -> Void) {
     let replica = source.metrics
-    guard let pool = source.workers else { return completion(Self(replica: replica, workers: [])) }
+    let finish = { (workers: [WorkerSample]) in
+      source.fetchClusterStatus { completion(Self(replica: replica, workers: workers, status: $0)) }
+    }
+    guard let pool = source.workers else { return finish([]) }
     pool.collect {
       WorkerSample(
         http: $0.http.metricsSnapshot, etcd: $0.etcd?.metricsSnapshot,
         openContexts: $0.services.openContexts)
     } _: {
-      completion(Self(replica: replica, workers: $0))
+      finish($0)
     }
   }
 
@@ -43,7 +51,8 @@ struct NodeMetricsSample: Sendable {
     var page = replica.page
     ProcessMetadata.write(to: &page, version: replica.version)
     replica.processMetrics?(&page)
-    if let free = replica.directory.flatMap(FreeDiskSpace.bytes) {
+    if let status { write(ClusterAssessment(status), isLeader: replica.isLeader, to: &page) }
+    if let free = try? replica.directory.map({ try PosixFileSystem(root: $0).freeSpace() }) {
       page.gauge("quoin_disk_free_bytes", "Free space on the data volume.", Double(free))
     }
     page.gauge(
@@ -52,6 +61,24 @@ struct NodeMetricsSample: Sendable {
       Double(workers.reduce(replica.openContexts) { $0 + $1.openContexts }))
     writeEtcdMetrics(memoryLimit: replica.memoryLimit, to: &page)
     return NodeMetrics(page, http: http)
+  }
+
+  private func write(_ health: ClusterAssessment, isLeader: Bool, to page: inout MetricsPage) {
+    page.begin(
+      "quoin_health_outage", "1 during an outage, as this node sees the cluster.", type: "gauge")
+    page.sample(
+      "quoin_health_outage", labels: #"verdict="\#(health.verdict.rawValue)""#,
+      health.verdict.isOutage ? 1 : 0)
+    let name = "quoin_health_problems"
+    page.begin(name, "The cluster's problems, as this node sees them, by code.", type: "gauge")
+    for code in HealthCode.allCases {
+      let count = health.problems.count { $0.code == code }
+      if count > 0 { page.sample(name, labels: #"code="\#(code.rawValue)""#, Double(count)) }
+    }
+    guard isLeader else { return }
+    page.gauge(
+      "quoin_cluster_can_lose", "Voters that can fail without losing quorum. Leader only.",
+      Double(health.toleratedFailures))
   }
 
   private func writeEtcdMetrics(memoryLimit: UInt64, to page: inout MetricsPage) {

@@ -26,6 +26,7 @@ final class NodeProxy: HTTPNodeDelegate, EtcdNodeDelegate {
   private lazy var vipReport = query { $0.vipReport }
   private lazy var vipHistory = query { $0.vipHistory }
   private lazy var localAddresses = query { $0.localAddresses }
+  private lazy var hostChecks = viewQuery { $0.hostChecks }
   private lazy var announcement = query { $0.announcement }
   private lazy var epochs = query { $0.epochs }
   private lazy var summary = query { $0.summary }
@@ -80,6 +81,8 @@ final class NodeProxy: HTTPNodeDelegate, EtcdNodeDelegate {
   func fetchLocalAddresses(_ completion: @escaping Completion<ServiceAddressOverview>) {
     localAddresses.request(completion)
   }
+
+  func checkHost(_ completion: @escaping Completion<[HostCheck]>) { hostChecks.request(completion) }
 
   func fetchEpochs(_ completion: @escaping Completion<RecoveryEpochReport?>) {
     epochs.request(completion)

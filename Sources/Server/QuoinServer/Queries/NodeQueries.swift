@@ -25,6 +25,7 @@ final class NodeQueries {
     $0.announceAddress()
     return $0.vipReport
   }
+  private(set) lazy var hostChecks = asynchronousQuery(budget: nil) { $0.checkHost($1) }
   private(set) lazy var metrics = asynchronousQuery(
     budget: QueryCPUBudget(), NodeMetricsSample.collect)
 

@@ -28,6 +28,9 @@ protocol NodeStateSource: AnyObject {
   /// Nil if the node belongs to no cluster.
   var metrics: NodeMetricsSample.ReplicaSample? { get }
 
+  func checkHost(_ completion: @escaping ([HostCheck]) -> Void)
+  /// Completes with nil if the node belongs to no cluster, or cannot collect the status.
+  func fetchClusterStatus(_ completion: @escaping (ClusterStatus?) -> Void)
   func announceAddress()
   func dismissEpoch(_ epoch: ClusterID, _ completion: @escaping (ClientError?) -> Void)
   func readSnapshot(

@@ -55,6 +55,9 @@ final class NodeTLSManager {
     modes.clients == .off ? nil : certificates?.servingProblem(at: Date())
   }
 
+  /// Why the files on disk are not in use, if they are not.
+  var reloadProblem: String? { lastError ?? certificates?.reloadProblem }
+
   func stop() { reloadTask?.cancel() }
 
   /// Applies the TLS settings to the servers of a newly built node.

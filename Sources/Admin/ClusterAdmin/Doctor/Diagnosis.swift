@@ -1,0 +1,113 @@
+package import ClientProtocol
+package import RaftTypes
+
+/// The result of `kvctl doctor`: the cluster's assessment, combined with the hosts' checks.
+package struct Diagnosis: Sendable {
+  package struct Finding: Sendable {
+    package var problem: ClusterAssessment.Problem
+    package var evidence: [String] = []
+  }
+
+  /// A check, and the node that ran it. Nil stands for this machine, if it has no node.
+  package struct Observation: Sendable, CustomStringConvertible {
+    package let node: NodeID?
+    package let check: HostCheck
+
+    package init(_ node: NodeID?, _ check: HostCheck) { (self.node, self.check) = (node, check) }
+
+    package var description: String { "\(node?.description ?? "this machine") \(check.message)" }
+  }
+
+  /// Nil if no node returned its status.
+  package let assessment: ClusterAssessment?
+  package let observations: [Observation]
+  /// Outages first, and causes before their effects.
+  package private(set) var findings: [Finding]
+  package private(set) var notes: [String]
+
+  /// - Parameter statusError: why there is no status, although a cluster is expected.
+  package init(_ status: ClusterStatus?, statusError: String? = nil, _ observations: [Observation])
+  {
+    assessment = status.map(ClusterAssessment.init)
+    self.observations = observations
+    findings = (assessment?.problems ?? []).map { Finding(problem: $0) }
+    if let statusError {
+      findings.append(Finding(problem: .init(.noStatus, statusError, isOutage: true)))
+    }
+    notes = observations.filter { $0.check.result == .note }.map(\.description)
+    if let status, let assessment { notes += Self.notes(on: status, assessment) }
+    let isDown = statusError != nil || assessment?.writes ?? .working != .working
+    for observation in observations { add(observation, duringOutage: isDown) }
+    findings = [true, false].flatMap { isOutage in
+      HealthCode.allCases.flatMap { code in
+        findings.filter { $0.problem.code == code && $0.problem.isOutage == isOutage }
+      }
+    }
+  }
+
+  /// Adds a check to the finding that it explains, or else makes a failed one a finding.
+  private mutating func add(_ observation: Observation, duringOutage: Bool) {
+    let check = observation.check
+    let isConnection = check.code == .portClosed || check.name == HostCheck.peerPort
+    let silent = findings.firstIndex { finding in
+      let isOwnFailure = finding.problem.node == observation.node && check.code != nil
+      return switch finding.problem.code {
+      case .nodeUnreachable, .peerUnreachable: finding.problem.node == check.peer || isOwnFailure
+      case .linkDown: isOwnFailure
+      case _: false
+      }
+    }
+    if isConnection, let silent {
+      let inference = check.code == nil ? ", so its process is frozen or rejects its peers" : ""
+      return findings[silent].evidence.append("\(observation)\(inference)")
+    }
+    guard let code = check.code else { return }
+    let node = suspect(in: observation)
+    let isOutage = duringOutage && code < .noQuorum
+    let known = findings.firstIndex { $0.problem.code == code && $0.problem.node == node }
+    if let known,
+      check.peer != nil || assessment?.problems.contains(findings[known].problem) == true
+    {
+      findings[known].evidence.append(observation.description)
+    } else if let summary = Self.summary(ofPathProblem: code) {
+      let problem = ClusterAssessment.Problem(code, of: node, summary, isOutage: isOutage)
+      findings.append(Finding(problem: problem, evidence: [observation.description]))
+    } else {
+      let message = node == nil ? observation.description : check.message
+      findings.append(Finding(problem: .init(code, of: node, message, isOutage: isOutage)))
+    }
+  }
+
+  /// Of the two ends of a bad path, the one that has more bad paths.
+  private func suspect(in observation: Observation) -> NodeID? {
+    guard let peer = observation.check.peer, let node = observation.node else {
+      return observation.node
+    }
+    let failures = observations.filter { $0.check.code == observation.check.code }
+    func rank(_ id: NodeID) -> (Int, Int, NodeID) {
+      let inbound = failures.count { $0.check.peer == id }
+      return (inbound + failures.count { $0.node == id }, inbound, id)
+    }
+    return rank(node) > rank(peer) ? node : peer
+  }
+
+  private static func summary(ofPathProblem code: HealthCode) -> String? {
+    switch code {
+    case .portClosed: "has connections to or from other members that fail"
+    case .pathMTU: "has a network path that drops full-sized packets"
+    case .networkSlow: "is too far from other voters for the profile"
+    case _: nil
+    }
+  }
+
+  private static func notes(on status: ClusterStatus, _ assessment: ClusterAssessment) -> [String] {
+    var notes: [String] = []
+    if status.nodes.allSatisfy({ $0.reachable && $0.makesBackups == false }) {
+      notes.append("no node makes backups: set backup.to on one")
+    }
+    if assessment.writes == .working, assessment.toleratedFailures == 0 {
+      notes.append("writes stop if one more voter fails")
+    }
+    return notes
+  }
+}
