@@ -14,7 +14,7 @@ package enum Situation: String, CaseIterable, Sendable {
 
   // Liveness checks that ran to their end.
   case stableLeaderConverged, faultToleranceTried, servedBesideDegradedNodes, hungLeaderReplaced
-  case slowFailover, plannedHandover, lastLeasesExpired
+  case slowFailover, plannedHandover, lastLeasesExpired, outageAssessed, toleratedBesideFaults
 
   // Addresses.
   case vipClaimed, serviceAddressClaimed, unitStarted, hookFailed, hostFault, moveInterrupted
@@ -73,6 +73,8 @@ package enum Situation: String, CaseIterable, Sendable {
     case .servedBesideDegradedNodes: (150, 145)
     case .hungLeaderReplaced: (10, 5)
     case .slowFailover: (60, 0)
+    case .outageAssessed: (30, 0)
+    case .toleratedBesideFaults: (15, 0)
     case .plannedHandover: (115, 0)
     case .lastLeasesExpired: (120, 5)
     case .vipClaimed: (475, 425)
@@ -129,6 +131,8 @@ package enum Situation: String, CaseIterable, Sendable {
     case .faultToleranceTried: "As many voters fail as status allows."
     case .servedBesideDegradedNodes: "One leader serves beside one-way links or slow disks."
     case .hungLeaderReplaced: "A leader with a hung disk is replaced."
+    case .outageAssessed: "The assessment reports an outage while clients try the cluster."
+    case .toleratedBesideFaults: "Beside lasting faults, as many voters fail as it tolerates."
     case .slowFailover: "A quorum with slow disks replaces its leader."
     case .plannedHandover: "A planned move or restart under load fails no request."
     case .lastLeasesExpired: "The leases that are no longer renewed expire on time."

@@ -84,7 +84,7 @@ extension SimulatedCluster {
     return true
   }
 
-  private func exhaustMemory(_ node: SimulatedNode, _ span: TimeSpan) -> Bool {
+  func exhaustMemory(_ node: SimulatedNode, _ span: TimeSpan) -> Bool {
     guard node.isUp, node.pausedUntil == nil, node.process?.isOutOfMemory != true else {
       return false
     }

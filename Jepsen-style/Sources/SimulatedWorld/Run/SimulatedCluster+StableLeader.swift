@@ -105,11 +105,12 @@ extension SimulatedCluster {
     _ = sendOperatorRequest(target, .clusterStatus)
     try run(until: now + .seconds(2)) { self.lastStatus != nil }
     guard let status = lastStatus else { return exempt(.statusUnanswered) }
-    guard status.canLose > 0 else { return }
+    let tolerated = ClusterAssessment(status).toleratedFailures
+    guard tolerated > 0 else { return }
     guard !isChangingMembers else { return exempt(.membershipIsChanging) }
     let voters = nodes.filter { $0.isUp && membership.isVoter($0.id) }
-    let lost = Array(voters.shuffled(&diskRandom).prefix(status.canLose))
-    note("!!", "\(target.id) says that \(status.canLose) may fail: \(lost.map(\.id)) do")
+    let lost = Array(voters.shuffled(&diskRandom).prefix(tolerated))
+    note("!!", "\(target.id) says that \(tolerated) may fail: \(lost.map(\.id)) do")
     for node in lost {
       crash(node, .power)
       node.isPermanentlyDown = true
@@ -121,7 +122,7 @@ extension SimulatedCluster {
     }
     guard isWritten else {
       throw SimulationViolation(
-        "status: \(target.id) said that \(status.canLose) more may fail; without "
+        "status: \(target.id) said that \(tolerated) more may fail; without "
           + "\(lost.map(\.id)) nothing is written" + nodeDescriptions)
     }
     if diskRandom.chance(1, in: 2) { try demoteLiveVoter(probe) }

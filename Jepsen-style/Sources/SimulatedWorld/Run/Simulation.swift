@@ -70,6 +70,7 @@ public struct Simulation: Hashable, Sendable, Codable {
         try world.runSafetyPhase()
         try world.runStableLeaderPhase()
         try world.runLivenessPhase()
+        try world.runAssessmentPhase()
       } catch {
         violation = error
         world.note("!!", error.description)
