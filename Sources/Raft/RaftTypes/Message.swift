@@ -67,7 +67,7 @@ public struct VoteReply: Hashable, Sendable {
   /// started. A leader that is elected before the election timeout has passed uses this to
   /// determine how long it must wait before taking the virtual IP.
   public let leaderSilence: TimeSpan
-  /// Whether `leaderSilence` is known to count from a leader, rather than from the voter's start.
+  /// Whether `leaderSilence` counts from steady contact with a leader, not from the voter's start.
   package var hasKnownLeader = false
 
   public init(candidacy: Term, granted: Bool, leaderSilence: TimeSpan) {

@@ -218,10 +218,8 @@ package struct Replica: Sendable {
       if envelope.from == peer { state.queue.inputs.append(.received(envelope)) }
       if peer == state.core.leader, envelope.term == state.core.term {
         state.leaderContact = LeaderContact(node: peer, term: envelope.term, at: state.now)
-        state.leaderLoss.heardFromLeader(at: state.now)
-      } else if case .voteReply(let vote) = envelope.message, vote.hasKnownLeader {
-        state.recordLeaderLoss(vote, from: peer)
       }
+      state.recordLeaderEvidence(in: envelope)
       if case .heartbeatReply = envelope.message {
         members.handleHeartbeatReply(from: peer, &state)
       }
@@ -327,7 +325,9 @@ package struct Replica: Sendable {
     if output.relinquish { address.relinquish(in: term, &state) }
     execute(output)
     let hasSteppedDown = wasLeader && (!state.core.isLeader || state.core.term != term)
-    if hasSteppedDown { state.leaderLoss.steppedDown(at: state.now) }
+    if hasSteppedDown { state.recordLeaderContact(in: term, at: state.now) }
+    if state.core.isLeader, !wasLeader || hasSteppedDown { state.leaderLoss.becomeLeader() }
+    if let time = state.core.leaseFrom { state.recordLeaderContact(in: state.core.term, at: time) }
     snapshots.consensusStepped(endingLeadership: hasSteppedDown)
     if requests.hasDelegatedWork { dispatchDelegatedWork() }
   }
@@ -335,7 +335,7 @@ package struct Replica: Sendable {
   /// Gives the core the time for the entries that begin and end a leadership. `logClock` never goes
   /// back, so a follower does not read it: its wall clock may be wrong only for the moment.
   private mutating func prepareHistory() {
-    state.core.reportsKnownLeader = true
+    state.core.reportsKnownLeader = state.leaderLoss.isSteady
     switch state.core.role {
     case .follower, .preCandidate: break
     case .leader, .candidate:

@@ -85,6 +85,14 @@ struct MaxSizeCommandGenerator {
     return [.termStart(claim: claim.encoded()[...]), .address(action.encoded()[...])]
   }
 
+  private func record(_ kind: CommandKind, _ address: IPAddress, _ store: Store)
+    -> ServiceAddressOperation
+  {
+    guard kind == .resumeService else { return .confirm(address, store.appliedIndex) }
+    return .resume(
+      address, store.services.entries[address]?.hold?.number ?? 0, downtime: .seconds(1))
+  }
+
   private mutating func operations(_ kind: CommandKind, _ store: Store) -> [Command.Operation] {
     let lease = LeaseID(pick([1, 1 << 63, .max]))
     let grant = Command.Operation.lease(.grant(id: lease, timeToLive: pick([0, .max])))
@@ -131,8 +139,7 @@ struct MaxSizeCommandGenerator {
     case .moveService: return [define, .service(.move(address, to: node))]
     case .drainNode: return [.service(.drain(node, pick([true, false])))]
     case .redefineService: return [.service(.redefine(Self.service(number), ifVersion: nil))]
-    case .resumeService: return [.service(.resume(address, assignment ?? 0, downtime: .seconds(1)))]
-    case .confirmService: return [.service(.confirm(address, store.appliedIndex))]
+    case .confirmService, .resumeService: return [.service(record(kind, address, store))]
     case .pinService: return [define] + pinOperations(address, node, over: assignment)
     case .revokeService: return [.service(.recall(address, assignment ?? 0))]
     case .assignService:

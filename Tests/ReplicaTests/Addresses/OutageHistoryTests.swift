@@ -43,6 +43,21 @@ struct OutageHistoryTests {
     #expect(isNear(store.addresses.entries.last?.downtime, seconds: 9))
   }
 
+  @Test("a few messages after a long silence do not hide the outage")
+  func briefContact() {
+    var estimate = LeaderLossEstimate()
+    func contact(_ seconds: UInt64...) -> UInt64? {
+      for time in seconds {
+        let now = Instant(nanoseconds: time * 1_000_000_000)
+        estimate.recordContact(in: Term(1), at: now, window: .seconds(2))
+      }
+      estimate.becomeLeader()
+      return estimate.predecessor.map { $0.nanoseconds / 1_000_000_000 }
+    }
+    #expect(contact(1, 2, 20, 21) == 2 && !estimate.isSteady)
+    #expect(contact(22, 23) == 23 && estimate.isSteady)
+  }
+
   @Test("a node that was cut off for long does not count that time, even if it wins")
   func cutOffWinner() throws {
     var cluster = ServiceAddressTestCluster(seed: 1, [service], level: .newest)

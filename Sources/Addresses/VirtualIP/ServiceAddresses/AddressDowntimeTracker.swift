@@ -6,7 +6,7 @@ internal import RaftTypes
 /// Estimates, for the history, how long each address has been without service. It covers one term
 /// of a leader.
 struct AddressDowntimeTracker: Hashable, Sendable {
-  /// An assignment whose lease expired while the cluster had no leader.
+  /// An assignment whose lease has expired although its holder may be running.
   private struct Lapse: Hashable, Sendable {
     let assignment: UInt64
     let time: Instant
@@ -22,12 +22,19 @@ struct AddressDowntimeTracker: Hashable, Sendable {
     lapses?.removeAll { address, _ in !isDefined(address) }
   }
 
+  /// Notes that a lease was renewed only after it had expired, as when the leader was frozen.
+  mutating func recordLapse(of assignment: UInt64, _ address: IPAddress, at time: Instant) {
+    if lapses?[address] == nil { lapses?[address] = Lapse(assignment: assignment, time: time) }
+  }
+
   /// Returns a record for each address that its holder serves again after a loss of quorum. The
   /// holder keeps its assignment, so nothing else would show the outage.
   /// - Parameter leaseEnd: when the last leases of earlier leaders expired, if before the election.
-  mutating func resumptions(_ entries: [ServiceAddressEntry], leaseEnd: Instant?)
-    -> [ServiceAddressOperation]
-  {
+  /// - Parameter isPinned: whether a host has served the address without a lease, since a time
+  ///   that the leader cannot know.
+  mutating func resumptions(
+    _ entries: [ServiceAddressEntry], leaseEnd: Instant?, isPinned: (IPAddress) -> Bool
+  ) -> [ServiceAddressOperation] {
     var pending =
       lapses
       ?? SortedMap(
@@ -35,12 +42,15 @@ struct AddressDowntimeTracker: Hashable, Sendable {
           guard let leaseEnd, let hold = entry.hold, hold.pin == nil else { return nil }
           return (entry.service.address, Lapse(assignment: hold.number, time: leaseEnd))
         })
+    pending.removeAll { address, _ in isPinned(address) }
     defer { lapses = pending }
     return entries.compactMap { entry in
       let address = entry.service.address
-      guard let served = servedAt[address], let lapse = pending.remove(address),
-        entry.hold?.number == lapse.assignment
-      else { return nil }
+      guard let served = servedAt[address], let lapse = pending[address], served > lapse.time else {
+        return nil
+      }
+      pending[address] = nil
+      guard entry.hold?.number == lapse.assignment else { return nil }
       return .resume(address, lapse.assignment, downtime: served.since(lapse.time))
     }
   }

@@ -48,7 +48,7 @@ struct AddressLeaseExpiryTracker: Hashable, Sendable {
     return true
   }
 
-  func wasRenewed(_ number: UInt64) -> Bool { renewedAt[number] != nil }
+  func lastRenewal(of number: UInt64) -> Instant? { renewedAt[number] }
 
   /// Stops renewing the assignment.
   mutating func close(_ number: UInt64) {

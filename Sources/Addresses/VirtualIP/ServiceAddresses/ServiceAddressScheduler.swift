@@ -102,9 +102,13 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
       guard let assignment = entry.hold, assignment.node == node, assignment.life == report.life,
         !assignment.isRecalled
       else { continue }
+      let expiry = subleases.lastRenewal(of: assignment.number).map { $0 + times.sublease }
       guard subleases.renew(assignment, at: now) else { continue }
       allowed.append(assignment.number)
       let address = entry.service.address
+      if let expiry, expiry < now, assignment.pin == nil {
+        downtimes.recordLapse(of: assignment.number, address, at: expiry)
+      }
       if report.health[address]?.state == .healthy { downtimes.servedAt[address] = now }
     }
     return allowed
@@ -122,7 +126,7 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
   /// Whether a live node has yet to get the first lease of an assignment.
   package func owesLease(_ entries: [ServiceAddressEntry], at now: Instant) -> Bool {
     entries.compactMap(\.hold).contains {
-      $0.pin == nil && !$0.isRecalled && !subleases.wasRenewed($0.number)
+      $0.pin == nil && !$0.isRecalled && subleases.lastRenewal(of: $0.number) == nil
         && isHolderAlive($0, at: now)
     }
   }
@@ -181,8 +185,9 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     for last in proposals.values { scheduleWakeup(at: last.until, after: now) }
     let leaseEnd = cluster.leaderlessSince.map { $0 + times.sublease }
     let resumed = downtimes.resumptions(
-      entries, leaseEnd: leaseEnd.flatMap { $0 < electedAt ? $0 : nil })
-    return resumed
+      entries, leaseEnd: leaseEnd.flatMap { $0 < electedAt ? $0 : nil },
+      isPinned: pins(at: now).isPinnedOnAnyHost)
+    return (cluster.level >= .outageHistory ? resumed : [])
       + entries.compactMap { entry in
         if let step = pins(at: now).step(for: entry) {
           return makeOperation(step, entry, cluster, at: now)

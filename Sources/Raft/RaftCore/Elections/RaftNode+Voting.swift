@@ -63,7 +63,7 @@ extension RaftNode {
   func reply(to request: VoteRequest, granted: Bool) -> VoteReply {
     let silence = isLeader ? TimeSpan.zero : now.since(leaderContact)
     var reply = VoteReply(candidacy: request.candidacy, granted: granted, leaderSilence: silence)
-    reply.hasKnownLeader = reportsKnownLeader && leaderContact != startTime
+    reply.hasKnownLeader = reportsKnownLeader
     return reply
   }
 }

@@ -115,7 +115,7 @@ public struct RaftNode: Hashable, Sendable {
   package var isSuspended = false
   /// Makes a leader `resign` at the next call to `step`.
   package var isResigning = false
-  /// Whether votes may set `VoteReply.hasKnownLeader`.
+  /// The value of `VoteReply.hasKnownLeader`.
   package var reportsKnownLeader = false
   /// The earliest time of new entries. Without it, those that this node creates itself would have
   /// the time of the previous entry, which is old in an idle cluster.

@@ -1,22 +1,39 @@
 internal import Determinism
 internal import RaftTypes
 
-/// When the cluster last had a leader, for the address histories. On a leader, that is when its
-/// predecessor was lost.
+/// Estimates when the cluster lost its previous leader, for the address histories.
 struct LeaderLossEstimate: Sendable {
-  /// Nil if this node and all that it has heard from have restarted since.
-  private(set) var time: Instant?
-  /// The leader's own word outranks a follower's, which may have read an old message late.
-  private var isFromLeader = false
+  /// On a leader, when its predecessor was lost. Nil if all its voters have restarted since.
+  private(set) var predecessor: Instant?
+  /// The end of the last steady contact with a leader, by this node or one that voted for it.
+  private var time: Instant?
+  private var last: (term: Term, at: Instant)?
+  /// When contact resumed after a long silence. It counts only once it has lasted: after a freeze
+  /// or a partition, a leader and its followers exchange a few messages before they give up.
+  private var resumedAt: Instant?
 
-  mutating func heardFromLeader(at now: Instant) { (time, isFromLeader) = (now, false) }
+  /// Whether the Raft core's last contact with a leader says anything about the cluster.
+  var isSteady: Bool { last != nil && resumedAt == nil }
 
-  mutating func steppedDown(at now: Instant) { (time, isFromLeader) = (now, true) }
+  /// Records a leader's message or, on a leader, a quorum's confirmation.
+  /// - Parameter window: how long a silence is long, and how long contact must then last.
+  mutating func recordContact(in term: Term, at now: Instant, window: TimeSpan) {
+    if let last, last.term == term {
+      guard now > last.at else { return }
+      if now > last.at + window { resumedAt = now }
+      if now > (resumedAt ?? now) + window { resumedAt = nil }
+    } else {
+      resumedAt = nil
+    }
+    last = (term, now)
+    if resumedAt == nil { time = now }
+  }
 
   /// Adds what a voter knows, because this node may have been down or cut off for a while.
-  mutating func add(_ vote: VoteReply, fromLeader: Bool, at now: Instant) {
-    guard !isFromLeader else { return }
+  mutating func add(_ vote: VoteReply, at now: Instant) {
     let contact = now - vote.leaderSilence
-    (time, isFromLeader) = (fromLeader ? contact : max(time ?? contact, contact), fromLeader)
+    time = max(time ?? contact, contact)
   }
+
+  mutating func becomeLeader() { predecessor = time }
 }

@@ -24,7 +24,7 @@ extension ReplicaState {
     }
     // A leader in between, including this node, may have had later evidence.
     if leaderContact?.term == precedingTerm { view.previousLeader = leaderContact }
-    if store.level >= .outageHistory { view.leaderlessSince = leaderLoss.time }
+    if store.level >= .outageHistory { view.leaderlessSince = leaderLoss.predecessor }
     return view
   }
 
@@ -34,13 +34,18 @@ extension ReplicaState {
     return core.log.term(at: LogIndex(leadership.termStart.number - 1))
   }
 
-  /// Uses a reply to this node's current election. The previous leader's counts even if it is late.
-  mutating func recordLeaderLoss(_ vote: VoteReply, from voter: NodeID) {
-    guard vote.candidacy == core.term, vote.leaderSilence > .zero else { return }
-    let lastTerm = precedingTerm ?? core.log.last.term
-    let hasLed = leaderContact?.node == voter && leaderContact?.term == lastTerm
-    guard hasLed || core.leader == nil else { return }
-    leaderLoss.add(vote, fromLeader: hasLed, at: now)
+  mutating func recordLeaderEvidence(in envelope: Envelope) {
+    if case .heartbeat = envelope.message, envelope.term >= core.term {
+      recordLeaderContact(in: envelope.term, at: now)
+    } else if case .voteReply(let vote) = envelope.message, vote.hasKnownLeader,
+      vote.candidacy == core.term, core.leader == nil
+    {
+      leaderLoss.add(vote, at: now)
+    }
+  }
+
+  mutating func recordLeaderContact(in term: Term, at time: Instant) {
+    leaderLoss.recordContact(in: term, at: time, window: settings.consensus.electionMost * 3)
   }
 
   /// Nil until the log has an entry of a known leader's term.
