@@ -78,7 +78,10 @@ extension SimulatedCluster {
       let isWritten = try write(probe, now + settings.electionMost * 2, [reporter])
       var untrue = unreachableAddresses(in: status, health)
       if health.writes == .working, !isWritten { untrue.append("writes") }
-      if health.writes == .failing, isWritten { untrue.append("the failure of writes") }
+      // After an error, the client may have moved on to another node.
+      if health.writes == .failing, isWritten, clients[probe].target == reporter.nodeIndex {
+        untrue.append("the failure of writes")
+      }
       if health.writes != .working, !health.verdict.isOutage { untrue.append("the verdict") }
       if health.verdict.isOutage { reach(.outageAssessed) }
       untrueSince = Dictionary(uniqueKeysWithValues: untrue.map { ($0, untrueSince[$0] ?? now) })

@@ -57,7 +57,7 @@ package struct ClusterAssessment: Hashable, Sendable {
     let found = ProblemFinder(status: status, quorum: quorum).problems
     problems = found.filter(\.isOutage) + found.filter { !$0.isOutage }
     self.quorum = quorum
-    toleratedFailures = quorum.isLed ? max(0, status.canLose - status.votersBehindFailedLinks) : 0
+    toleratedFailures = quorum.isLed ? status.survivableFailures : 0
     (reads, writes) = (quorum.reads, quorum.writes)
     vip = status.vip.map { vip in
       guard let holder = status.nodes.first(where: { $0.id == vip.holder }) else {
@@ -150,9 +150,17 @@ extension ClusterStatus {
     }
   }
 
+  /// `canLose`, unless the next leader might not accept writes. Any voter may be elected, even one
+  /// that is out of memory.
+  fileprivate var survivableFailures: Int {
+    let candidates = nodes.filter { $0.isVoter && $0.reachable && $0.details?.isWitness != true }
+    guard !candidates.contains(where: { $0.has(.memoryFull) }) else { return 0 }
+    return max(0, canLose - votersBehindFailedLinks)
+  }
+
   /// How many voters must be left out so that the rest all reach each other. A leader may get along
   /// without a link between followers, but its successor would not.
-  fileprivate var votersBehindFailedLinks: Int {
+  private var votersBehindFailedLinks: Int {
     var links = failedLinks.filter { $0.from.isVoter && $0.to.isVoter }.map {
       [$0.from.id, $0.to.id]
     }

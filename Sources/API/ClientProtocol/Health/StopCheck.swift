@@ -13,7 +13,10 @@ package struct StopCheck: Sendable {
   /// What stopping `node` would cost, or nil if nothing.
   package func obstacle(toStopping node: NodeStatus) -> String? {
     guard assessment.quorum.isLed else { return leadershipObstacle }
-    if costsQuorum(node) { return "the cluster has no quorum without node \(node.id.number)" }
+    if costsQuorum(node) {
+      let effect = status.canLose > 0 ? "may accept no writes" : "has no quorum"
+      return "the cluster \(effect) without node \(node.id.number)"
+    }
     if status.vip?.holder == node.id, node.has(.vipNoStandby) {
       return "no other node could hold the VIP"
     }
@@ -21,7 +24,7 @@ package struct StopCheck: Sendable {
     return stranded.map { "no other node could take over \($0.name) at \($0.address)" }
   }
 
-  /// Whether the others need this node for their quorum. It may only be lagging, which the status
+  /// Whether the others need this node to accept writes. It may only be lagging, which the status
   /// does not show, so every voter that can store entries counts.
   package func costsQuorum(_ node: NodeStatus) -> Bool {
     node.isVoter && node.canStore && assessment.toleratedFailures == 0

@@ -36,7 +36,9 @@ struct ClusterWaitCommand: AsyncParsableCommand {
         throw CommandFailure("\(obstacle): see kvctl status before you stop another node")
       }
       passes = obstacle == nil ? passes + 1 : 0
-      if passes == Self.requiredPasses, status.nodes.contains(where: check.costsQuorum) {
+      if passes == Self.requiredPasses, status.canLose == 0,
+        status.nodes.contains(where: check.costsQuorum)
+      {
         Terminal.printError("warning: the cluster has no quorum while another voter is stopped")
       }
       try await Task.sleep(for: .milliseconds(200))

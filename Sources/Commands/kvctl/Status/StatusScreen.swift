@@ -80,7 +80,7 @@ struct StatusScreen {
       return ""
     }
     let working = status.nodes.count { $0.isVoter && $0.canStore && status.isConnected($0) }
-    return assessment.toleratedFailures < working - assessment.quorum.needed
+    return status.canLose < working - assessment.quorum.needed
       ? ", some are lagging" : ""
   }
 
