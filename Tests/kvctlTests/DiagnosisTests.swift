@@ -1,3 +1,4 @@
+import AdminSupport
 import ClientProtocol
 import RaftTypes
 import Testing
@@ -38,10 +39,22 @@ struct DiagnosisTests {
     #expect(findings.first?.evidence.map { $0.contains("frozen") } == [false, true])
   }
 
+  @Test("a reporter whose own port is closed does not blame the node that it cannot hear")
+  func closedReporter() {
+    var view = status()
+    view.cutOff = [NodeID(1), NodeID(3)]
+    let closed: [(UInt64, UInt64)] = [(1, 2), (1, 3), (2, 3), (3, 2)]
+    let checks = closed.map { path($0, $1, .portClosed) } + [path(2, 1, nil), path(3, 1, nil)]
+    let findings = Diagnosis(view, checks).findings.filter { $0.problem.node != nil }
+    #expect(findings.map(\.problem.node?.number) == [3, 2])
+  }
+
   @Test("without a status, this machine's finding comes first")
   func localCause() {
     let check = HostCheck("configuration", "cannot start", failure: .configInvalid)
-    let findings = Diagnosis(nil, statusError: "silence", [.init(NodeID(1), check)]).findings
+    let findings = Diagnosis(
+      nil, statusError: CommandFailure("silence", status: .unavailable), [.init(NodeID(1), check)]
+    ).findings
     #expect(findings.map(\.problem.code) == [.configInvalid, .noStatus])
     #expect(findings.allSatisfy { $0.problem.isOutage })
   }

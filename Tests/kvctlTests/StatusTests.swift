@@ -65,11 +65,13 @@ struct StatusTests {
     status.addresses = [
       AddressSummary("10.0.0.80", name: "web", .init(.unknown, "is not held"), holder: nil)
     ]
+    let pin = "kvctl address pin --all --force"
+    #expect(StatusScreen(status: status).lines.contains { $0.hasSuffix(pin) })
     status.cutOff = [NodeID(3)]
     let lines = StatusScreen(status: status).lines
     #expect(lines.contains("outage   web at 10.0.0.80 is not held"))
     #expect(lines.contains { $0.hasPrefix("stale") })
-    #expect(lines.contains { $0.hasSuffix("kvctl address pin 10.0.0.80 --force") })
+    #expect(!lines.contains { $0.hasSuffix(pin) })
     #expect(lines[1].contains("n3 runs, but does not respond to its peers at 127.0.0.1:7393"))
   }
 

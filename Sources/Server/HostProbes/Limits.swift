@@ -7,6 +7,7 @@ enum Limits {
   static let slowSync = Duration.milliseconds(50)
   /// A check stops syncing after this long, and gives up on the disk after twice as long.
   static let syncBudget = TimeAmount.milliseconds(1500)
+  static let roundTripAttempts = 3
   /// Long enough for one retransmitted SYN.
   static let connectTimeout = TimeAmount.milliseconds(1500)
   /// Long enough for two retransmissions of a segment, beyond the round trips.

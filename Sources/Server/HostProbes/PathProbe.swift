@@ -21,7 +21,12 @@ package struct PathProbe: Sendable {
 
   package func run(on loop: any EventLoop) async -> [HostCheck] {
     async let client = connect("client_port", to: member.clientAddress, on: loop) { _ in [] }
-    let peer = await connect(HostCheck.peerPort, to: member.peerAddress, on: loop, then: measure)
+    var peer: [HostCheck] = []
+    // One delayed packet is no finding.
+    for _ in 0..<Limits.roundTripAttempts {
+      peer = await connect(HostCheck.peerPort, to: member.peerAddress, on: loop, then: measure)
+      guard peer.compactMap(\.code) == [.networkSlow] else { break }
+    }
     return await peer + client
   }
 

@@ -67,7 +67,7 @@ extension EndToEnd {
       expect(try await written == isWrittenByGRPC, "writes over gRPC differ")
       expect((health["reads"] == "working") == read, "reads: \(read), \(status)")
       let (vip, address) = try await (isVIPServed, isAddressDown)
-      // A holder whose certificate has expired, or that cannot verify a password, still has the VIP.
+      // A holder whose certificate has expired still has the VIP.
       expect((health["vip"] == "working") == vip || !read, "VIP: \(vip), \(status)")
       expect(isOutage == (!written || !vip || address), "the outage is not what clients get")
       for result in try await [check, userCheck] {
@@ -80,7 +80,7 @@ extension EndToEnd {
       // Without the link, the followers could elect no successor.
       expect(state.cause != "link_down" || health["tolerated_failures"] == "0", "the tolerance")
       let report = try await doctor
-      let first = report.output.firstMatch(of: #/"findings":\[\{"code":"(\w+)"/#)?.1
+      let first = JSONFields(report.output)["findings"]?.split(separator: "\"").dropFirst(3).first
       expect(first == state.cause[...] && report.code == 1, "doctor: \(report.output.prefix(1500))")
       expect(JSONFields(report.output)["verdict"] == verdict, "doctor has another verdict")
       return found
@@ -121,11 +121,13 @@ extension EndToEnd {
         let token = try await site.require("kvctl member token --data c")
         try await site.require(
           """
-          kvctl address add 10.77.0.50 --check 'http://127.0.0.1:9/up?token=planted-query'
+          kvctl address add 10.77.0.50 --check 'http://127.0.0.1:9/planted?token=planted-query'
           kvctl login https://\(site.cluster.endpoint(2)) \(site.user)
-          cp \(site.cluster.launcher.spec(1).log) \(log); echo 'a hook prints planted-output' >>\(log)
-          printf '%s\\n' '# planted-comment' 'pasword: planted-unknown' 'cluster.secret: planted-secret' \\
-            >>\(site.cluster.configuration(1))
+          cp \(site.cluster.launcher.spec(1).log) \(log)
+          printf '%s\\n' 'x.php: Fatal error: planted-hook' '12:00 Draining node planted-hook' \\
+            'kvnode: vip.command: "run planted-old" is invalid; expected a path' >>\(log)
+          printf '%s\\n' '# planted-comment' 'pasword: planted-unknown' 'a:planted-name: 1' \\
+            'cluster.secret: planted-secret' >>\(site.cluster.configuration(1))
           echo 'backup.command: curl -u me:planted-argument' >>\(site.cluster.configuration(2))
           """)
         let result = try await site.sh("kvctl doctor --data c --bundle bundle.txt")
@@ -143,6 +145,21 @@ extension EndToEnd {
         #expect(words.count > 3 && !words.contains { text.contains($0) })
         #expect(text.split(separator: "\n").filter { $0.contains("planted") } == [])
         #expect(try await site.require("stat -c %a bundle.txt") == "600\n")
+      }
+    }
+
+    @Test("with this machine's node down, doctor finds the other members in its log")
+    func ownNodeDown() async throws {
+      try await SecureSite.use { site in
+        try await site.bringUp()
+        try site.cluster.kill(1)
+        try await site.require("mkdir own; mv c/n1 own")
+        let report = try await site.sh("unset QUOIN_ENDPOINTS; kvctl doctor --data own")
+        for part in ["[node_stopped]", "n2 cannot connect to the peer port of n1"] {
+          #expect(report.output.contains(part), "\(report)")
+        }
+        let mistake = try await site.sh("kvctl doctor --cacert own/n1/tls/authority.pem --user a:b")
+        #expect(mistake.code == 1 && mistake.output.hasPrefix("warning"), "\(mistake)")
       }
     }
 

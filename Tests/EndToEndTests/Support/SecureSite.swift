@@ -71,8 +71,7 @@ final class SecureSite: Sendable {
     let nodes = cluster.ids.map { "\(cluster.endpoint($0))" }.joined(separator: ",")
     return try host.launch([
       "HOME=\(scratch)", "XDG_CONFIG_HOME=\(scratch)/.config", "QUOIN_ENDPOINTS=\(nodes)", "sh",
-      "-ec",
-      "cd \(scratch); PATH=\(binaries):$PATH:/usr/sbin; unset https_proxy HTTPS_PROXY\n\(script)",
+      "-ec", "cd \(scratch); PATH=\(binaries):$PATH:/usr/sbin; export no_proxy=*\n\(script)",
     ])
   }
 
@@ -126,8 +125,8 @@ final class SecureSite: Sendable {
     try await retry("kvctl put app/first 2")
     try TestDirectory.write(IncompressibleData.megabyte, to: scratch + "/large")
     _ = try await sh(
-      "curl -sfL --location-trusted --fail-early -m 5 --cacert \(ca) -u ann:\(Self.password) -X PUT "
-        + "--data-binary @large 'https://\(cluster.endpoint(1))/v1/kv/app/large[1-220]'")
+      "curl -sfL --location-trusted --fail-early -m 5 --cacert \(ca) -u ann:\(Self.password) "
+        + "-X PUT --data-binary @large 'https://\(cluster.endpoint(1))/v1/kv/app/[1-220]'")
   }
 
   /// Restarts all nodes with a company's certificate for clients.

@@ -32,8 +32,18 @@ struct ProblemFinder {
     // The leader's conditions abridge the list of addresses.
     let abridged: [HealthCode] = [.addressDown, .addressUnknown, .addressNoFailover]
     return conditions.filter { status.addresses == nil || !abridged.contains($0.code) }.map {
-      Problem($0.code, of: node.id, $0.message, isOutage: causesOutage($0.code, on: node))
+      Problem(
+        $0.code, of: node.id, $0.message + measurement(for: $0.code, of: node),
+        isOutage: causesOutage($0.code, on: node))
     }
+  }
+
+  /// The evidence that a released sentence lacks.
+  private func measurement(for code: HealthCode, of node: NodeStatus) -> String {
+    guard code == .memoryFull, let used = node.details?.memoryBytes,
+      let limit = node.details?.memoryLimitBytes
+    else { return "" }
+    return ": it uses \(used >> 20) of \(limit >> 20) MiB, with \(node.keys) keys"
   }
 
   private func causesOutage(_ code: HealthCode, on node: NodeStatus) -> Bool {
@@ -113,9 +123,9 @@ struct ProblemFinder {
         found.append(
           Problem(code, "\(subject) \(address.problem)", isOutage: address.state != .serving))
         if status.leader == nil, address.state != .serving {
-          found[0].remedy =
-            "restore the quorum or, if all other hosts are off, run kvctl address pin "
-            + "--all --force"
+          // A forced pin is out of the question while other nodes are seen to run.
+          let pin = " or, if all other hosts are off, run kvctl address pin --all --force"
+          found[0].remedy = "restore the quorum" + (status.cutOff.isEmpty ? pin : "")
         }
       }
       if address.state == .serving, address.failedBackends > 0 {

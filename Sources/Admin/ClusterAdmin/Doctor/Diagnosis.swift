@@ -1,3 +1,4 @@
+package import AdminSupport
 package import ClientProtocol
 package import RaftTypes
 
@@ -26,18 +27,30 @@ package struct Diagnosis: Sendable {
   package private(set) var notes: [String]
 
   /// - Parameter statusError: why there is no status, although a cluster is expected.
-  package init(_ status: ClusterStatus?, statusError: String? = nil, _ observations: [Observation])
-  {
+  package init(
+    _ status: ClusterStatus?, statusError: CommandFailure? = nil, _ observations: [Observation]
+  ) {
     assessment = status.map(ClusterAssessment.init)
     self.observations = observations
     findings = (assessment?.problems ?? []).map { Finding(problem: $0) }
+    // A node that rejects this command's credentials or its use of TLS may serve everyone else.
+    let isMistake = statusError.map {
+      $0.status != .unavailable || [.tlsRequired, .tlsRejected, .tlsProtocol].contains($0.cause)
+    }
     if let statusError {
-      findings.append(Finding(problem: .init(.noStatus, statusError, isOutage: true)))
+      var problem = ClusterAssessment.Problem(
+        .noStatus, statusError.message, isOutage: isMistake == false)
+      if isMistake == true { problem.remedy = "correct that; root on a member needs no options" }
+      findings.append(Finding(problem: problem))
     }
     notes = observations.filter { $0.check.result == .note }.map(\.description)
     if let status, let assessment { notes += Self.notes(on: status, assessment) }
-    let isDown = statusError != nil || assessment?.writes ?? .working != .working
+    let isDown = isMistake == false || assessment?.writes ?? .working != .working
     for observation in observations { add(observation, duringOutage: isDown) }
+    // A node that everyone reaches only looks cut off to one whose own port is closed.
+    if findings.contains(where: { $0.problem.code == .portClosed }) {
+      findings.removeAll { $0.problem.code == .peerUnreachable && $0.evidence.isEmpty }
+    }
     findings = [true, false].flatMap { isOutage in
       HealthCode.allCases.flatMap { code in
         findings.filter { $0.problem.code == code && $0.problem.isOutage == isOutage }
@@ -48,21 +61,24 @@ package struct Diagnosis: Sendable {
   /// Adds a check to the finding that it explains, or else makes a failed one a finding.
   private mutating func add(_ observation: Observation, duringOutage: Bool) {
     let check = observation.check
-    let isConnection = check.code == .portClosed || check.name == HostCheck.peerPort
-    let silent = findings.firstIndex { finding in
-      let isOwnFailure = finding.problem.node == observation.node && check.code != nil
-      return switch finding.problem.code {
-      case .nodeUnreachable, .peerUnreachable: finding.problem.node == check.peer || isOwnFailure
-      case .linkDown: isOwnFailure
-      case _: false
-      }
+    func index(of node: NodeID?, _ codes: HealthCode...) -> Int? {
+      findings.firstIndex { $0.problem.node == node && codes.contains($0.problem.code) }
     }
-    if isConnection, let silent {
-      let inference = check.code == nil ? ", so its process is frozen or rejects its peers" : ""
-      return findings[silent].evidence.append("\(observation)\(inference)")
+    guard let code = check.code else {
+      guard check.name == HostCheck.peerPort, let silent = index(of: check.peer, .nodeUnreachable)
+      else { return }
+      findings[silent].problem.remedy = "read the node's log, and restart it"
+      return findings[silent].evidence.append(
+        "\(observation), so it is frozen or rejects its peers")
     }
-    guard let code = check.code else { return }
     let node = suspect(in: observation)
+    if code == .portClosed,
+      let silent = index(of: node, .nodeUnreachable, .peerUnreachable)
+        ?? index(of: check.peer, .nodeUnreachable, .peerUnreachable)
+        ?? index(of: observation.node, .linkDown)
+    {
+      return findings[silent].evidence.append(observation.description)
+    }
     let isOutage = duringOutage && code < .noQuorum
     let known = findings.firstIndex { $0.problem.code == code && $0.problem.node == node }
     if let known,
@@ -84,11 +100,10 @@ package struct Diagnosis: Sendable {
       return observation.node
     }
     let failures = observations.filter { $0.check.code == observation.check.code }
-    func rank(_ id: NodeID) -> (Int, Int, NodeID) {
-      let inbound = failures.count { $0.check.peer == id }
-      return (inbound + failures.count { $0.node == id }, inbound, id)
-    }
-    return rank(node) > rank(peer) ? node : peer
+    func count(_ id: NodeID) -> Int { failures.count { $0.check.peer == id || $0.node == id } }
+    guard count(node) == count(peer) else { return count(node) > count(peer) ? node : peer }
+    // A port belongs to one end. Other faults of a path show in both directions.
+    return observation.check.code == .portClosed ? peer : max(node, peer)
   }
 
   private static func summary(ofPathProblem code: HealthCode) -> String? {

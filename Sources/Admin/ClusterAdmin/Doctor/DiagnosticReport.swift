@@ -73,26 +73,37 @@ package struct DiagnosticReport {
     do { add(title, try await body()) } catch { add(title, ["not collected: \(error)"]) }
   }
 
-  /// The report without the configurations' secrets, and without the queries of URLs, which is
-  /// where a health check has its token.
+  /// The report without the configurations' secrets, and without what follows the port in a URL,
+  /// which is where a health check has its token.
   package var text: String {
-    var text = Self.withoutQueries(lines.joined(separator: "\n"))
+    var text = lines.map(Self.withoutQuotedSetting).joined(separator: "\n")
     let parts = secrets.flatMap { [$0] + $0.split(whereSeparator: \.isNewline).map(String.init) }
     // A short value is no secret, and would match all over the report.
-    for secret in parts.map(Self.withoutQueries) where secret.count >= 6 {
-      text = text.replacing(secret, with: "REDACTED")
-    }
-    return text + "\n"
+    for secret in parts where secret.count >= 6 { text = text.replacing(secret, with: "REDACTED") }
+    return Self.withoutURLPaths(text) + "\n"
   }
 
-  private static func withoutQueries(_ text: String) -> String {
+  /// An error in the log may quote a value that has been corrected since.
+  private static func withoutQuotedSetting(_ line: String) -> String {
+    guard line.contains(": \"") else { return line }
+    let start = ConfigurationKey.sensitive.compactMap { line.firstRange(of: "\($0.rawValue): \"") }
+    guard let start = start.map(\.upperBound).min() else { return line }
+    let end = line[start...].ranges(of: "\" is invalid").last?.lowerBound ?? line.endIndex
+    return line[..<start] + "REDACTED" + line[end...]
+  }
+
+  private static func withoutURLPaths(_ text: String) -> String {
     var result: [UInt8] = []
-    var (isInQuery, isEscaped) = (false, false)
+    var (isInURL, isHidden, isEscaped) = (false, false, false)
     for byte in text.utf8 {
       defer { isEscaped = byte == UInt8(ascii: "\\") && !isEscaped }
-      if byte <= UInt8(ascii: " ") || byte == UInt8(ascii: "\"") && !isEscaped { isInQuery = false }
-      if !isInQuery { result.append(byte) }
-      if byte == UInt8(ascii: "?") { isInQuery = true }
+      if byte <= UInt8(ascii: " ") || byte == UInt8(ascii: "\"") && !isEscaped {
+        (isInURL, isHidden) = (false, false)
+      }
+      guard !isHidden else { continue }
+      result.append(byte)
+      isHidden = byte == UInt8(ascii: "?") || isInURL && byte == UInt8(ascii: "/")
+      if result.suffix(3).elementsEqual("://".utf8) { isInURL = true }
     }
     return String(decoding: result, as: UTF8.self)
   }

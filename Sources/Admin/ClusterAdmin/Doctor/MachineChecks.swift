@@ -102,7 +102,8 @@ package struct MachineChecks {
     let cause = (output.lines.last ?? "kvnode failed").trimmingPrefix("kvnode: ")
     return isRunning
       ? HostCheck(name, "would not start again: \(cause)", failure: .restartFails)
-      : HostCheck(name, "cannot start: \(cause)", failure: .configInvalid)
+      : HostCheck(
+        name, "cannot start with \(node.configuration): \(cause)", failure: .configInvalid)
   }
 
   /// What a running node would test or report itself.

@@ -22,7 +22,7 @@ package enum InstalledNode {
   }
 
   /// The endpoints at which the installed node serves clients while it holds the VIP.
-  package static var vips: [Endpoint] {
+  static var vips: [Endpoint] {
     ((try? ConfigurationFile(path: configuration))?.vipEndpoints ?? []).map { Endpoint($0) }
   }
 

@@ -5,10 +5,11 @@ internal import RaftTypes
 
 /// Selects the addresses of `kvctl address pin --all --force`.
 package enum ForcedPinSelection {
-  /// - Parameter client: connects only to the node at `endpoint`.
-  package static func addresses(on endpoint: Endpoint, by client: KeyValueClient) async throws
-    -> [String]
-  {
+  /// - Parameter client: connects only to the node that is to hold them.
+  /// - Parameter skip: gets a line for each address that is left out.
+  package static func addresses(
+    by client: KeyValueClient, skip: (String) -> Void
+  ) async throws -> [String] {
     let (own, status) = (try await client.node().id, try await client.status())
     if let leader = status.leader {
       throw CommandFailure(
@@ -27,7 +28,17 @@ package enum ForcedPinSelection {
     }
     var responding = status.nodes.filter(\.reachable)
     for (node, probe) in zip(silent, probes) where await probe.value { responding.append(node) }
-    return try select(known.map { ($0.address, $0.nodes) }, on: own, responding: responding)
+    // With the policy follow, only the check says which host has the primary.
+    let candidates = known.filter { $0.policy != .follow }.map { ($0.address, $0.nodes) }
+    let selected = try select(candidates, on: own, responding: responding)
+    for address in known where !selected.contains(address.address) {
+      skip(
+        "skipping \(address.address): "
+          + (address.policy == .follow
+            ? "its policy is follow; pin it by name if this host has the primary"
+            : "node \(own.number) may not hold it"))
+    }
+    return selected
   }
 
   /// - Parameter known: each address with its eligible nodes, where none means all.

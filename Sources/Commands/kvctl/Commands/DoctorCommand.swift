@@ -47,73 +47,103 @@ struct DoctorCommand: AsyncParsableCommand {
 
   func run() async throws {
     let destination = try bundle.map { try OutputDestination($0) }
-    var dialer = Dialer()
-    var nodes = try [MachineNode.installed].compactMap { $0 } + MachineNode.all(in: directory.data)
-    let isNamed =
-      try (connection.endpoints ?? Environment.current["QUOIN_ENDPOINTS"]) != nil
-      || connection.access.savedContext(explicitEndpoints: nil) != nil
-    var endpoints = try connection.resolvedWithoutVIPCheck(dialer: dialer)
-    // While this machine's node is down, the rest of the cluster may still respond.
-    if !isNamed {
-      endpoints += dialer.secured(InstalledNode.vips).filter { !endpoints.contains($0) }
-    }
-    var (view, failure): (MergedClusterStatus?, CommandFailure?)
-    do { view = try await status(at: endpoints, dialer: dialer) } catch { failure = error }
-    // Without a quorum, a node may be unable to verify a saved token.
-    if view == nil, let local = LocalNodeLocator().nodes(at: endpoints).first,
-      let root = try connection.access.rootDialer(for: local),
-      let found = try? await status(at: [local], dialer: root)
-    {
-      (view, failure, dialer, endpoints) = (found, nil, root, [local])
-    }
-    var observations = await view?.runHostChecks(dialer: dialer) ?? []
+    var cluster = try await findCluster()
+    var observations = await cluster.view?.runHostChecks(dialer: cluster.dialer) ?? []
     // On a busy host, a node can miss the deadline of one status request.
-    if view?.status.nodes.contains(where: { !$0.reachable }) == true {
-      view = (try? await status(at: endpoints, dialer: dialer)) ?? view
-    }
-    if isNamed || view != nil {
-      let known = endpoints.map(\.description) + (view?.status.nodes.map(\.clientAddress) ?? [])
-      nodes.removeAll { node in node.endpoint.map { !known.contains($0.description) } ?? false }
+    if cluster.view?.status.nodes.contains(where: { !$0.reachable }) == true {
+      await refresh(&cluster)
     }
     let machine = MachineChecks(
       kvnode: try? ProgramLocator.find("kvnode"), vip: address.flatMap { IPAddress($0) },
-      interface: interface, dialer: dialer)
-    for node in nodes { observations += await machine.run(for: node) }
-    if nodes.isEmpty, !isNamed, failure?.isSilence == true {
-      failure = nil
-      observations = [.init(nil, .note("cluster", "has no node, and knows no cluster"))]
-      observations += await machine.beforeSetup(
-        data: directory.option.isEmpty ? nil : directory.data)
-    } else if nodes.isEmpty {
+      interface: interface, dialer: cluster.dialer)
+    for node in cluster.nodes { observations += await machine.run(for: node) }
+    if cluster.isAbsent {
+      observations = await machine.beforeSetup(data: hasDirectory ? directory.data : nil)
+    } else if cluster.nodes.isEmpty {
       observations += machine.forVIP()
     }
-    let diagnosis = Diagnosis(
-      view?.status, statusError: failure.map(ExitHandler.text), observations)
+    let failure = cluster.failure.map {
+      CommandFailure(ExitHandler.text(of: $0), status: $0.status, cause: $0.cause)
+    }
+    let diagnosis = Diagnosis(cluster.view?.status, statusError: failure, observations)
     try Printer.print(as: output.format, json: diagnosis.json, diagnosis.lines(isVerbose: verbose))
-    if let destination { try await save(diagnosis, view, nodes, to: destination, dialer: dialer) }
+    if let destination { try await save(diagnosis, cluster, to: destination) }
     let count = diagnosis.findings.count
     guard count == 0 else { throw CommandFailure("found \(count) problem\(count > 1 ? "s" : "")") }
   }
 
-  private func status(at endpoints: [Endpoint], dialer: Dialer) async throws(CommandFailure)
-    -> MergedClusterStatus
-  {
-    var view = try await MergedClusterStatus.gather(endpoints, timeout: timeout, dialer: dialer)
-    try? await view.completeAddresses(
-      isRequired: true, by: connection, timeout: timeout, dialer: dialer)
-    return view
+  private var hasDirectory: Bool { !directory.option.isEmpty }
+
+  /// The cluster to examine, and its nodes on this machine.
+  private struct Subject {
+    var endpoints: [Endpoint]
+    var dialer: Dialer
+    var nodes: [MachineNode]
+    var view: MergedClusterStatus?
+    var failure: CommandFailure?
+
+    var isAbsent: Bool { view == nil && failure == nil }
   }
 
-  private func save(
-    _ diagnosis: Diagnosis, _ view: MergedClusterStatus?, _ nodes: [MachineNode],
-    to destination: OutputDestination, dialer: Dialer
-  ) async throws {
+  private func findCluster() async throws -> Subject {
+    let local = try MachineNode.all(in: directory.data)
+    let nodes = hasDirectory && !local.isEmpty ? local : MachineNode.installed.map { [$0] } ?? local
+    let isNamed =
+      try (connection.endpoints ?? Environment.current["QUOIN_ENDPOINTS"]) != nil
+      || connection.access.savedContext(explicitEndpoints: nil) != nil
+    let own = nodes.compactMap(\.endpoint).map(\.description).joined(separator: ",")
+    let dialer = Dialer()
+    let endpoints =
+      try isNamed || local.isEmpty || own.isEmpty
+      ? connection.resolvedWithoutVIPCheck(dialer: dialer)
+      : connection.access.resolveAsConfigured(own, dialer: dialer)
+    var cluster = Subject(endpoints: endpoints, dialer: dialer, nodes: nodes)
+    await refresh(&cluster)
+    if isNamed, cluster.view == nil {
+      cluster.nodes.removeAll { !endpoints.contains(where: $0.mayListen) }
+    }
+    // This machine's node is down, or cannot verify a saved token without a quorum.
+    if cluster.failure?.status == .unavailable, !connection.access.namesIdentity,
+      let access = cluster.nodes.lazy.compactMap({ $0.memberAccess() }).first
+    {
+      var member = Subject(endpoints: access.endpoints, dialer: access.dialer, nodes: cluster.nodes)
+      await refresh(&member)
+      if member.view != nil || member.failure?.isSilence == true { cluster = member }
+    }
+    if let status = cluster.view?.status {
+      cluster.nodes.removeAll { $0.cluster.map { $0.number != status.cluster.number } ?? false }
+      guard !hasDirectory || !local.isEmpty || !cluster.nodes.isEmpty else {
+        throw CommandFailure("\(directory.data) has no node directories n1, n2, …", status: .usage)
+      }
+    }
+    if nodes.isEmpty, !isNamed, cluster.failure?.isSilence == true { cluster.failure = nil }
+    return cluster
+  }
+
+  /// Keeps an earlier status if there is no new one.
+  private func refresh(_ cluster: inout Subject) async {
+    do throws(CommandFailure) {
+      var view = try await MergedClusterStatus.gather(
+        cluster.endpoints, timeout: timeout, dialer: cluster.dialer)
+      try? await view.completeAddresses(
+        isRequired: true, by: connection, timeout: timeout, dialer: cluster.dialer)
+      cluster.view = view
+    } catch {
+      if cluster.view == nil { cluster.failure = error }
+    }
+  }
+
+  private func save(_ diagnosis: Diagnosis, _ cluster: Subject, to destination: OutputDestination)
+    async throws
+  {
     var report = DiagnosticReport([Kvctl.configuration.version])
     report.add("doctor", diagnosis.lines(isVerbose: true, isStyled: false))
-    if let view { await report.add(view, timeout: timeout, dialer: dialer) }
-    await report.add(nodes)
+    if let view = cluster.view { await report.add(view, timeout: timeout, dialer: cluster.dialer) }
+    await report.add(cluster.nodes)
     try report.save(to: destination)
-    let scope = nodes.isEmpty ? "; it has no logs, because no node of the cluster is here" : ""
-    Terminal.printError("wrote \(destination.name)\(scope); read it before you share it")
+    let scope = "; for a node's settings and log, run this on its host or with --data"
+    Terminal.printError(
+      "wrote \(destination.name); read it before you share it"
+        + (cluster.nodes.isEmpty ? scope : ""))
   }
 }

@@ -140,13 +140,18 @@ struct TLSAndAuthOptions: ParsableArguments {
     return usable
   }
 
+  /// Whether the operator has chosen a user or a certificate.
+  var namesIdentity: Bool {
+    let environment = Environment.current
+    return (user ?? certificateFile ?? environment["QUOIN_USER"] ?? environment["QUOIN_CERT"])
+      != nil
+  }
+
   /// Returns a dialer that authenticates as root with the CA of this machine's node at `node`. A
   /// saved token would not do in an outage: it may have expired, or need a leader to be verified.
   /// - Returns: nil if the operator has named an identity, or the CA's key is not readable.
   func rootDialer(for node: Endpoint) throws(CommandFailure) -> Dialer? {
-    let environment = Environment.current
-    guard (user ?? certificateFile ?? environment["QUOIN_USER"] ?? environment["QUOIN_CERT"]) == nil
-    else { return nil }
+    guard !namesIdentity else { return nil }
     let dialer = Dialer()
     _ = try ConnectionOptions.resolveEndpoints("\(node)", dialer: dialer)
     return dialer.hasClientCertificate ? dialer : nil

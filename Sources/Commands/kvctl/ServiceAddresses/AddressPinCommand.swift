@@ -15,13 +15,13 @@ struct AddressPinCommand: AsyncParsableCommand {
       Otherwise two hosts may serve the address. Run it as root on that host, without --user, \
       because the node may be unable to verify a password. It waits up to a minute.
 
-      --all --force pins every address that this node may hold. It refuses if another node that \
-      may hold one of them responds.
+      --all --force pins every address that this node may hold, except those with the policy \
+      follow. It refuses if another node that may hold one of them responds.
 
       Examples:
         kvctl address pin db
         kvctl address pin db --force
-        kvctl address pin --all --force
+        kvctl address pin --all --force --yes
       """)
 
   @Argument(help: AddressCommand.nameHelp) var address: String?
@@ -68,7 +68,9 @@ struct AddressPinCommand: AsyncParsableCommand {
   private func runWithoutQuorum() async throws {
     let (client, endpoint) = try await connection.clientForForcedPin()
     var addresses = address.map { [$0] } ?? []
-    if all { addresses = try await ForcedPinSelection.addresses(on: endpoint, by: client) }
+    if all {
+      addresses = try await ForcedPinSelection.addresses(by: client) { Terminal.printError($0) }
+    }
     let promise =
       "all hosts except \(endpoint) must be off, and stay off until they can reach it; otherwise "
       + "two hosts may serve \(addresses.joined(separator: ", ")) and run "

@@ -20,7 +20,9 @@ extension Diagnosis {
     let passed = observations.filter { $0.check.result == .passed }
     lines += notes.map { line("note", $0) }
     if isVerbose { lines += passed.map { line("ok", $0.description) } }
-    return lines + (findings.isEmpty ? ["no problems found in \(passed.count) checks"] : [])
+    guard findings.isEmpty else { return lines }
+    let scope = assessment == nil ? " of this machine, which knows no cluster" : ""
+    return lines + ["no problems found in \(passed.count) checks\(scope)"]
   }
 
   var json: [UInt8] {
