@@ -75,7 +75,11 @@ final class AddressHosts: Sendable {
   /// forwards to the balancer's backend.
   func expectServing() async throws {
     guard let (holder, defined) = expected.withLock({ $0 }) else { return }
-    let db = try await waitUntilServed().address("db")
+    // A restarted holder confirms its pin one report after it serves the address.
+    let db = try await eventually("the pin is confirmed") {
+      let db = try await waitUntilServed().address("db")
+      return db.pin == .unconfirmed ? nil : db
+    }
     #expect(db.pin == .pinned && db.holder?.number == UInt64(holder))
     try await expectPinStays()
     #expect(try await definitions() == defined)
