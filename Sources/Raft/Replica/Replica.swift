@@ -31,6 +31,8 @@ package struct Replica: Sendable {
   private var shutdown = ShutdownSequence()
   private var hardStates = HardStateBarrier()
   private var logClock = EntryTimestampClock()
+  /// Log times have milliseconds, so a busy node need not run `prepareHistory` at every step.
+  private var historyDue = Instant(nanoseconds: 0)
 
   /// Whether the applied index has yet to be reported to the Raft core.
   private(set) var hasApplied = false
@@ -91,6 +93,7 @@ package struct Replica: Sendable {
     for input in inputs { handle(input) }
     if !applier.isEmpty { applyBacklog() }
     handleDeadlines()
+    if now >= historyDue { prepareHistory() }
     repeat { stepCore() } while hasInputs
     if services.reconcile(&requests, members, &state) { while hasInputs { stepCore() } }
     address.reconcile(mayClaim: shutdown.acceptsClients, &state)
@@ -219,9 +222,12 @@ package struct Replica: Sendable {
       if peer == state.core.leader, envelope.term == state.core.term {
         state.leaderContact = LeaderContact(node: peer, term: envelope.term, at: state.now)
       }
-      state.recordLeaderEvidence(in: envelope)
-      if case .heartbeatReply = envelope.message {
-        members.handleHeartbeatReply(from: peer, &state)
+      switch envelope.message {
+      case .heartbeatReply: members.handleHeartbeatReply(from: peer, &state)
+      case .heartbeat where envelope.term >= state.core.term:
+        state.recordLeaderContact(in: envelope.term, at: state.now)
+      case .voteReply(let vote): state.recordLeaderContact(ofVoter: vote)
+      case _: break
       }
     case .forward(let call): requests.receiveForwarded(call, from: peer, &state)
     case .forwardReply(let reply): requests.relay(reply, from: peer, &state)
@@ -320,28 +326,26 @@ package struct Replica: Sendable {
     // term.
     let (term, wasLeader) = (state.core.term, state.core.isLeader)
     state.core.holdsBackEntries = !applier.isEmpty
-    if state.store.level >= .outageHistory { prepareHistory() }
     let output = state.core.step(state.queue.take(proposingAt: time), at: state.now)
     if output.relinquish { address.relinquish(in: term, &state) }
     execute(output)
     let hasSteppedDown = wasLeader && (!state.core.isLeader || state.core.term != term)
     if hasSteppedDown { state.recordLeaderContact(in: term, at: state.now) }
-    if state.core.isLeader, !wasLeader || hasSteppedDown { state.leaderLoss.becomeLeader() }
-    if let time = state.core.leaseFrom { state.recordLeaderContact(in: state.core.term, at: time) }
     snapshots.consensusStepped(endingLeadership: hasSteppedDown)
     if requests.hasDelegatedWork { dispatchDelegatedWork() }
   }
 
-  /// Gives the core the time for the entries that begin and end a leadership. `logClock` never goes
-  /// back, so a follower does not read it: its wall clock may be wrong only for the moment.
+  /// Gives the core what its votes and its own entries need for the address histories.
   private mutating func prepareHistory() {
+    historyDue = state.now + .milliseconds(1)
+    if let time = state.core.leaseFrom { state.recordLeaderContact(in: state.core.term, at: time) }
+    guard state.store.level >= .outageHistory else { return }
     state.core.reportsKnownLeader = state.leaderLoss.isSteady
-    switch state.core.role {
-    case .follower, .preCandidate: break
-    case .leader, .candidate:
-      state.core.clock = logClock.read(
-        at: state.now, date: state.wallClock, last: state.store.appliedTime)
-    }
+    // `logClock` never goes back, so a follower does not read it: its clock may be wrong for now.
+    let leader = state.core.leader
+    guard leader == nil || leader == state.settings.id else { return }
+    state.core.clock = logClock.read(
+      at: state.now, date: state.wallClock, last: state.store.appliedTime)
   }
 
   private mutating func execute(_ output: Effects) {

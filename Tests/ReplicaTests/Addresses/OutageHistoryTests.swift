@@ -51,8 +51,7 @@ struct OutageHistoryTests {
         let now = Instant(nanoseconds: time * 1_000_000_000)
         estimate.recordContact(in: Term(1), at: now, window: .seconds(2))
       }
-      estimate.becomeLeader()
-      return estimate.predecessor.map { $0.nanoseconds / 1_000_000_000 }
+      return estimate.time(before: Term(2)).map { $0.nanoseconds / 1_000_000_000 }
     }
     #expect(contact(1, 2, 20, 21) == 2 && !estimate.isSteady)
     #expect(contact(22, 23) == 23 && estimate.isSteady)

@@ -26,6 +26,7 @@ struct ForcedPinCoordinator: Sendable {
   /// can then apply nothing after its snapshot.
   private(set) var loggedEntries: [ServiceAddressEntry]?
   private var leaderlessSince: Instant?
+  private var hasReplayedLog = false
 
   var hasDefinitions: Bool { !definitions.isEmpty }
 
@@ -54,7 +55,7 @@ struct ForcedPinCoordinator: Sendable {
     _ node: inout ReplicaState
   ) -> Bool {
     while let id = requests.forcedPinCalls.popLast() { pending.append(Request(id: id)) }
-    let needsEntries = needsLoggedEntries(node)
+    let needsEntries = !hasReplayedLog && needsLoggedEntries(&node)
     guard !pending.isEmpty || hasDefinitions || needsEntries || preview != nil else { return false }
     let before = definitions
     if !node.isReplayingLog,
@@ -92,8 +93,9 @@ struct ForcedPinCoordinator: Sendable {
   }
 
   /// Waits for two elections first, so that a usual start does not read the log twice.
-  private mutating func needsLoggedEntries(_ node: ReplicaState) -> Bool {
-    guard node.core.leader == nil, node.isReplayingLog else {
+  private mutating func needsLoggedEntries(_ node: inout ReplicaState) -> Bool {
+    hasReplayedLog = !node.isReplayingLog
+    guard node.core.leader == nil, !hasReplayedLog else {
       (leaderlessSince, loggedEntries) = (nil, nil)
       return false
     }

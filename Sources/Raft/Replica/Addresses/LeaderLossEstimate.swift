@@ -3,8 +3,8 @@ internal import RaftTypes
 
 /// Estimates when the cluster lost its previous leader, for the address histories.
 struct LeaderLossEstimate: Sendable {
-  /// On a leader, when its predecessor was lost. Nil if all its voters have restarted since.
-  private(set) var predecessor: Instant?
+  /// `time` as it was before the first contact in the term of `last`.
+  private var earlier: Instant?
   /// The end of the last steady contact with a leader, by this node or one that voted for it.
   private var time: Instant?
   private var last: (term: Term, at: Instant)?
@@ -23,7 +23,7 @@ struct LeaderLossEstimate: Sendable {
       if now > last.at + window { resumedAt = now }
       if now > (resumedAt ?? now) + window { resumedAt = nil }
     } else {
-      resumedAt = nil
+      (earlier, resumedAt) = (time, nil)
     }
     last = (term, now)
     if resumedAt == nil { time = now }
@@ -35,5 +35,6 @@ struct LeaderLossEstimate: Sendable {
     time = max(time ?? contact, contact)
   }
 
-  mutating func becomeLeader() { predecessor = time }
+  /// When the leader before that of `term` was lost. Nil if all voters have restarted since.
+  func time(before term: Term) -> Instant? { last?.term == term ? earlier : time }
 }

@@ -24,7 +24,7 @@ extension ReplicaState {
     }
     // A leader in between, including this node, may have had later evidence.
     if leaderContact?.term == precedingTerm { view.previousLeader = leaderContact }
-    if store.level >= .outageHistory { view.leaderlessSince = leaderLoss.predecessor }
+    if store.level >= .outageHistory { view.leaderlessSince = leaderLoss.time(before: core.term) }
     return view
   }
 
@@ -34,14 +34,9 @@ extension ReplicaState {
     return core.log.term(at: LogIndex(leadership.termStart.number - 1))
   }
 
-  mutating func recordLeaderEvidence(in envelope: Envelope) {
-    if case .heartbeat = envelope.message, envelope.term >= core.term {
-      recordLeaderContact(in: envelope.term, at: now)
-    } else if case .voteReply(let vote) = envelope.message, vote.hasKnownLeader,
-      vote.candidacy == core.term, core.leader == nil
-    {
-      leaderLoss.add(vote, at: now)
-    }
+  mutating func recordLeaderContact(ofVoter vote: VoteReply) {
+    guard vote.hasKnownLeader, vote.candidacy == core.term, core.leader == nil else { return }
+    leaderLoss.add(vote, at: now)
   }
 
   mutating func recordLeaderContact(in term: Term, at time: Instant) {

@@ -169,7 +169,7 @@ struct VIPController: Sendable {
     else { return nil }
     let contact = node.leaderContact.flatMap { $0.term == last.term ? $0.at : nil }
     let isPredecessor = node.store.level >= .outageHistory && last.term == node.precedingTerm
-    let end = isPredecessor ? node.leaderLoss.predecessor : contact
+    let end = isPredecessor ? node.leaderLoss.time(before: node.core.term) : contact
     return end.map { VIPFailoverRecord(downtime: node.now.since($0)) }
   }
 
