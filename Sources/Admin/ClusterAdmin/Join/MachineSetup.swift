@@ -206,6 +206,20 @@ package struct MachineSetup {
       unlink(password)
     }
     try await start(1, isNewCluster: true)
+    if SystemdController.isPresent { await waitUntilReady(data: data) }
+  }
+
+  /// Waits briefly for the node to apply its first entries. Until then it does not know that
+  /// authentication is enabled, and a request without a user would be accepted and then rejected.
+  private func waitUntilReady(data: String) async {
+    let dialer = Dialer()
+    try? dialer.encrypt(asStartingNodeIn: data)
+    let client = dialer.client(Endpoint(self.client), within: .seconds(1))
+    defer { client.close() }
+    let end = ContinuousClock.now + .seconds(5)
+    while (try? await client.document("/readyz")) == nil, .now < end, !monitor.isInterrupted {
+      try? await Task.sleep(for: .milliseconds(20))
+    }
   }
 
   /// Another host at the VIP is no error, because the cluster may be about to replace it. The
