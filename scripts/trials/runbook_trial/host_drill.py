@@ -50,6 +50,8 @@ class HostDrill:
         self._failed_creation()
         self._interrupted_creation()
         self._n1.must("kvctl setup --host 10.0.0.1 && kvctl put kept 1")
+        # The node's own tests must work within its unit's sandbox.
+        expect(self._n1.must("kvctl doctor --verbose"), "for a sync in /var/lib/quoin/n1")
         self._failed_reconfiguration()
         self._failed_join()
         self._failed_reset()
