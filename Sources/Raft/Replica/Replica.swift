@@ -226,7 +226,12 @@ package struct Replica: Sendable {
       case .heartbeatReply: members.handleHeartbeatReply(from: peer, &state)
       case .heartbeat where envelope.term >= state.core.term:
         state.recordLeaderContact(in: envelope.term, at: state.now)
-      case .voteReply(let vote): state.recordLeaderContact(ofVoter: vote)
+      case .voteReply(let vote):
+        state.recordLeaderContact(ofVoter: vote)
+        // With fast disks, a follower can become leader before `prepareHistory` is due again.
+        if state.wallClock.milliseconds > state.core.clock.milliseconds + 100 {
+          historyDue = state.now
+        }
       case _: break
       }
     case .forward(let call): requests.receiveForwarded(call, from: peer, &state)
