@@ -122,11 +122,14 @@ package struct MachineChecks {
         checks.append(HostCheck("listen", "can listen at \(address)"))
       }
     }
-    if let free = try? PosixFileSystem(root: data, access: .readOnly).freeSpace() {
+    do {
+      let free = try PosixFileSystem(root: data, access: .readOnly).freeSpace()
       checks.append(
         HostCheck(
           "free_space", "has \(free >> 20) MiB of free disk space in \(data)",
           failure: free < HostCheck.diskReserve ? .diskLow : nil))
+    } catch {
+      checks.append(.note("free_space", "cannot measure the free space in \(data)"))
     }
     return await checks + DiskProbe.check(data, on: MultiThreadedEventLoopGroup.singleton.any())
   }
@@ -173,9 +176,10 @@ package struct MachineChecks {
   /// The members compare their clocks, but only the kernel knows whether this one is steered.
   private func clock() async -> [HostCheck] {
     let command = ["timedatectl", "show", "--property=NTPSynchronized", "--value"]
-    guard SystemdController.isPresent, let state = try? await ProgramOutput.lines(of: command)
-    else {
-      return []
+    guard SystemdController.isPresent else { return [] }
+    let state: [String]
+    do { state = try await ProgramOutput.lines(of: command) } catch {
+      return [.note("clock", "did not have NTP checked: \(error)")]
     }
     return state == ["yes"]
       ? [HostCheck("clock", "has a synchronized clock")]
