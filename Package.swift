@@ -147,6 +147,7 @@ let ioTargets: [Target] = [
   .systemLibrary(
     name: "CNghttp2", path: "Sources/Base/CNghttp2", providers: [.apt(["libnghttp2-dev"])]),
   .target(name: "CProcess", path: "Sources/Base/CProcess"),
+  library("Sources/Base/BlockingWork", external: ["CProcess"]),
   .target(
     name: "CBuildInfo", dependencies: ["CProcess"], path: "Sources/Base/CBuildInfo",
     cSettings: commit),
@@ -182,7 +183,7 @@ let ioTargets: [Target] = [
     "Sources/Addresses/AddressRuntime",
     base + [
       "AddressHosting", "ChildProcesses", "ClientProtocol", "GuardProtocol", "LinuxNetwork",
-      "NetworkTypes", "NodeRuntime", "PeerProtocol", "DurableFiles",
+      "NetworkTypes", "NodeRuntime", "PeerProtocol", "DurableFiles", "BlockingWork",
     ], external: nio + tls + log + ["CProcess"]),
   library(
     "Sources/Server/PeerSockets", base + ["NetworkTypes", "PeerProtocol"], external: nio + log),
@@ -190,7 +191,7 @@ let ioTargets: [Target] = [
     "Sources/Server/NodeRuntime",
     base + [
       "ClientProtocol", "EntryFormat", "RaftCore", "WriteAheadLog", "KeyValueStore", "PeerProtocol",
-      "VirtualIP", "Replica", "Backups",
+      "VirtualIP", "Replica", "Backups", "BlockingWork",
     ], external: nio + concurrency + log + ["CProcess"]),
   library(
     "Sources/Server/Credentials",
@@ -205,9 +206,9 @@ let ioTargets: [Target] = [
   library("Sources/Server/LoopEnvironment", ["ClientServices", "Determinism"], external: nio),
   library("Sources/Server/NodeConfig", base + ["JSONText", "NetworkTypes"], external: ["CYAML"]),
   library(
-    "Sources/Server/Certificates", ["DurableFiles", "LoopEnvironment"],
+    "Sources/Server/Certificates", ["BlockingWork", "DurableFiles", "LoopEnvironment"],
     external: certificates + tls + nio),
-  library("Sources/Server/ChildProcesses", external: ["CProcess"]),
+  library("Sources/Server/ChildProcesses", ["BlockingWork"], external: ["CProcess"]),
   library("Sources/Server/LineOutput", external: ["CProcess"]),
   library(
     "Sources/Server/QuoinServer",
@@ -217,7 +218,7 @@ let ioTargets: [Target] = [
       "GuardProtocol", "HTTPAPI", "JSONText", "KeyValueClient", "KeyValueStore", "LinuxNetwork",
       "LoopEnvironment", "NetworkTypes", "NodeConfig", "NodeRuntime", "PeerProtocol", "PeerSockets",
       "PosixStorage", "RaftCore", "Replica", "VirtualIP", "WriteAheadLog", "AddressHosting",
-      "AddressRuntime", "DurableFiles", "HostProbes",
+      "AddressRuntime", "DurableFiles", "HostProbes", "BlockingWork",
     ], external: nio + tls + concurrency + log + ["CProcess"]),
   library("Sources/Admin/AdminSupport", base + ["ClientProtocol"], external: system),
   library(
@@ -256,7 +257,7 @@ let ioTargets: [Target] = [
     external: nio + system),
   executable(
     "Sources/Commands/kvnode",
-    base + ["HTTPAPI", "JSONText", "LineOutput", "NodeConfig", "QuoinServer"],
+    base + ["ChildProcesses", "HTTPAPI", "JSONText", "LineOutput", "NodeConfig", "QuoinServer"],
     external: nio + concurrency + log + ["CBuildInfo", "CCrashReport", "CProcess", "CHeap"]),
   executable(
     "Sources/Commands/kvctl",

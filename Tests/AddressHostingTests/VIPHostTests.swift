@@ -62,6 +62,18 @@ struct VIPHostTests {
     #expect(reports(&host).first == .servesVIP(false))
   }
 
+  @Test("an expired lease keeps the connections until the replica releases the VIP")
+  func pause() throws {
+    var host = try holder(until: at(300))
+    host.handle(.reply(1, .lost(Term(1), .expired)), at: at(300))
+    #expect(reports(&host) == [.vip(.lost(Term(1), .expired))])
+    host.perform(.claim(Term(1), until: at(600)), at: at(310))
+    host.handle(.reply(1, .refused(Term(1), .late)), at: at(600))
+    #expect(!reports(&host).contains(.servesVIP(false)))
+    host.perform(.release, at: at(700))
+    #expect(reports(&host) == [.servesVIP(false)])
+  }
+
   @Test("the listeners stop accepting only after vipguard has confirmed the latest drain")
   func drain() throws {
     var host = try holder(until: at(300))

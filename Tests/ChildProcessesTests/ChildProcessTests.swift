@@ -25,6 +25,19 @@ struct ChildProcessTests {
       scratch.text("log") == "0\n1\n2\n3\nSigBlk:\t0000000000000000\nSigIgn:\t0000000000000000\n")
   }
 
+  @Test("a launched task has no other descriptors, and reports a failure of exec afterward")
+  func launching() async throws {
+    let leak = socket(AF_UNIX, Int32(SOCK_STREAM.rawValue), 0)
+    defer { close(leak) }
+    let task = try ChildProcess(
+      launching: ProcessInvocation(["test", "!", "-e", "/proc/self/fd/\(leak)"]))
+    let missing = try ChildProcess(launching: ProcessInvocation(["/no/such/program"]))
+    try await waitUntil { task.exitStatus() != nil && missing.exitStatus() != nil }
+    #expect(task.exitStatus() == .exited(0) && task.launchError == nil)
+    #expect(missing.launchError?.description.contains("No such file") == true)
+    #expect(fcntl(leak, F_GETFD) >= 0)
+  }
+
   @Test("a task is killed with all its descendants, and with nothing else")
   func killing() async throws {
     let scratch = try ScratchDirectory()

@@ -1,4 +1,5 @@
 import BinaryCodec
+import Determinism
 import RaftTypes
 import Testing
 
@@ -108,10 +109,26 @@ struct ClusterAssessmentTests {
     #expect(pending().hasPrefix("node 2 is not a member (it was removed"))
   }
 
+  @Test("bad links are attributed to the node that has the most, even if it does not respond")
+  func slowLinks() {
+    var status = healthyCluster()
+    for index in 0..<2 { status.nodes[index].details?.slowLinks[NodeID(3)] = LinkProblem(.loss, 5) }
+    #expect(
+      ClusterAssessment(status).problems.map(\.description) == [
+        "n3 has a bad network path to n1, n2: 5 % of the packets are lost",
+        "if another voter fails, writes will wait for n3",
+      ])
+    (status.nodes[2].reachable, status.canLose) = (false, 0)
+    #expect(ClusterAssessment(status).problems.map(\.code) == [.nodeUnreachable, .networkSlow])
+  }
+
   @Test("every field of the process information survives the peers' format")
   func fields() throws {
     var details = NodeProcessInfo()
-    for field in NodeInfoField.all { field.write(&details, field.kind == .boolean ? "true" : "7") }
+    for field in NodeInfoField.all {
+      let isLinks = field.name.description == "slow_links"
+      field.write(&details, field.kind == .boolean ? "true" : isLinks ? "7=loss:5" : "7")
+    }
     #expect(NodeInfoField.all.allSatisfy { $0.read(details) != $0.read(NodeProcessInfo()) })
     #expect(Mirror(reflecting: details).children.count == NodeInfoField.all.count)
     var writer = ByteWriter(capacity: 0)

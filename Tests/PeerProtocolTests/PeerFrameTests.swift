@@ -37,18 +37,19 @@ struct PeerFrameTests {
   }
 
   @Test(
-    "snapshot chunks and release notices use their own connections")
+    "snapshot chunks, probes and release notices stay off the message connection")
   func channels() {
     var samples = RandomFrameGenerator(seed: 3)
     for (kind, frame) in samples.everyKind().enumerated() {
       let isChunk = if case .chunkReply = frame { true } else { false }
+      let isProbe = if case .probe(.reply) = frame { true } else { false }
       let isReleaseNotice = if case .addressReleased = frame { true } else { false }
       let usual: PeerChannelKind = isReleaseNotice ? .guarded : .messages
-      #expect(frame.channel == (kind == 9 || isChunk ? .snapshot : usual), "\(frame)")
+      #expect(frame.channel == (kind == 9 || isChunk || isProbe ? .snapshot : usual), "\(frame)")
     }
   }
 
-  @Test("an append with entries is bulk, an empty one is prompt")
+  @Test("an empty append cannot overtake one with entries")
   func appendClasses() {
     let empty = Append(previous: .origin, entries: [], commit: .zero)
     let full = Append(
@@ -58,7 +59,7 @@ struct PeerFrameTests {
           position: LogPosition(term: Term(1), index: LogIndex(1)), logTime: .zero,
           payload: .snapshotMark)
       ], commit: .zero)
-    #expect(raft(.append(empty)).frameClass == .priority)
+    #expect(raft(.append(empty)).frameClass == .bulk)
     #expect(raft(.append(full)).frameClass == .bulk)
   }
 

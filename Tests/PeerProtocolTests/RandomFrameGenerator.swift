@@ -211,7 +211,17 @@ struct RandomFrameGenerator {
         .chunkReply(
           SnapshotRepairChunk(position: position(), offset: number(), bytes: bytes(upTo: 400))),
         .addressReleased(Term(number())), .flows(update()), .balancer(balancerUpdate()),
+        .probe(.reply(sentAt: Instant(nanoseconds: number()))), .probe(.report(report())),
       ]
+  }
+
+  private mutating func report() -> PeerProbe.Report {
+    var report = PeerProbe.Report()
+    report.syncTime = .microseconds(random.below(1 << 32))
+    report.slowdown = .microseconds(random.below(1 << 32))
+    report.isAvoided = random.chance(1, in: 2)
+    if report.isAvoided { report.link = LinkProblem(.loss, random.below(100)) }
+    return report
   }
 
   mutating func frame() -> PeerFrame {

@@ -40,6 +40,40 @@ struct VIPOwnershipStateMachineTests {
     #expect(ownership.step(.mayHold(term, from: start), at: start) == nil)
   }
 
+  private func paused() -> VIPOwnershipStateMachine {
+    var ownership = holding()
+    ownership.mayPause = true
+    for time in [at(80), at(160)] { #expect(ownership.tick(at: time) == nil) }
+    #expect(ownership.isPaused && !ownership.isHolding)
+    return ownership
+  }
+
+  @Test("only a fresh heartbeat of the same term ends a pause")
+  func pauseEnds() {
+    var ownership = paused()
+    #expect(ownership.step(.leased(term, until: at(319)), at: at(170)) == nil)
+    #expect(ownership.step(.leased(term.next, until: at(330)), at: at(170)) == nil)
+    let claim = ownership.step(.leased(term, until: at(330)), at: at(170))
+    #expect(claim == .claim(term, until: at(330)))
+    #expect(ownership.step(.claimed(term), at: at(175)) == nil)
+    #expect(ownership.isHolding && !ownership.isPaused)
+  }
+
+  @Test("a pause becomes a release after two seconds, a step down or the start of a transfer")
+  func pauseFails() {
+    var (late, deposed, transferring, frozen) = (paused(), paused(), paused(), holding())
+    #expect(late.nextDeadline == at(2160) && late.tick(at: at(2159)) == nil)
+    #expect(late.tick(at: at(2160)) == .release)
+    #expect(deposed.step(.mustRelease, at: at(170)) == .release)
+    (transferring.mayPause, frozen.mayPause) = (false, true)
+    #expect(transferring.tick(at: at(170)) == .release)
+    #expect(frozen.tick(at: at(2160)) == .release)
+    for var ownership in [late, deposed, transferring] {
+      #expect(
+        !ownership.isPaused && ownership.step(.leased(term, until: at(9000)), at: at(2200)) == nil)
+    }
+  }
+
   @Test("an idle node has nothing to release")
   func idle() {
     var ownership = fresh

@@ -12,23 +12,23 @@ package enum SimulatorExemption: String, Exemption {
   case containersFencedWithoutGuard, standbyGuardRanBriefly, backendChecksAfterOverlap
   case onlyWitnessSurvives, assignmentsExpireBesideWitness, witnessLeadsBesideDegradedNodes
   case firstTakeoverAwaitsDeadNode, pinnedHostDeclaredOff, forcedPinSuperseded, noStandbyNamed
-  case rejectedPinBlocksHolder
+  case rejectedPinBlocksHolder, loneSurvivorIsCorrupt
 
   // Quorums that cannot work.
   case quorumCannotElect, quorumLostToReconfiguration, quorumLostToPromotion, quorumLostMembership
   case electionBlockedByDiskFaults, leaderLostWithoutElections, healthyNodesLostMajority
-  case healthyNodeIsCorrupt, leaderNeedsDegradedNodes, foundersLostMajority
+  case healthyNodeIsCorrupt, slowDiskBelowLevel6, foundersLostMajority
 
   // Extended deadlines.
-  case catchUpAwaited, degradedSyncAwaited, repairAwaited, unstablePeriodRepeated
-  case healthyFollowerAwaited, degradedFollowerAwaited, snapshotTransferAwaited, backlogAwaited
+  case degradedSyncAwaited, repairAwaited
   case delayedFrameAwaited, stuckDrainAwaited, finalReadRepeated, plannedWorkRepeated
-  case stalledVoteAwaited
+  case stalledVoteAwaited, secondSplitVote
 
   // Checks that were skipped or abandoned.
   case membershipIsChanging, statusUnanswered, leaderChangedDuringCheck, noLeaderAtStartOfCheck
   case voterIsUnusable, vipUnsettledBeforePlannedWork, noFitSuccessor, leaderReturnsAfterHandover
   case laggingVoterPreventsDemotion, addressScenarioUnderClockDrift
+  case writeServedByAnotherNode, diskSpaceReturnedBeforeFailures
 
   // Responses to clients.
   case laggingReaderStops, outcomeHiddenBySnapshot, previousValuesCompacted
@@ -82,6 +82,7 @@ package enum SimulatorExemption: String, Exemption {
     case .pinnedHostDeclaredOff: (16, 320, 35)
     case .forcedPinSuperseded: (8, 80, 16)
     case .rejectedPinBlocksHolder: (2, 8, 2)
+    case .loneSurvivorIsCorrupt: (2, 8, 2)
     case .noStandbyNamed: (16, 80, 110)
     case .quorumCannotElect: (95, 80, 190)
     case .quorumLostToReconfiguration: (8, 80, 16)
@@ -91,21 +92,18 @@ package enum SimulatorExemption: String, Exemption {
     case .leaderLostWithoutElections: (8, 80, 16)
     case .healthyNodesLostMajority: (8, 80, 16)
     case .healthyNodeIsCorrupt: (16, 80, 35)
-    case .leaderNeedsDegradedNodes: (16, 80, 35)
+    case .slowDiskBelowLevel6: (8, 80, 16)
+    case .writeServedByAnotherNode: (16, 0, 35)
+    case .diskSpaceReturnedBeforeFailures: (16, 0, 35)
     case .foundersLostMajority: (0, 0, 140)
-    case .catchUpAwaited: (35, 80, 70)
     case .degradedSyncAwaited: (8, 160, 16)
     case .repairAwaited: (50, 80, 110)
-    case .unstablePeriodRepeated: (35, 80, 70)
-    case .healthyFollowerAwaited: (16, 80, 35)
-    case .degradedFollowerAwaited: (8, 80, 16)
-    case .snapshotTransferAwaited: (8, 80, 16)
-    case .backlogAwaited: (16, 80, 35)
     case .delayedFrameAwaited: (8, 80, 16)
     case .stuckDrainAwaited: (8, 80, 16)
     case .finalReadRepeated: (8, 80, 16)
     case .plannedWorkRepeated: (8, 80, 16)
     case .stalledVoteAwaited: (4, 4, 8)
+    case .secondSplitVote: (2, 2, 2)
     case .membershipIsChanging: (480, 320, 960)
     case .statusUnanswered: (8, 80, 16)
     case .leaderChangedDuringCheck: (25, 80, 80)
@@ -181,21 +179,17 @@ package enum SimulatorExemption: String, Exemption {
       "A promotion or a new disk has made the degraded nodes necessary."
     case .healthyNodeIsCorrupt:
       "Only degraded nodes may have intact copies of a healthy node's entries."
-    case .leaderNeedsDegradedNodes:
-      "Raft keeps a leader whose majority is slow, or leaves out healthy nodes."
+    case .loneSurvivorIsCorrupt:
+      "A restart has found corrupt entries, which may define the address, and no peer has a copy."
+    case .slowDiskBelowLevel6:
+      "Below feature level 6, nodes do not compare their disks, so a slow quorum keeps its leader."
+    case .writeServedByAnotherNode:
+      "After an error, the client has moved from the assessed node to the majority."
+    case .diskSpaceReturnedBeforeFailures:
+      "No assessment can foresee that a disk fills up during the failover."
     case .foundersLostMajority: "Only manual recovery helps once most founders' disks are wiped."
-    case .catchUpAwaited:
-      "The nodes are still appending or applying entries, or receiving a snapshot."
     case .degradedSyncAwaited: "A slow sync that began before its disk was healed has not ended."
     case .repairAwaited: "A node must fetch its corrupt entries before it can lead."
-    case .unstablePeriodRepeated:
-      "Elections beside degraded nodes may take several periods to settle."
-    case .healthyFollowerAwaited: "A healthy node catches up from a leader's slow disk."
-    case .degradedFollowerAwaited:
-      "The leader's only quorum includes a slow node that is catching up."
-    case .snapshotTransferAwaited:
-      "A follower that the leader needs receives a snapshot in small chunks."
-    case .backlogAwaited: "Writes are committed only after the entries that were already waiting."
     case .delayedFrameAwaited:
       "A frame that was delayed before the network healed blocks its connection."
     case .stuckDrainAwaited:
@@ -203,6 +197,7 @@ package enum SimulatorExemption: String, Exemption {
     case .finalReadRepeated: "A read may time out on a slow disk, or meet an election."
     case .plannedWorkRepeated:
       "A transfer fails if the successor's disk stalls, so the operator repeats it."
+    case .secondSplitVote: "Two elections in a row were split, and each takes seven slow syncs."
     case .stalledVoteAwaited:
       "After a stalled sync of its vote, a node abstains for as long again, at most 4 s."
     case .membershipIsChanging: "The check must know which nodes form a quorum."

@@ -4,19 +4,20 @@ import Testing
 
 @Suite("Progress in liveness checks")
 struct CatchUpProgressTests {
-  private func verdicts(_ samples: [(entries: Int, bytes: UInt64)]) -> [Bool] {
-    var progress = CatchUpProgress()
-    return samples.map { progress.record(entries: $0.entries, snapshotBytes: $0.bytes) }
+  private func verdicts(_ samples: [(entries: Int, chunks: Int)]) -> [Bool] {
+    var progress = CatchUpProgress(entries: 5, chunks: 0, stepsPerPeriod: 10)
+    return samples.map { progress.earnsPeriod(entries: $0.entries, chunks: $0.chunks) }
   }
 
-  @Test("a snapshot transfer that stalls or keeps restarting is not progress")
+  @Test("one entry a period is too slow")
+  func rate() {
+    #expect(verdicts([(5, 0)]) == [false])
+    #expect(verdicts([(6, 0), (7, 0)]) == [true, false])
+    #expect(verdicts([(15, 0), (20, 5), (30, 5), (30, 5)]) == [true, true, true, false])
+  }
+
+  @Test("a snapshot transfer that keeps restarting is not progress")
   func restarts() {
-    let found = verdicts([(5, 0), (5, 100), (5, 100), (5, 20), (5, 90), (5, 101)])
-    #expect(found == [true, true, false, false, false, true])
-  }
-
-  @Test("a second transfer counts from where it stood when the first one ended")
-  func secondTransfer() {
-    #expect(verdicts([(5, 900), (9, 300), (9, 400), (8, 400)]) == [true, true, true, false])
+    #expect(verdicts([(5, 10), (5, 2), (5, 9), (5, 11)]) == [true, false, false, true])
   }
 }

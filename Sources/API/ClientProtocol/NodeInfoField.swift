@@ -1,3 +1,4 @@
+internal import Determinism
 internal import RaftTypes
 
 /// One field of `NodeProcessInfo`. The JSON writer, its parser, the OpenAPI schema and the peers'
@@ -44,6 +45,22 @@ package struct NodeInfoField: Sendable {
       write: {
         $0.failedLinks = $1.split(separator: ",").compactMap { UInt64($0).map(NodeID.init) }
       }),
+    Self(
+      name: "slow_links", kind: .string,
+      read: { info in
+        let links = info.slowLinks.map { "\($0.number)=\($1.text)" }
+        return links.isEmpty ? nil : links.joined(separator: ",")
+      },
+      write: { info, text in
+        for parts in text.split(separator: ",").map({ $0.split(separator: "=") }) {
+          guard parts.count == 2, let peer = UInt64(parts[0]) else { continue }
+          info.slowLinks[NodeID(peer)] = LinkProblem(text: parts[1])
+        }
+      }),
+    integer("disk_sync_microseconds", \.syncMicroseconds),
+    integer("scheduling_delay_microseconds", \.schedulingDelayMicroseconds),
+    integer("cpu_percent", \.cpuPercent),
+    flag("avoided", \.isAvoided),
     integer("disk_free_bytes", \.diskFreeBytes),
     integer("memory_bytes", \.memoryBytes),
     integer("memory_limit_bytes", \.memoryLimitBytes),
@@ -52,6 +69,7 @@ package struct NodeInfoField: Sendable {
     setting("profile", "profile", \.profile),
     setting("history_keep", "history.keep", \.history),
     setting("reads_lease", "reads.lease", \.leaseReads),
+    setting("health_moves", "health.moves", \.healthMoves),
     setting("tls_clients", "tls.clients", \.clientTLS),
     setting("tls_members", "tls.members", \.memberTLS),
   ]

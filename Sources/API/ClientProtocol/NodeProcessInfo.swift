@@ -1,4 +1,5 @@
 package import BinaryCodec
+package import Determinism
 package import RaftTypes
 
 /// Process and host information in a node's status. The durations are at most one second out of
@@ -20,6 +21,15 @@ package struct NodeProcessInfo: Hashable, Sendable {
   package var servesNoAddresses = false
   /// The members to which the node's latest attempt to connect has failed.
   package var failedLinks: [NodeID] = []
+  /// The voters to which this voter has a slow or lossy link.
+  package var slowLinks = SortedMap<NodeID, LinkProblem>()
+  /// The medians of the latest probes of the disk, and of the delays of the event loop's timer.
+  package var syncMicroseconds: UInt64?
+  package var schedulingDelayMicroseconds: UInt64?
+  /// The process's use of one core during the last second.
+  package var cpuPercent: UInt64?
+  /// Whether leadership and addresses go to other nodes first, because this one is or was slow.
+  package var isAvoided = false
   package var diskFreeBytes: UInt64?
   /// The memory that counts against `memory.limit`, and that limit.
   package var memoryBytes: UInt64?
@@ -31,6 +41,7 @@ package struct NodeProcessInfo: Hashable, Sendable {
   package var profile: String?
   package var history: String?
   package var leaseReads: String?
+  package var healthMoves: String?
   package var clientTLS: String?
   package var memberTLS: String?
 

@@ -18,6 +18,9 @@ package struct VIPHost: HostReconciler, Sendable {
   private var channel: GuardClient
   private var context: HostingContext
   private var drain: Drain?
+  /// Whether connections are kept although the lease has expired. The replica ends this with a
+  /// claim or a release.
+  private var isPaused = false
   private var listenerProblem: String?
   private var reportedProblem: String?
   private var reportedUnverified: String?
@@ -65,7 +68,7 @@ package struct VIPHost: HostReconciler, Sendable {
     case .claim(let term, let until): claim(term, until: until)
     case .renew(let term, let until): channel.renew(term, until: until, &context)
     case .release:
-      if heldTerm != nil { context.log(.notice, "releasing the VIP") }
+      if heldTerm != nil || isPaused { context.log(.notice, "releasing the VIP") }
       stopServing()
       if case .claiming(let term) = channel.phase { context.report(.vip(.refused(term, .busy))) }
       channel.release(&context)
@@ -126,15 +129,18 @@ package struct VIPHost: HostReconciler, Sendable {
     switch change {
     case .ready: reportTier()
     case .claimed(let term):
+      isPaused = false
       context.log(.notice, "holds the VIP in term \(term.number)")
       context.report(.vip(.claimed(term)))
     case .rejected(let term, let rejection):
-      stopServing()
+      if !isPaused || rejection != .late { stopServing() }
       context.log(.info, "vipguard rejected the VIP claim in term \(term.number): \(rejection)")
       context.report(.vip(.refused(term, VIPClaimRejection(rejection))))
     case .lost(let term, let loss):
-      stopServing()
-      context.log(.error, "lost the VIP in term \(term.number): \(loss)")
+      if loss == .expired, tier == .gate, drain == nil { isPaused = true } else { stopServing() }
+      let pause = isPaused ? "; its connections may continue if it is renewed soon" : ""
+      context.log(
+        isPaused ? .warning : .error, "lost the VIP in term \(term.number): \(loss)\(pause)")
       context.report(.vip(.lost(term, VIPLossReason(loss))))
     case .closed(.holding(let term)), .closed(.releasing(let term)):
       stopServing()
@@ -179,7 +185,7 @@ package struct VIPHost: HostReconciler, Sendable {
   }
 
   private mutating func stopServing() {
-    drain = nil
+    (drain, isPaused) = (nil, false)
     context.report(.servesVIP(false))
   }
 

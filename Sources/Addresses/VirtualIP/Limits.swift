@@ -23,4 +23,6 @@ enum Limits {
   static let forcedPinWait = TimeSpan.seconds(5)
   /// How long status and metrics show a rejected pin, so that an operator notices it.
   static let rejectedPinWarning = TimeSpan.seconds(3600)
+  /// How long the VIP's connections are kept after its lease has lapsed.
+  static let vipPause = TimeSpan.seconds(2)
 }

@@ -30,6 +30,9 @@ package enum VIPOwnershipEvent: Hashable, Sendable {
 /// serve (pitfall 63). It releases the VIP before doing anything that lets another node become
 /// leader.
 ///
+/// If the lease lapses, the VIP may pause: the host keeps its connections behind the closed fence,
+/// and they continue if the VIP is claimed again soon, in the same term.
+///
 /// Invariants:
 /// - At most one claim is pending.
 /// - The VIP is never held after its term or lease ends.
@@ -56,6 +59,10 @@ package struct VIPOwnershipStateMachine: Hashable, Sendable {
   // A lease renewal is ignored if its deadline is before this instant, because such a renewal is
   // based on heartbeats sent before the most recent process pause.
   private var minLeaseDeadline = Instant(nanoseconds: 0)
+  /// Whether a lapse of the lease may be a pause. Clearing it ends a pause.
+  package var mayPause = false
+  /// When the current pause becomes a release.
+  private var pauseEnd = Instant.distantFuture
   private var rejections: UInt64 = 0
   private var lastTick: Instant
   private let leaseDuration: TimeSpan
@@ -68,6 +75,8 @@ package struct VIPOwnershipStateMachine: Hashable, Sendable {
 
   package var isHolding: Bool { if case .holding = state { true } else { false } }
 
+  package var isPaused: Bool { pauseEnd != .distantFuture }
+
   /// The term in which the VIP is held or about to be claimed.
   private var term: Term? {
     switch state {
@@ -79,14 +88,14 @@ package struct VIPOwnershipStateMachine: Hashable, Sendable {
   /// When `tick` must be called next.
   package var nextDeadline: Instant {
     switch state {
-    case .idle, .claiming, .cancelingClaim: .distantFuture
-    case .waitingToClaim(_, let from): from < lease ? from : .distantFuture
+    case .idle, .claiming, .cancelingClaim: pauseEnd
+    case .waitingToClaim(_, let from): from < lease ? min(from, pauseEnd) : pauseEnd
     case .holding: lease
     }
   }
 
-  /// Advances time, releasing the VIP if its lease has expired. Call this first in each event-loop
-  /// iteration.
+  /// Advances time, and pauses or releases a VIP whose lease has expired. Call this first in each
+  /// event-loop iteration.
   ///
   /// A long gap between calls indicates a process pause. Acknowledgements of heartbeats sent before
   /// the pause then no longer renew the lease. A pause alone does not release the VIP, because this
@@ -98,11 +107,20 @@ package struct VIPOwnershipStateMachine: Hashable, Sendable {
       if case .waitingToClaim = state { lease = Instant(nanoseconds: 0) }
     }
     lastTick = now
+    if isPaused, now >= pauseEnd || !mayPause { return release() }
     guard now >= lease else { return claimWhenDue(at: now) }
+    if case .holding(let term) = state { return lapse(term, at: now) }
     lease = Instant(nanoseconds: 0)
-    guard case .holding(let term) = state else { return nil }
-    state = .waitingToClaim(term, from: now)
-    return .release
+    return nil
+  }
+
+  private mutating func lapse(_ term: Term, at now: Instant) -> VIPHostAction? {
+    let end = min(lease, now) + Limits.vipPause
+    (state, lease) = (.waitingToClaim(term, from: now), Instant(nanoseconds: 0))
+    guard mayPause, now < end else { return .release }
+    // Only a heartbeat that is sent from now on may end the pause.
+    (pauseEnd, minLeaseDeadline) = (end, now + leaseDuration)
+    return nil
   }
 
   /// Handles an event and returns the resulting action, if any.
@@ -119,6 +137,7 @@ package struct VIPOwnershipStateMachine: Hashable, Sendable {
       return nil
     case .lost(let term, let reason):
       guard state == .holding(term) else { return nil }
+      if reason == .expired, mayPause { return lapse(term, at: now) }
       retry(term, reason.isTransient, at: now)
       return .release
     }
@@ -163,6 +182,7 @@ package struct VIPOwnershipStateMachine: Hashable, Sendable {
   }
 
   private mutating func release() -> VIPHostAction? {
+    defer { pauseEnd = .distantFuture }
     switch state {
     case .claiming(let term):
       state = .cancelingClaim(term)
@@ -172,7 +192,7 @@ package struct VIPOwnershipStateMachine: Hashable, Sendable {
       return .release
     case .waitingToClaim:
       state = .idle
-      return nil
+      return isPaused ? .release : nil
     case .idle, .cancelingClaim: return nil
     }
   }
@@ -180,7 +200,7 @@ package struct VIPOwnershipStateMachine: Hashable, Sendable {
   private mutating func handleClaimed(_ term: Term, at now: Instant) -> VIPHostAction? {
     switch state {
     case .claiming(term):
-      rejections = 0
+      (rejections, pauseEnd) = (0, .distantFuture)
       guard now < lease else {
         state = .waitingToClaim(term, from: now)
         return .release

@@ -48,10 +48,16 @@ static bool take_role(enum child_role role) {
   return false;
 }
 
-// Runs after vfork(2) on the parent's stack and memory, and must not modify the parent's data.
+// Runs after vfork(2) on the parent's stack and memory, and modifies only `launch`.
 __attribute__((noinline)) static _Noreturn void become(const struct child_plan *plan,
-                                                       enum child_role role, int report) {
-  if (take_role(role) && redirect(plan->input, STDIN_FILENO) &&
+                                                       enum child_role role, int report,
+                                                       struct child_launch *launch) {
+  bool has_role = take_role(role);
+  if (launch != NULL) {
+    launch->pid = getpid();
+    sem_post(&launch->forked);
+  }
+  if (has_role && redirect(plan->input, STDIN_FILENO) &&
       redirect(plan->output, STDOUT_FILENO) && redirect(plan->output, STDERR_FILENO)) {
     child_close_descriptors(STDERR_FILENO + 1, report);
     reset_signals(role);
@@ -61,7 +67,8 @@ __attribute__((noinline)) static _Noreturn void become(const struct child_plan *
   _exit(write(report, &code, sizeof code) == sizeof code ? 127 : 126);
 }
 
-int child_spawn(const struct child_plan *plan, enum child_role role, pid_t *pid) {
+static int spawn(const struct child_plan *plan, enum child_role role, pid_t *pid,
+                 struct child_launch *launch) {
   int report[2];
   if (pipe2(report, O_CLOEXEC) != 0) return errno;
   // The parent's handlers must not run in the child.
@@ -71,14 +78,41 @@ int child_spawn(const struct child_plan *plan, enum child_role role, pid_t *pid)
   // fork(2) would copy the page tables of a node's whole store for every health check, and
   // posix_spawn(3) cannot call prctl(2).
   pid_t child = vfork();
-  if (child == 0) become(plan, role, report[1]);
+  if (child == 0) become(plan, role, report[1], launch);
   int code = child < 0 ? errno : 0;
   close(report[1]);
   // A successful exec closes the pipe with nothing written.
-  if (child > 0 && read(report[0], &code, sizeof code) > 0) waitpid(child, NULL, 0);
+  if (child > 0 && read(report[0], &code, sizeof code) > 0 && launch == NULL) {
+    waitpid(child, NULL, 0);
+  }
   close(report[0]);
   pthread_sigmask(SIG_SETMASK, &before, NULL);
   *pid = child;
+  return code;
+}
+
+int child_spawn(const struct child_plan *plan, enum child_role role, pid_t *pid) {
+  return spawn(plan, role, pid, NULL);
+}
+
+int child_start_announced(const struct child_plan *plan, bool is_silent,
+                          struct child_launch *launch) {
+#ifdef SYS_close_range
+  // With CLOSE_RANGE_UNSHARE, the other descriptors are never copied. Closing a copy would flush
+  // its file, and so hang with the file system of a backup or of the log.
+  syscall(SYS_close_range, is_silent ? 0 : STDERR_FILENO + 1, ~0U, 1U << 1);
+#endif
+  // This also fills any standard descriptors that were closed above.
+  int null;
+  do null = open("/dev/null", O_RDWR | O_CLOEXEC);
+  while (null >= 0 && null <= STDERR_FILENO);
+  if (null < 0) return errno;
+  struct child_plan own = *plan;
+  own.input = null;
+  if (is_silent) own.output = null;
+  pid_t pid;
+  int code = spawn(&own, child_subreaper, &pid, launch);
+  close(null);
   return code;
 }
 

@@ -1,12 +1,14 @@
 import CBuildInfo
 import CCrashReport
 import CProcess
+import ChildProcesses
 import FoundationEssentials
 import Glibc
 import LineOutput
 import Logging
 import NodeConfig
 import QuoinServer
+import Synchronization
 
 /// `kvnode`: runs one node of a cluster. Exits with 0 after a clean stop, 2 for an invalid
 /// configuration, and 1 if it cannot start or continue. The last line on standard error gives the
@@ -50,6 +52,7 @@ enum KVNode {
     }
     configuration.version = String(cString: build_version())
     configuration.processMetrics = HeapStatistics.write
+    ChildProcess.isOutputBlocked.withLock { $0 = { logWriter.isBlocked } }
     do {
       try RootPrivilegeDropper.dropPrivileges(configuration) { warn($0) }
       FileDescriptorLimit.raiseLimit()
@@ -92,11 +95,8 @@ enum KVNode {
     try await server.waitUntilStopped()
   }
 
-  /// Writes directly to standard error, because an exec or exit would discard buffered log output.
-  private static func warn(_ warning: String) {
-    let line = Array("kvnode: \(warning)\n".utf8)
-    _ = write(STDERR_FILENO, line, line.count)
-  }
+  /// Waits briefly for the output, because an exec or exit would discard a buffered line.
+  private static func warn(_ warning: String) { logWriter.finish("kvnode: \(warning)") }
 
   private static func terminate(_ code: Int32, _ reason: String) -> Never {
     logWriter.finish(reason)

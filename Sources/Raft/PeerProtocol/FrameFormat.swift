@@ -20,6 +20,7 @@ package enum FrameKind: UInt8, Sendable, CaseIterable {
   case holdReleased = 32
   case lastWord = 33
   case balancer = 34
+  case probe = 35
 }
 
 /// The framing of messages on a peer connection.
@@ -96,6 +97,7 @@ extension PeerFrame {
     case .assignmentReleased(let number):
       FrameFormat.write(.holdReleased, to: &writer) { $0.write(number) }
     case .balancer(let update): FrameFormat.write(.balancer, to: &writer) { update.write(to: &$0) }
+    case .probe(let probe): FrameFormat.write(.probe, to: &writer) { probe.write(to: &$0) }
     case .flows(let update): FrameFormat.write(.flows, to: &writer) { update.write(to: &$0) }
     }
   }
@@ -125,6 +127,7 @@ extension PeerFrame {
     case .holdReleased: self = .assignmentReleased(try Self.term(raw).number)
     case .flows: self = .flows(try Self.read(raw, VIPConnectionUpdate.init(from:)))
     case .balancer: self = .balancer(try Self.read(raw, BalancerUpdate.init(from:)))
+    case .probe: self = .probe(try Self.read(raw, PeerProbe.init(from:)))
     }
   }
 
@@ -176,7 +179,7 @@ extension PeerFrame {
     }
   }
 
-  /// Bytes that `write` will append; exact except for memberships and balancer updates.
+  /// Bytes that `write` will append; exact except for memberships, balancer updates and probes.
   package var estimatedSize: Int {
     switch self {
     case .forward(let call), .forwardReply(let call), .statusRequest(let call),
@@ -185,6 +188,7 @@ extension PeerFrame {
     case .addressReleased, .assignmentReleased: return FrameFormat.headerSize + 8
     case .flows(let update): return FrameFormat.headerSize + update.size
     case .balancer(let update): return FrameFormat.headerSize + update.encodedSize
+    case .probe(let probe): return FrameFormat.headerSize + probe.encodedSize
     case .chunkRequest: return FrameFormat.headerSize + SnapshotChunkRequest.size
     case .chunkReply(let chunk):
       return FrameFormat.headerSize + SnapshotChunkRequest.size + chunk.bytes.count

@@ -26,6 +26,8 @@ package enum PeerFrame: Hashable, Sendable {
   case flows(VIPConnectionUpdate)
   /// May be dropped. Requires feature level 5.
   indirect case balancer(BalancerUpdate)
+  /// May be dropped. Requires feature level 6.
+  indirect case probe(PeerProbe)
 }
 
 /// A request or reply between peers, with an ID and an opaque body.
@@ -45,7 +47,7 @@ package enum PeerChannelKind: UInt8, Sendable, CaseIterable {
   /// The main connection, which carries Raft messages and forwarded requests but no snapshot
   /// chunks.
   case messages = 1
-  /// Snapshot chunks only, so that they never delay a heartbeat (pitfall 39).
+  /// Snapshot chunks and link probes, so that they never delay a heartbeat (pitfall 39).
   case snapshot = 2
   /// A connection that stays idle until the node fails. The node's vipguard helper then uses it to
   /// announce that the node's addresses are released. A shared connection would not work, because
@@ -57,7 +59,7 @@ package enum PeerChannelKind: UInt8, Sendable, CaseIterable {
 package enum FrameTrafficClass: Sendable, CaseIterable {
   /// Small and time-bound Raft messages: heartbeats, votes, every reply.
   case priority
-  /// Data frames that are not urgent: appends with entries, snapshot chunks and flow updates.
+  /// Data frames that are not urgent: appends, snapshot chunks and flow updates.
   case bulk
   /// A request or reply that a caller is waiting for. It is not retransmitted.
   case call
@@ -69,7 +71,8 @@ extension PeerFrame {
     switch self {
     case .raft(let envelope):
       if case .snapshotChunk = envelope.message { .snapshot } else { .messages }
-    case .chunkReply: .snapshot
+    case .probe(.report): .messages
+    case .chunkReply, .probe: .snapshot
     case .addressReleased, .assignmentReleased: .guarded
     case .forward, .forwardReply, .statusRequest, .statusReply, .chunkRequest, .flows, .balancer:
       .messages
@@ -79,12 +82,12 @@ extension PeerFrame {
   package var frameClass: FrameTrafficClass {
     switch self {
     case .forward, .forwardReply, .statusRequest, .statusReply: .call
-    case .chunkRequest, .addressReleased, .assignmentReleased: .priority
+    case .chunkRequest, .addressReleased, .assignmentReleased, .probe: .priority
     case .chunkReply, .flows, .balancer: .bulk
     case .raft(let envelope):
       switch envelope.message {
-      case .append(let append): append.entries.isEmpty ? .priority : .bulk
-      case .snapshotChunk, .repairReply: .bulk
+      // An empty append that overtook its predecessors would be rejected, as if they were lost.
+      case .append, .snapshotChunk, .repairReply: .bulk
       case .preVoteRequest, .preVoteReply, .voteRequest, .voteReply, .appendReply, .heartbeat,
         .heartbeatReply, .snapshotReply, .timeoutNow, .readIndexRequest, .readIndexReply,
         .repairRequest:

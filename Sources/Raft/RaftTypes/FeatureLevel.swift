@@ -19,6 +19,8 @@ public struct FeatureLevel: Comparable, Hashable, Sendable, CustomStringConverti
   package static let fallbackLeaders = FeatureLevel(6)
   /// The first level at which status reports have coded conditions, settings and addresses.
   package static let nodeConditions = FeatureLevel(6)
+  /// The first level at which members probe their links and exchange measurements.
+  package static let peerProbes = FeatureLevel(6)
   /// The first level whose address histories show a loss of quorum, and exclude idle time.
   package static let outageHistory = FeatureLevel(6)
 

@@ -94,6 +94,34 @@ package struct Limits: Hashable, Sendable {
   static let succession = TimeSpan.seconds(10)
   /// The messages that may wait for a hard state write. Raft repeats those that are dropped.
   static let heldMessages = 1024
+  /// How often a node probes its links, reports to its peers and judges itself.
+  static let healthRound = TimeSpan.seconds(1)
+  static let diskProbeRounds = 2
+  /// Allows the write, the sync and the read of a probe two seconds each.
+  static let hungProbeRounds = 8
+  /// The rounds without a report, or without a reply, after which either counts as missing.
+  static let silentRounds = 4
+  /// A measurement is slow if it exceeds this multiple of the best one by the margin that follows.
+  /// The margins cover a healthy hard disk, a few time slices, and links between nearby sites.
+  static let slowFactor: UInt64 = 3
+  static let slowSync = TimeSpan.milliseconds(25)
+  static let slowScheduling = TimeSpan.milliseconds(5)
+  static let slowRoundTrip = TimeSpan.milliseconds(10)
+  /// A link is lossy if it has lost this percentage in four of the last `lossSeconds`.
+  static let lossPercent: UInt64 = 2
+  static let lossSeconds = 15
+  /// The mean delay of a round trip at 10 % loss, with TCP's least retransmission timeout.
+  static let lossSlowdown = TimeSpan.milliseconds(40)
+  /// Stands for the delay of a disk, link or node that has failed.
+  static let failureSlowdown = TimeSpan.seconds(60)
+  /// For how many rounds a node must be slow until it is avoided, and until it hands over.
+  static let avoidanceRounds = 5
+  static let handoverRounds = 10
+  /// How long a node must be well until it is no longer avoided. Each relapse doubles it.
+  static let probation = TimeSpan.seconds(30)
+  static let longestProbation = TimeSpan.seconds(3600)
+  /// The handovers that a slow leader attempts before it resigns instead.
+  static let plannedHandovers: UInt64 = 2
   /// The maximum timeout that a call may specify.
   package var timeoutMilliseconds: UInt32 = 120_000
 

@@ -27,6 +27,7 @@ package struct Replica: Sendable {
   private var permissions = AuthChangePublisher()
   private var maintenance: StoreMaintenance
   private var fitness: LeaderEligibilityTracker
+  private var slowness: SlownessMonitor
   private var handover = LeaderHandover()
   private var shutdown = ShutdownSequence()
   private var hardStates = HardStateBarrier()
@@ -61,6 +62,7 @@ package struct Replica: Sendable {
     services = ServiceAddressController(settings, runID: random.next())
     maintenance = StoreMaintenance(settings.history, at: now)
     fitness = LeaderEligibilityTracker(settings.consensus)
+    slowness = SlownessMonitor(seed: random.next(), at: now)
     let core = RaftNode(
       id: settings.id, settings: settings.consensus, recovered: recovered, seed: seed, at: now,
       since: startTime)
@@ -123,7 +125,7 @@ package struct Replica: Sendable {
 
   private mutating func nextDeadline() -> Instant {
     var next = min(state.core.nextDeadline, requests.nextDeadline, address.nextDeadline)
-    next = min(next, fitness.nextDeadline(after: state.now))
+    next = min(next, fitness.nextDeadline(after: state.now), slowness.nextDeadline)
     next = min(next, watches.nextDeadline(after: state.now))
     next = min(next, statuses.nextDeadline, handover.nextDeadline, shutdown.nextDeadline)
     next = min(next, snapshots.nextDeadline(&state), permissions.nextDeadline)
@@ -141,6 +143,10 @@ package struct Replica: Sendable {
     snapshots.handleDeadlines(&state)
     snapshots.failBlockedRequests(&requests, &state)
     maintenance.handleDeadlines(&state)
+    if state.now >= slowness.nextDeadline {
+      slowness.tick(&handover, &state)
+      fitness.isProbeHung = slowness.host.isDiskHung
+    }
   }
 
   // MARK: Inputs
@@ -158,7 +164,7 @@ package struct Replica: Sendable {
     case .peerLevel(let peer, let level): members.recordHandshake(peer, supporting: level)
     case .superseded(let supersession): setSupersession(supersession)
     case .backupError(let error): statuses.backupError = error
-    case .details(let details, let conditions): statuses.host = (details, conditions)
+    case .details, .diskProbed, .segments: handleMeasurement(input)
     case .duplicateNode(let id, let address): statuses.duplicates.record(id, at: address, state.now)
     case .unsent(let frame, _): requests.notSent(frame, &state)
     case .call(let call, let tag):
@@ -214,6 +220,17 @@ package struct Replica: Sendable {
     }
   }
 
+  private mutating func handleMeasurement(_ input: ReplicaInput) {
+    switch input {
+    case .details(let details, let conditions):
+      statuses.host = (details, conditions)
+      slowness.host.cpuPercent = details.cpuPercent ?? 0
+    case .diskProbed(let result): slowness.host.diskProbed(result, at: state.now)
+    case .segments(let counts, let peer): slowness.record(counts, to: peer)
+    case _: break
+    }
+  }
+
   private mutating func receive(_ frame: PeerFrame, from peer: NodeID) {
     switch frame {
     case .raft(let envelope):
@@ -251,6 +268,7 @@ package struct Replica: Sendable {
     case .assignmentReleased(let number): services.wasReleased(number, by: peer)
     case .flows(let update): address.receive(update)
     case .balancer(let update): services.balancers.handle(update, from: peer, &state)
+    case .probe(let probe): slowness.receive(probe, from: peer, &state)
     }
   }
 
@@ -537,7 +555,9 @@ package struct Replica: Sendable {
   /// slow as this node take over only once its disk is hung, or leadership would keep moving.
   private var canSuccessorCommit: Bool {
     let (log, commit) = (state.core.log, state.core.commit)
-    guard log.durable < log.last.index else { return true }
+    guard log.durable < log.last.index else {
+      return !state.diskIsHung || state.areOthersQuorum(state.core.votersInStep.contains)
+    }
     if state.diskIsFull { return commit == log.last.index }
     guard fitness.isStalled(at: state.now) else { return true }
     return commit > log.durable
@@ -588,6 +608,13 @@ extension Replica {
   package var isDiskFull: Bool { state.diskIsFull }
   package var isDiskHung: Bool { state.diskIsHung }
   package var isMemoryLow: Bool { state.isMemoryLow }
+  /// Whether this node is slow, or was recently.
+  package var isAvoided: Bool { state.core.avoided.contains(state.settings.id) }
+  /// How often this node has tried to give up leadership because it was slow.
+  package var slowHandovers: UInt64 { slowness.handovers }
+  package var roundTrips: [(peer: NodeID, time: TimeSpan)] {
+    slowness.links.compactMap { peer, link in link.roundTrip.map { (peer, $0) } }
+  }
   package var holdsAddress: Bool { address.isHeld }
   /// The number of leader changes since startup, including the first election.
   package var leaderChanges: UInt64 { requests.leaderChanges }
@@ -620,6 +647,7 @@ extension Replica {
       state, vip: address.condition(fitness.addressProblem, at: state.now))
     if let condition = address.standbyCondition(state) { status.conditions.append(condition) }
     status.conditions += services.pinConditions(state)
+    slowness.addMeasurements(to: &status, isAvoided: isAvoided)
     return status
   }
 

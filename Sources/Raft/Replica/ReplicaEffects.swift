@@ -125,6 +125,8 @@ package struct ReplicaEffects: Sendable {
   package var responses: [OutboundClientReply] = []
   package var notifications: [WatchNotification] = []
   package var snapshots: [SnapshotJob] = []
+  /// Whether to start a probe of the disk. Completes with `diskProbed`.
+  package var probesDisk = false
   package var scans: [BackgroundKVStoreJob] = []
   /// The new peer set, if it changed.
   package var peers: PeerSet?

@@ -53,6 +53,9 @@ package enum ReplicaInput: Sendable {
   /// Whether the disk is full. While it is, storage jobs are delayed rather than dropped.
   case diskFull(Bool)
   case diskUsage(bytes: UInt64)
+  case diskProbed(DiskProbeResult)
+  /// Sent once a second for each connected peer.
+  case segments(SegmentCounts, to: NodeID)
   /// Whether the process is close to its memory limit.
   case memoryLow(Bool)
   /// This node's own snapshot is durable.
@@ -83,7 +86,8 @@ package enum ReplicaInput: Sendable {
   case addressProblem(String?)
   /// Why the host cannot tell whether clients reach the VIP. It affects status, not leadership.
   case addressUnverified(String?)
-  /// Whether the certificate that this node presents to clients is outside its validity period.
+  /// Whether the certificate that this node presents to clients is outside its validity period, or
+  /// the files that client access needs have not loaded.
   case certificateInvalid(Bool)
   /// Connections to the virtual IP that were opened or closed on this node.
   case flows(opened: [Flow], closed: [Flow])

@@ -29,6 +29,8 @@ package struct ReplicaSettings: Sendable {
   /// electable, because it may have the only copy of a log entry. Once elected, it transfers
   /// leadership to another node.
   package var isWitness = false
+  /// Whether a slow leader hands over, and slow nodes are avoided. They are reported either way.
+  package var movesFromSlowNodes = true
   /// Whether applied entries are reported in `ReplicaEffects.applied`.
   package var makesBackups = false
   /// Set if this node learned, before its last restart, that a disaster recovery had replaced its

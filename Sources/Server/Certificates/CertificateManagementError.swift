@@ -2,7 +2,12 @@
 package struct CertificateManagementError: Error, Hashable, Sendable, CustomStringConvertible {
   package let description: String
 
-  package init(_ description: String) { self.description = description }
+  /// Whether the file did not respond, and so may yet be valid.
+  package let isTimeout: Bool
+
+  package init(_ description: String, isTimeout: Bool = false) {
+    (self.description, self.isTimeout) = (description, isTimeout)
+  }
 
   static let mismatch = CertificateManagementError("the key does not match the certificate")
 

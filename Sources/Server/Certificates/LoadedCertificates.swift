@@ -1,3 +1,4 @@
+internal import BlockingWork
 package import FoundationEssentials
 internal import X509
 
@@ -11,6 +12,9 @@ struct LoadedCertificates: Equatable, Sendable {
   let ca: [Certificate]
   /// Additional CAs for client certificates, in DER.
   let userCA: [[UInt8]]
+  /// Why a file of the operator's has never loaded. `presented` and `userCA` are then placeholders,
+  /// and no client may be accepted.
+  let missingFile: CertificateManagementError?
 
   /// Reads the files. With `previous`, an invalid file of the operator's is passed to `report` and
   /// leaves its earlier contents in use, so that it cannot hold up a change to another file.
@@ -18,12 +22,14 @@ struct LoadedCertificates: Equatable, Sendable {
     _ options: TLSOptions, previous: (contents: LoadedCertificates, now: Date)? = nil,
     report: (CertificateManagementError) -> Void = { _ in }
   ) throws(CertificateManagementError) {
+    var missing: CertificateManagementError?
+    let earlier = previous?.contents.missingFile == nil ? previous : nil
     func read<Value>(
       or earlier: Value?, _ body: () throws(CertificateManagementError) -> Value
-    ) throws(CertificateManagementError) -> Value {
+    ) throws(CertificateManagementError) -> Value? {
       do { return try body() } catch {
-        guard let earlier else { throw error }
-        report(error)
+        guard previous != nil || error.isTimeout else { throw error }
+        if earlier == nil { missing = error } else { report(error) }
         return earlier
       }
     }
@@ -33,37 +39,61 @@ struct LoadedCertificates: Equatable, Sendable {
     let node = hasCA ? try options.directory.nodeCertificate() : nil
     self.node = node
     ca = hasCA ? try options.directory.trusted() : []
-    userCA = try read(or: previous?.contents.userCA) { () throws(CertificateManagementError) in
-      guard let file = options.userCA else { return [] }
-      return try CACertificate.anchors(in: file)
+    let anchors = try read(or: earlier?.contents.userCA) { () throws(CertificateManagementError) in
+      try options.userCA.map(Self.anchors) ?? []
     }
     var custom: CertificateKeyPair?
     if let files = options.files {
-      custom = try read(or: previous?.contents.presented) { () throws(CertificateManagementError) in
+      custom = try read(or: earlier?.contents.presented) { () throws(CertificateManagementError) in
         let pair = try Self.read(files)
-        if let (old, now) = previous, old.presented.problem(at: now) == nil {
+        if let (old, now) = earlier, old.presented.problem(at: now) == nil {
           try pair.checkDates(at: now, in: files)
         }
         return pair
       }
     }
     guard let presented = custom ?? node else {
-      throw CertificateManagementError(
-        "there is no certificate for this node in \(options.directory.path)")
+      throw missing
+        ?? CertificateManagementError(
+          "there is no certificate for this node in \(options.directory.path)")
     }
-    self.presented = presented
+    (self.presented, userCA, missingFile) = (presented, anchors ?? [], missing)
+  }
+
+  /// Runs `body`, which reads the operator's file at `path`, with a deadline.
+  private static func external<Value: Sendable>(
+    _ path: String, _ body: @escaping @Sendable () throws(CertificateManagementError) -> Value
+  ) throws(CertificateManagementError) -> Value {
+    let result: Result<Value, CertificateManagementError>
+    do { result = try ExternalPath(path).wait { Result(catching: body) } } catch {
+      throw CertificateManagementError(error.description, isTimeout: true)
+    }
+    return try result.get()
+  }
+
+  fileprivate static func anchors(in file: String) throws(CertificateManagementError) -> [[UInt8]] {
+    try external(file) { () throws(CertificateManagementError) in
+      try CACertificate.anchors(in: file)
+    }
+  }
+
+  private static func text(of file: String, isSecret: Bool) throws(CertificateManagementError)
+    -> String
+  {
+    try external(file) { () throws(CertificateManagementError) in
+      guard let text = try SecretFile.read(file, isSecret: isSecret) else {
+        throw CertificateManagementError("\(file) does not exist")
+      }
+      return text
+    }
   }
 
   fileprivate static func read(_ files: TLSOptions.CertificateFiles)
     throws(CertificateManagementError)
     -> CertificateKeyPair
   {
-    guard let chain = try SecretFile.read(files.certificate, isSecret: false) else {
-      throw CertificateManagementError("\(files.certificate) does not exist")
-    }
-    guard let key = try SecretFile.read(files.key, isSecret: true) else {
-      throw CertificateManagementError("\(files.key) does not exist")
-    }
+    let chain = try text(of: files.certificate, isSecret: false)
+    let key = try text(of: files.key, isSecret: true)
     do { return try CertificateKeyPair(chain: chain, key: key) } catch {
       throw CertificateManagementError("\(files.certificate): \(error)")
     }
@@ -84,7 +114,7 @@ extension TLSOptions {
   /// Throws if the operator-supplied certificate, key or client CA file is invalid, or if the
   /// certificate is outside its validity period.
   package func checkFiles(at now: Date) throws(CertificateManagementError) {
-    if let userCA { _ = try CACertificate.anchors(in: userCA) }
+    if let userCA { _ = try LoadedCertificates.anchors(in: userCA) }
     if let files { try LoadedCertificates.read(files).checkDates(at: now, in: files) }
   }
 }

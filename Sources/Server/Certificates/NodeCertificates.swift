@@ -67,6 +67,9 @@ package final class NodeCertificates: Sendable {
   /// Why the latest reload rejected a file, if it did.
   package var reloadProblem: String? { lastProblem.withLock { $0 } }
 
+  /// Why a file that client connections need has not loaded yet, if one has not.
+  package var missingFile: String? { state.withLock(\.contents.missingFile)?.description }
+
   /// Stores an update of the cluster's CA, and uses it for all later connections.
   package func apply(_ update: CARotationStep, at now: Date) throws(CertificateManagementError)
     -> [Event]

@@ -1,9 +1,9 @@
 internal import CProcess
 internal import Glibc
-internal import Synchronization
+package import Synchronization
 
 /// A background child process that does not use the terminal and reads from `/dev/null` by default.
-/// No method waits for the process to exit, so all are safe to call on an event loop.
+/// No method waits for the process to exit. An event loop must use `init(launching:)`.
 package final class ChildProcess: Sendable {
   /// Whether the child runs as an independent daemon or as a task of this process.
   package enum LaunchMode: Sendable {
@@ -14,9 +14,25 @@ package final class ChildProcess: Sendable {
     case task
   }
 
+  /// Whether this process's standard error blocks. Launched tasks then get /dev/null instead,
+  /// because they could neither write to it nor exit.
+  package static let isOutputBlocked = Mutex<@Sendable () -> Bool>({ false })
+
   package let pid: Int32
   /// Set once the process is reaped, after which its pid may be reused.
   private let status = Mutex<ExitStatus?>(nil)
+
+  private let launch: ProgramLaunch?
+
+  /// Starts a task without waiting for exec(2), which hangs with the program's file system. If that
+  /// fails or takes too long, the process exits, and `launchError` says why.
+  package init(launching invocation: ProcessInvocation) throws(SpawnError) {
+    let launch = ProgramLaunch(invocation)
+    pid = try launch.start()
+    self.launch = launch
+  }
+
+  package var launchError: SpawnError? { launch?.error }
 
   /// - Parameter log: the file to which stdout and stderr are appended. If nil, they are inherited.
   package init(_ invocation: ProcessInvocation, as role: LaunchMode, log: String? = nil)
@@ -36,13 +52,14 @@ package final class ChildProcess: Sendable {
     redirected.input = invocation.input ?? null
     var pid: Int32 = 0
     try redirected.withPlan(output: output) { child_start($0, role == .daemon, &pid) }
-    self.pid = pid
+    (self.pid, launch) = (pid, nil)
   }
 
   /// Returns the exit status without blocking, or nil while the process is running.
   package func exitStatus() -> ExitStatus? {
-    status.withLock { status in
-      guard status == nil else { return status }
+    if launch?.timeOutIfDue() == true { kill() }
+    return status.withLock { status in
+      guard status == nil, launch?.isPending != true else { return status }
       var raw: Int32 = 0
       let found = waitpid(pid, &raw, WNOHANG)
       // If SIGCHLD is ignored, the kernel discards the exit status and waitpid fails. Report status

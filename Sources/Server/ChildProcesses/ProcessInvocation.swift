@@ -58,7 +58,9 @@ package struct ProcessInvocation: Sendable {
 /// Why a program could not be started.
 package struct SpawnError: Error, CustomStringConvertible {
   package let description: String
+}
 
+extension SpawnError {
   init(_ invocation: ProcessInvocation, _ code: Int32, opening file: String? = nil) {
     let cause = (file.map { "cannot open \($0): " } ?? "") + String(cString: strerror(code))
     description = "cannot run \(invocation.arguments.first ?? "an empty command"): \(cause)"

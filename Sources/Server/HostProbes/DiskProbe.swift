@@ -4,7 +4,7 @@ package import NIOCore
 internal import NIOPosix
 internal import Synchronization
 
-/// Times syncs of a file that has no name, and so leaves nothing behind.
+/// The disk test of `kvctl doctor`.
 package enum DiskProbe {
   /// The directories being tested. A hung disk blocks a thread, and must not block a second one.
   private static let busy = Mutex<Set<String>>([])
@@ -25,20 +25,13 @@ package enum DiskProbe {
   }
 
   private static func timeSyncs(in directory: String) -> HostCheck {
-    // O_TMPFILE of open(2), which Swift does not import.
-    let file = open(directory, 0o20000000 | O_DIRECTORY | O_WRONLY | O_CLOEXEC, 0o600)
-    guard file >= 0 else { return failure(errno, in: directory) }
-    defer { close(file) }
-    let page = [UInt8](repeating: 0, count: 4096)
+    let file = ProbeFile(in: directory)
     let deadline = NIODeadline.now() + Limits.syncBudget
     var times: [Duration] = []
     while times.count < Limits.syncs, NIODeadline.now() < deadline || times.isEmpty {
-      let start = ContinuousClock.now
-      // Like the log, which is preallocated, this overwrites the same blocks.
-      guard pwrite(file, page, page.count, 0) >= 0, fdatasync(file) == 0 else {
-        return failure(errno, in: directory)
+      do { times.append(try file.measure()) } catch {
+        return failure(error.errnoCode, in: directory)
       }
-      times.append(start.duration(to: .now))
     }
     let median = times.sorted()[times.count / 2]
     return HostCheck(
@@ -49,7 +42,7 @@ package enum DiskProbe {
   private static func failure(_ code: Int32, in directory: String) -> HostCheck {
     let cause = "\(directory): \(String(cString: strerror(code)))"
     return switch code {
-    case EOPNOTSUPP, EISDIR, EACCES, EPERM: .note(name, "did not test the disk of \(cause)")
+    case EACCES, EPERM: .note(name, "did not test the disk of \(cause)")
     case ENOSPC, EDQUOT: HostCheck(name, "cannot write in \(cause)", failure: .diskFull)
     case EMFILE, ENFILE: HostCheck(name, "cannot open a file in \(cause)", failure: .hostLimit)
     case _: HostCheck(name, "cannot write in \(cause)", failure: .diskError)

@@ -15,8 +15,8 @@ package final class BackgroundLogWriter: TextOutputStream, Sendable {
     var bytes: [UInt8] = []
     /// The number of log lines dropped since the last line that fit in the queue.
     var dropped = 0
-    /// Whether the thread is writing.
-    var isWriting = false
+    /// When the thread began its current write, if it is writing.
+    var writingSince: SuspendingClock.Instant?
 
     var isEmpty: Bool { bytes.isEmpty && dropped == 0 }
 
@@ -52,6 +52,11 @@ package final class BackgroundLogWriter: TextOutputStream, Sendable {
     precondition(code == 0, "pthread_create for the lines of \(program): errno \(code)")
   }
 
+  /// Whether the output has accepted nothing for seconds.
+  package var isBlocked: Bool {
+    queue.withLock(\.writingSince).map { $0.duration(to: .now) >= Limits.blockedWrite } ?? false
+  }
+
   /// Queues one line, with or without its final line feed. Never waits.
   package func write(_ line: String) { add(line, ignoringLimit: false) }
 
@@ -60,7 +65,7 @@ package final class BackgroundLogWriter: TextOutputStream, Sendable {
   package func finish(_ last: String = "") {
     if !last.isEmpty { add(last, ignoringLimit: true) }
     for _ in 0..<Limits.timeoutInMilliseconds {
-      if queue.withLock({ $0.isEmpty && !$0.isWriting }) { return }
+      if queue.withLock({ $0.isEmpty && $0.writingSince == nil }) { return }
       usleep(1000)
     }
   }
@@ -93,12 +98,12 @@ package final class BackgroundLogWriter: TextOutputStream, Sendable {
       while sem_wait(wakeup) != 0 {}
       let bytes = queue.withLock { queue in
         queue.reportDropped(of: program)
-        queue.isWriting = true
+        queue.writingSince = .now
         defer { queue.bytes = [] }
         return queue.bytes
       }
       writeOut(bytes)
-      queue.withLock { $0.isWriting = false }
+      queue.withLock { $0.writingSince = nil }
     }
   }
 
@@ -113,6 +118,7 @@ package final class BackgroundLogWriter: TextOutputStream, Sendable {
       let count = chunk.withUnsafeBytes { Glibc.write(descriptor, $0.baseAddress, $0.count) }
       if count >= 0 {
         rest = rest.dropFirst(count)
+        queue.withLock { $0.writingSince = .now }
       } else if errno == EAGAIN {
         // Wait until the descriptor is writable. Another process that shares the descriptor may
         // have made it non-blocking.

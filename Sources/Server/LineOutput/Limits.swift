@@ -8,4 +8,6 @@ enum Limits {
   /// How long an exiting process waits for its queued log output to be consumed. Even a slow
   /// consumer needs only milliseconds, and a stalled one must not delay a restart.
   static let timeoutInMilliseconds = 1000
+  /// How long one write may take before the output counts as blocked.
+  static let blockedWrite = Duration.seconds(3)
 }

@@ -29,6 +29,7 @@ package enum ConfigurationKey: String, CaseIterable, Sendable {
   case addressesPrograms = "addresses.programs"
   case profile = "profile"
   case readsLease = "reads.lease"
+  case healthMoves = "health.moves"
   case historyKeep = "history.keep"
   case memoryLimit = "memory.limit"
   case ioThreads = "io.threads"
@@ -46,7 +47,7 @@ package enum ConfigurationKey: String, CaseIterable, Sendable {
   /// and network interfaces are excluded, because they are specific to each host.
   package static let inherited: [ConfigurationKey] = [
     .vipMode, .vipAddress, .vipPort, .profile, .readsLease, .historyKeep, .etcdRequest,
-    .etcdProgress, .backupTo, .backupEvery, .backupKeep,
+    .etcdProgress, .backupTo, .backupEvery, .backupKeep, .healthMoves,
   ]
 
   package var section: String { String(rawValue.prefix { $0 != "." }) }

@@ -48,6 +48,12 @@ package struct ConfigurationValues {
   }
 
   /// The value, which must be set and not empty.
+  package func isOn(_ key: ConfigurationKey) throws(ConfigurationError) -> Bool? {
+    guard let text = self[key] else { return nil }
+    guard text == "on" || text == "off" else { throw .invalidValue(key, text, "on or off") }
+    return text == "on"
+  }
+
   package func required(_ key: ConfigurationKey) throws(ConfigurationError) -> String {
     guard let value = self[key], !value.isEmpty else { throw .missing(key) }
     return value

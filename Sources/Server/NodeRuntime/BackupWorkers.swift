@@ -29,6 +29,8 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
     /// Nil until the existing files in the backup directory have been listed.
     var plan: BackupPlanner?
     var waiting = 0
+    /// When the log thread began the batch that it is writing.
+    var writingSince: SuspendingClock.Instant?
     /// Jobs that the snapshot thread has not finished.
     var snapshotJobs = 0
     var files = 0
@@ -71,8 +73,10 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
   /// - Parameters:
   ///   - every: The interval between snapshots, in seconds.
   ///   - keep: The number of snapshots to retain.
+  ///   - makeDirectory: Called before the first backup, on a thread that may hang.
   package init(
-    _ files: Files, of node: NodeID, in cluster: ClusterID, every: UInt64, keep: Int, log: Logger
+    _ files: Files, of node: NodeID, in cluster: ClusterID, every: UInt64, keep: Int, log: Logger,
+    makeDirectory: @escaping @Sendable () -> Void = {}
   ) {
     self.files = files
     writer = BackupWriter(files, of: node, in: cluster)
@@ -81,10 +85,11 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
     self.log = log
     prober = Mutex(Verifier(files))
     scrubber = Mutex(Verifier(files))
+    runOnLogThread(makeDirectory)
   }
 
   private static func thread(_ name: String) -> WorkerThread<Job> {
-    WorkerThread(name) { jobs, _ in
+    WorkerThread(name, mayHang: true) { jobs, _ in
       BackgroundThreadPriority.apply()
       for job in jobs { job() }
     }
@@ -93,11 +98,17 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
   package var report: Status {
     state.withLock { state in
       let isStalled = state.waiting >= Backups.Limits.waitingLogs
-      let failure = state.chainFailure ?? state.heartbeatFailure ?? state.directoryFailure
+      let isHung = state.writingSince.map { $0 + Limits.backupTimeout <= .now } ?? false
+      let failure =
+        isHung
+        ? "the backup directory (backup.to) does not respond; check its file system"
+        : isStalled
+          ? "the backup disk (backup.to) is too slow for the write rate"
+          : state.chainFailure ?? state.heartbeatFailure ?? state.directoryFailure
       return Status(
         snapshotTime: state.plan?.snapshot?.createdAt ?? 0, files: state.files,
         heartbeats: state.heartbeats,
-        failure: isStalled ? "the backup disk (backup.to) is too slow for the write rate" : failure,
+        failure: failure,
         isIdle: state.waiting + state.snapshotJobs == 0)
     }
   }
@@ -111,10 +122,20 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
       return true
     }
     guard hasRoom else { return }
+    runOnLogThread {
+      // While a snapshot is being written, this may be the only call that would notice a hang.
+      _ = try? self.files.freeSpace()
+      self.write(batch, isLast: false)
+      self.state.withLock { $0.waiting -= 1 }
+    }
+  }
+
+  private func runOnLogThread(_ job: @escaping Job) {
     logs.submit([
       {
-        self.write(batch, isLast: false)
-        self.state.withLock { $0.waiting -= 1 }
+        self.state.withLock { $0.writingSince = .now }
+        job()
+        self.state.withLock { $0.writingSince = nil }
       }
     ])
   }

@@ -133,6 +133,7 @@ where Files: Sendable {
     for action in effects.services { services?.perform(action) }
     for response in effects.responses { port.receive(response) }
     for notification in effects.notifications { port.receive(notification) }
+    if effects.probesDisk { storage.probeDisk() }
     if !effects.scans.isEmpty { scans.submit(effects.scans) }
     if !effects.applied.isEmpty { onEntriesApplied(effects.applied) }
     for event in effects.events { logEvent(event) }

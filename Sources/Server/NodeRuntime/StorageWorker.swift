@@ -6,13 +6,19 @@ package final class StorageWorker<Files: FileSystem & Sendable>: Sendable {
   private let worker: WorkerThread<WALTask>
   private let recordEnd: @Sendable () throws(LogError) -> Void
   private let spares: WALSegmentPreallocator<Files>
+  private let prober: WorkerThread<Void>
   let growth = LogGrowthCounter()
   let times = LogWriteLatencies()
 
   /// - Parameters:
   ///   - log: used by this thread alone from now on.
   ///   - files: the directory that `log` lives in.
-  package init(_ log: WriteAheadLog<Files>, on files: Files, mailbox: ReplicaMailbox) {
+  ///   - probe: tests the disk. It has a thread of its own, so that it never delays a write.
+  package init(
+    _ log: WriteAheadLog<Files>, on files: Files, mailbox: ReplicaMailbox,
+    probe: @escaping @Sendable () -> DiskProbeResult = { .skipped }
+  ) {
+    prober = WorkerThread("disk-probe") { _, _ in mailbox.post([.diskProbed(probe())]) }
     let spares = WALSegmentPreallocator(files: files, growth: growth)
     self.spares = spares
     let runner = WALTaskRunner(
@@ -24,6 +30,8 @@ package final class StorageWorker<Files: FileSystem & Sendable>: Sendable {
 
   /// Queues jobs to run in order. Results arrive through the mailbox.
   package func submit(_ jobs: [StorageJob]) { worker.submit(jobs.map { .job($0) }) }
+
+  func probeDisk() { prober.submit([()]) }
 
   /// Registers a finished snapshot file with the log, then delivers `input` to the replica.
   func adopt(_ snapshot: SnapshotFile, then input: ReplicaInput) {
@@ -37,6 +45,7 @@ package final class StorageWorker<Files: FileSystem & Sendable>: Sendable {
   /// process must not exit before `done` is called, or a write could be left incomplete.
   package func stop(_ done: @escaping @Sendable () -> Void) {
     spares.stop()
+    prober.stop()
     worker.stop(done)
   }
 

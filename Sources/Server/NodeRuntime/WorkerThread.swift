@@ -1,3 +1,4 @@
+internal import BlockingWork
 internal import NIOConcurrencyHelpers
 
 /// A thread that processes its queue in batches. Jobs that arrive during one batch form the next,
@@ -16,14 +17,19 @@ final class WorkerThread<Job: Sendable>: @unchecked Sendable {
 
   /// - Parameters:
   ///   - name: The thread name, at most 15 bytes.
+  ///   - mayHang: Whether the jobs use files outside the data directory, and nothing in it.
   ///   - perform: Runs a batch of jobs in order on the worker thread.
-  init(_ name: String, _ perform: @escaping @Sendable ([Job], WorkerThread) -> Void) {
+  init(
+    _ name: String, mayHang: Bool = false,
+    _ perform: @escaping @Sendable ([Job], WorkerThread) -> Void
+  ) {
     let group = WorkerThreadGroup.current
-    group?.add(self)
-    DedicatedThread.start(name) {
+    group?.add(self, mayHang: mayHang)
+    let code = DedicatedThread.start(name) {
       self.run(perform)
-      group?.remove(self)
+      group?.remove(ObjectIdentifier(self))
     }
+    precondition(code == 0, "pthread_create for \(name): errno \(code)")
   }
 
   /// Appends jobs to the queue. They are dropped after `stop`.

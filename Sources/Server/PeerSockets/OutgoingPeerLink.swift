@@ -1,5 +1,6 @@
 internal import BinaryCodec
 internal import Determinism
+internal import Glibc
 internal import NIOCore
 internal import NIOPosix
 internal import PeerProtocol
@@ -72,6 +73,20 @@ final class OutgoingPeerLink {
     return try? channel.pipeline.syncOperations.withUnsafeTransportIfAvailable(
       of: NIOBSDSocket.Handle.self
     ) { $0 }
+  }
+
+  /// Reads TCP_INFO (tcp(7)). Nil without a connection, and before Linux 4.19.
+  var segmentCounts: SegmentCounts? {
+    // glibc's `tcp_info` ends too early. These are the words `tcpi_total_retrans`,
+    // `tcpi_data_segs_out` and `tcpi_dsack_dups` of linux/tcp.h.
+    let (retransmitted, sent, duplicates) = (25, 39, 54)
+    var words = [UInt32](repeating: 0, count: duplicates + 1)
+    var size = socklen_t(words.count * 4)
+    guard let socket, getsockopt(socket, Int32(IPPROTO_TCP), TCP_INFO, &words, &size) == 0,
+      size == words.count * 4
+    else { return nil }
+    let lost = words[retransmitted] - min(words[retransmitted], words[duplicates])
+    return SegmentCounts(sent: UInt64(words[sent]), lost: UInt64(lost))
   }
 
   /// Whether `host` is a known IP address of the member.

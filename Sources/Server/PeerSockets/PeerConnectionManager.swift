@@ -174,6 +174,14 @@ package final class PeerConnectionManager: PeerLinks {
     links[PeerConnectionKey(peer: peer, channel: channel)].map { ($0.counters, $0.waitingBytes) }
   }
 
+  /// The sum over the connections that carry data to `peer`. Nil unless both are open.
+  package func segmentCounts(to peer: NodeID) -> SegmentCounts? {
+    guard let messages = links[PeerConnectionKey(peer: peer, channel: .messages)]?.segmentCounts,
+      let probes = links[PeerConnectionKey(peer: peer, channel: .snapshot)]?.segmentCounts
+    else { return nil }
+    return SegmentCounts(sent: messages.sent + probes.sent, lost: messages.lost + probes.lost)
+  }
+
   // MARK: Lifecycle
 
   /// Starts listening and returns the bound address.

@@ -18,6 +18,9 @@ extension EndToEnd {
         #expect(try await cluster.client.get("unread") == "2")
         // Once the pipe is drained, the lines logged in the meantime arrive.
         let other = leader % cluster.count + 1
+        _ = try await eventually("the status reports the output") {
+          try await cluster.ctl("status", "-o", "json").output.contains("log_blocked") ? true : nil
+        }
         var output = ""
         _ = try await eventually("node \(other) is read again") {
           output += pipes[other - 1].read()

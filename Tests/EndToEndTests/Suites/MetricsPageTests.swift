@@ -15,7 +15,8 @@ extension EndToEnd {
 
     /// Metrics that exist only after a VIP announcement on a real network, or only on a learner.
     private static let conditionalMetrics: Set = [
-      "quoin_vip_announced_seconds_ago", "quoin_learner_lag_seconds",
+      "quoin_vip_announced_seconds_ago", "quoin_learner_lag_seconds", "quoin_disk_probe_seconds",
+      "quoin_scheduling_delay_seconds",
     ]
 
     @Test("lists exactly the metrics of a leader, with their help texts")

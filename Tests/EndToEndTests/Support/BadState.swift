@@ -59,7 +59,7 @@ struct BadState: Sendable, CustomTestStringConvertible {
     Self("a client port is closed to a member", "port_closed", "healthy") {
       try await $0.drop("meta skgid 2 tcp dport 7383")
     },
-    Self("large packets are lost", "path_mtu", "healthy") {
+    Self("large packets are lost", "path_mtu", "degraded") {
       try await $0.drop("tcp dport 7393 meta length gt 8000", hook: "input")
     },
   ]
@@ -76,7 +76,7 @@ struct BadState: Sendable, CustomTestStringConvertible {
       for id in 1...3 { try await $0.shrinkDisk(of: id, megabytes: 200) }
       try await $0.fillDisks()
     },
-    Self("a disk is slow", "disk_slow", "healthy") { try $0.delaySyncs(of: 3, by: "120ms") },
+    Self("a disk is slow", "disk_slow", "degraded") { try $0.delaySyncs(of: 3, by: "120ms") },
     Self("two disks hang", "disk_hung", "cannot_write", "no_leader") {
       for id in [2, 3] { try $0.delaySyncs(of: id, by: "600s") }
     },

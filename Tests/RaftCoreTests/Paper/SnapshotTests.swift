@@ -156,6 +156,29 @@ struct SnapshotTests {
     #expect(offsets == [0, 0, 0])
   }
 
+  @Test("a slow receiver is waited for, unless it reconnects", arguments: [false, true])
+  func slowReceiver(reconnects: Bool) throws {
+    var limits = Limits()
+    limits.tailBytes = 0
+    var harness = SingleNodeHarness(settings: .lan.with(limits))
+    try harness.becomeLeaderAndCommit()
+    _ = try Self.compacted(&harness)
+    try harness.receive(
+      .appendReply(.rejected(previous: at(0, 1), hint: .origin)), from: n3, term: 1)
+    func countSends(inHeartbeats count: Int) throws -> Int {
+      try (0..<count).reduce(0) { sends, _ in
+        try harness.wait(.milliseconds(50))
+        let (sent, round) = (harness.effects.snapshotSends, harness.effects.heartbeats.first?.round)
+        let reply = HeartbeatReply(round: round ?? 0, mark: nil, applied: .zero)
+        for peer in [n2, n3] { try harness.receive(.heartbeatReply(reply), from: peer, term: 1) }
+        return sends + sent.count
+      }
+    }
+    #expect(try countSends(inHeartbeats: 40) == 2)
+    if reconnects { try harness.step(.peerReset(n3)) }
+    #expect(try countSends(inHeartbeats: 14) == (reconnects ? 1 : 0))
+  }
+
   @Test("a leader deposed within a step sends no snapshot in the new term")
   func losesTheLead() throws {
     var limits = Limits()

@@ -40,6 +40,8 @@ struct ReplicaTestCluster {
     /// Pending background jobs, which tests run explicitly.
     var scans: [BackgroundKVStoreJob] = []
     var events: [ReplicaEvent] = []
+    /// When the pending probe of the disk began.
+    var probeStart: Instant?
     var drainsClients = false
     var hasStopped = false
     var shutdown: CleanShutdownRecord?
@@ -140,6 +142,7 @@ struct ReplicaTestCluster {
     if let table = effects.serviceTable { self[number].serviceTable = table.map(\.service) }
     self[number].snapshotJobs += effects.snapshots
     self[number].scans += effects.scans
+    if effects.probesDisk { self[number].probeStart = now }
     for response in effects.responses { self[number].responses[response.tag] = response.reply }
     for update in effects.notifications {
       self[number].watchUpdates[update.tag, default: []].append(update.body)
@@ -184,7 +187,9 @@ struct ReplicaTestCluster {
       }
       for number in 1...3 {
         let now = now
-        let responses = self[number].isUp ? self[number].storage.runPendingJobs(at: now) : []
+        let responses =
+          self[number].isUp
+          ? self[number].storage.runPendingJobs(at: now) + finishProbe(number) : []
         let written = holdsSnapshots ? [] : writeSnapshots(number)
         guard !responses.isEmpty || !written.isEmpty else { continue }
         isQuiet = false
@@ -193,6 +198,14 @@ struct ReplicaTestCluster {
       if isQuiet, inFlight.isEmpty { return }
     }
     preconditionFailure("the trio never comes to rest")
+  }
+
+  private mutating func finishProbe(_ number: Int) -> [ReplicaInput] {
+    guard let start = self[number].probeStart, !self[number].storage.isStalled,
+      now >= start + self[number].storage.syncTime
+    else { return [] }
+    self[number].probeStart = nil
+    return [.diskProbed(.synced(in: now.since(start)))]
   }
 
   private mutating func writeSnapshots(_ number: Int) -> [ReplicaInput] {

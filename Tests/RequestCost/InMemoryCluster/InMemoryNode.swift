@@ -75,6 +75,7 @@ final class InMemoryNode {
     let wallClock = LogTime(milliseconds: now.nanoseconds / 1_000_000)
     let effects = replica.step(arrived, at: now, wallClock: wallClock)
     if !effects.storage.isEmpty { storage.submit(effects.storage) }
+    if effects.probesDisk { inputs.append(.diskProbed(.synced(in: .zero))) }
     for outbound in effects.frames {
       for link in links where link.peer.id == outbound.to { link.send(outbound.frame) }
     }

@@ -46,6 +46,20 @@ struct AddressPlacementTests {
     return Dictionary(uniqueKeysWithValues: placement.decisions().map { ($0.bytes[3], $1) })
   }
 
+  @Test("a slow node keeps its address, and gets another only if no other node can have it")
+  func avoided() {
+    let entries = [
+      entry(1, name: "held"), entry(2, name: "free") { $0.nodes = [NodeID(1), NodeID(2)] },
+    ]
+    for (numbers, expected) in [([1, 2], 2), ([1], 1)] as [([UInt64], UInt64)] {
+      var candidates = nodes(numbers, for: entries)
+      candidates[0].isAvoided = true
+      var placement = AddressPlacementPlanner(
+        entries, candidates, holders: SortedMap([(address(1), NodeID(1))]), at: now)
+      #expect(placement.decisions().values == [.stay, .assign(NodeID(expected), .free)])
+    }
+  }
+
   @Test("the addresses of a node that is gone are spread over the others; theirs stay")
   func spread() {
     let entries = (1...6).map { entry($0) }

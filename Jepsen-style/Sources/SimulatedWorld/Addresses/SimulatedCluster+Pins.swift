@@ -61,7 +61,12 @@ extension SimulatedCluster {
       keeper = node(assignment(of: address)?.node ?? holder.id)
     }
     let committed = assignment(of: address)
-    if isForced { keeper = try forcePin(address) } else { stopQuoin(keepingHostOf: keeper) }
+    if isForced {
+      guard let survivor = try forcePin(address) else { return }
+      keeper = survivor
+    } else {
+      stopQuoin(keepingHostOf: keeper)
+    }
     let mayBeRejected = isForced && isPin(committed, unknownTo: keeper)
     let outageEnd = now + addressTiming.sublease * 2 + .seconds(4)
     try expect("the outage never ends", while: keeper, serves: address) { now >= outageEnd }
@@ -127,8 +132,8 @@ extension SimulatedCluster {
     }
   }
 
-  /// - Returns: The lone survivor, once it serves the address.
-  private func forcePin(_ address: IPAddress) throws(SimulationViolation) -> SimulatedNode {
+  /// - Returns: The lone survivor, once it serves the address. Nil if its disk is corrupt.
+  private func forcePin(_ address: IPAddress) throws(SimulationViolation) -> SimulatedNode? {
     let survivor = nodes.filter { canServe($0.id) }.pick(&clientRandom)
     note("!!", "only \(survivor.id) survives, and is forced to take \(address)")
     for node in nodes where node !== survivor {
@@ -138,6 +143,11 @@ extension SimulatedCluster {
     if clientRandom.chance(1, in: 2) {
       crash(survivor, .power)
       try heal([survivor])
+      guard isIntact(survivor) else {
+        exempt(.loneSurvivorIsCorrupt)
+        try heal(restartRemainingNodes())
+        return nil
+      }
     }
     try run(until: now + addressTiming.sublease * 2)
     try expect("\(address) cannot be forced") {

@@ -147,7 +147,10 @@ extension SimulatedCluster {
       guard let entry = table.entries[service.address] else { return false }
       // If no node can hold addresses, there is nothing to wait for.
       guard servers > 0 else { return true }
-      guard let assignment = entry.hold else { return service.policy == .pool && servers < 2 }
+      guard let assignment = entry.hold else {
+        return service.policy == .pool && servers < 2
+          && nodes.allSatisfy { !canServe($0.id) || isPooled(service, at: $0.id, table) }
+      }
       let isTogether = entry.service.addresses.allSatisfy { holders(of: $0) == [assignment.node] }
       guard entry.service.nodes.isEmpty, assignment.retired == nil, assignment.pin == nil,
         isHookSettled(service, assignment)

@@ -87,7 +87,7 @@ extension SimulatedCluster {
     )
     guard let services = node.process?.services,
       let context = services.open(
-        connection, as: caller, timeout: parameters.clientTimeout, inspected: true)
+        connection, as: caller, timeout: clientTimeout, inspected: true)
     else { return }
     let startTime = now
     let finish = { [unowned self, unowned services] (error: ClientError?) in

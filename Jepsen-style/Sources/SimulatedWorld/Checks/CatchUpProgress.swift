@@ -1,21 +1,24 @@
-/// Tells a liveness check whether nodes are still catching up. A snapshot in the smallest chunks
-/// can take many election timeouts, during which its receiver appends no entry.
+/// Tells a liveness check whether nodes are catching up fast enough to be waited for. The smallest
+/// limits move one entry or one chunk of a snapshot per round trip, and none may be slower.
 struct CatchUpProgress {
-  private var mostEntries = -1
-  private var mostSnapshotBytes: UInt64 = 0
-
-  /// Returns whether the nodes have advanced since the previous call. A snapshot transfer that
-  /// starts again counts only once it has come further than before.
-  mutating func record(hasMoreEntries: Bool, snapshotBytes: UInt64) -> Bool {
-    guard hasMoreEntries || snapshotBytes > mostSnapshotBytes else { return false }
-    mostSnapshotBytes = snapshotBytes
-    return true
-  }
+  private let stepsPerPeriod: Int
+  private var mostEntries: Int
+  private var mostChunks: Int
+  private var steps = 0
+  private var periodsGranted = 0
 
   /// - Parameter entries: A number that increases whenever a node appends or applies entries.
-  mutating func record(entries: Int, snapshotBytes: UInt64) -> Bool {
-    let hasMoreEntries = entries > mostEntries
-    mostEntries = max(mostEntries, entries)
-    return record(hasMoreEntries: hasMoreEntries, snapshotBytes: snapshotBytes)
+  init(entries: Int, chunks: Int, stepsPerPeriod: Int) {
+    (mostEntries, mostChunks, self.stepsPerPeriod) = (entries, chunks, max(1, stepsPerPeriod))
+  }
+
+  /// Returns whether the progress so far has earned another period. A snapshot transfer that starts
+  /// again counts only once it has come further than before.
+  mutating func earnsPeriod(entries: Int, chunks: Int) -> Bool {
+    steps += max(0, entries - mostEntries) + max(0, chunks - mostChunks)
+    (mostEntries, mostChunks) = (max(mostEntries, entries), max(mostChunks, chunks))
+    guard steps > periodsGranted * stepsPerPeriod else { return false }
+    periodsGranted += 1
+    return true
   }
 }

@@ -52,7 +52,7 @@ extension SimulatedCluster {
         task.request(
           stamp, timeToLive: clients[index].timeToLive,
           clients[index].usesLeaseReads ? .lease : .linearizable),
-        timeoutMilliseconds: UInt32(clamping: parameters.clientTimeout.milliseconds),
+        timeoutMilliseconds: UInt32(clamping: clientTimeout.milliseconds),
         caller: caller(of: index)),
       startTime: now, acknowledged: oracle.acknowledged)
   }
@@ -86,7 +86,7 @@ extension SimulatedCluster {
       .request(client: index, attempt: number, to: target, operation.call), in: clientDelay())
     schedule(
       .clientTimeout(client: index, attempt: number),
-      in: parameters.clientTimeout + .milliseconds(200))
+      in: clientTimeout + .milliseconds(200))
   }
 
   // Client latency is always low. Network faults apply only between nodes.

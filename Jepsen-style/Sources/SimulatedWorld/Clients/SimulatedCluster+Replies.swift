@@ -86,7 +86,7 @@ extension SimulatedCluster {
 
   private func mayTryAgain(_ index: Int) -> Bool {
     guard let operation = clients[index].operation else { return false }
-    return operation.attempts < 8 && now < operation.startTime + parameters.clientTimeout * 3
+    return operation.attempts < 8 && now < operation.startTime + clientTimeout * 3
   }
 
   private func handleWriteResult(

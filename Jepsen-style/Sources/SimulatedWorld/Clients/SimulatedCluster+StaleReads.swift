@@ -20,7 +20,7 @@ extension SimulatedCluster {
 
   func readStale(at node: SimulatedNode) {
     guard let process = node.process,
-      let context = process.services.open(nil, as: trustedCaller, timeout: parameters.clientTimeout)
+      let context = process.services.open(nil, as: trustedCaller, timeout: clientTimeout)
     else { return }
     let query = RangeQuery(range: .prefix(Array("k".utf8)[...]))
     context.submit(.read(query, .stale)) { [unowned self, unowned node] reply in

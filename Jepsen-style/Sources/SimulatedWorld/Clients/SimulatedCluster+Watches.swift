@@ -37,7 +37,7 @@ extension SimulatedCluster {
     let tag = watchers[index].tag
     note("w\(index)", "follows \(node.id) from \(query.from?.number ?? 0) on")
     if let services = node.process?.services,
-      let context = services.open(tag, as: trustedCaller, timeout: parameters.clientTimeout)
+      let context = services.open(tag, as: trustedCaller, timeout: clientTimeout)
     {
       let options = WatchSubscription.Options(waitsForLeader: index % 2 == 1)
       services.watches[tag] = WatchSubscription(.watch(query), options, in: context)

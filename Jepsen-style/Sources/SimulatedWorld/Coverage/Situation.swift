@@ -15,6 +15,7 @@ package enum Situation: String, CaseIterable, Sendable {
   // Liveness checks that ran to their end.
   case stableLeaderConverged, faultToleranceTried, servedBesideDegradedNodes, hungLeaderReplaced
   case slowFailover, plannedHandover, lastLeasesExpired, outageAssessed, toleratedBesideFaults
+  case sickLeaderReplaced, sickNodeEndured, equallySlowNodes
 
   // Addresses.
   case vipClaimed, serviceAddressClaimed, unitStarted, hookFailed, hostFault, moveInterrupted
@@ -75,6 +76,9 @@ package enum Situation: String, CaseIterable, Sendable {
     case .slowFailover: (60, 0)
     case .outageAssessed: (30, 0)
     case .toleratedBesideFaults: (15, 0)
+    case .sickLeaderReplaced: (15, 0)
+    case .sickNodeEndured: (15, 0)
+    case .equallySlowNodes: (4, 0)
     case .plannedHandover: (115, 0)
     case .lastLeasesExpired: (120, 5)
     case .vipClaimed: (475, 425)
@@ -133,6 +137,9 @@ package enum Situation: String, CaseIterable, Sendable {
     case .hungLeaderReplaced: "A leader with a hung disk is replaced."
     case .outageAssessed: "The assessment reports an outage while clients try the cluster."
     case .toleratedBesideFaults: "Beside lasting faults, as many voters fail as it tolerates."
+    case .sickLeaderReplaced: "A sick leader is named and replaced, and writes are fast again."
+    case .sickNodeEndured: "A sick follower, or a voter that is needed, is named and moves nothing."
+    case .equallySlowNodes: "All nodes become equally slow, and the leader stays."
     case .slowFailover: "A quorum with slow disks replaces its leader."
     case .plannedHandover: "A planned move or restart under load fails no request."
     case .lastLeasesExpired: "The leases that are no longer renewed expire on time."

@@ -10,6 +10,9 @@ extension SimulatedCluster {
     guard nodes.indices.contains(to), to != node.nodeIndex else { return }
     let frame = outbound.frame
     guard mayCampaign || !frame.isCampaign else { return }
+    if case .probe(.request) = frame {
+      enqueue(.segments(network[node.nodeIndex, to].segments, to: outbound.to), to: node)
+    }
     traceCall(frame, "is sent to \(outbound.to)", at: node.nodeIndex)
     switch network.send(frame, from: node.nodeIndex, to: to, at: now) {
     case .lost: break

@@ -7,6 +7,11 @@ struct SimulatedConnection {
   var generation: UInt64 = 0
   var isUp = true
   var isPartitioned = false
+  /// Lasting faults of the path. TCP hides its loss, at the cost of a delay.
+  var addedDelay = TimeSpan.zero
+  var lossPercent: UInt64 = 0
+  var dropsProbes = false
+  var segments = SegmentCounts()
   /// The time until which outgoing traffic is held.
   var stalledUntil: Instant?
   /// Forwarded client requests that are queued while the connection is stalled. If the connection

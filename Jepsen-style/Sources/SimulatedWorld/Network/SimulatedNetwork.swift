@@ -54,11 +54,12 @@ struct SimulatedNetwork {
     }
     if frame.frameClass == .call { return sendCall(index, now) }
     if connections[index].isPartitioned { return .lost }
+    if connections[index].dropsProbes, case .probe(.request) = frame { return .lost }
     if random.chance(parameters.lossPerMille, in: 1000) {
       counts.add(.loss)
       return .lost
     }
-    var arrival = now + delay()
+    var arrival = now + transmit(index)
     if arrival < connections[index].lastArrival {
       if parameters.reorders {
         counts.add(.reordering)
@@ -75,6 +76,19 @@ struct SimulatedNetwork {
     return .arrives(arrival, duplicateAt: now + delay() + delay())
   }
 
+  /// The delay of one frame. A lost segment is repaired when the next one reveals the gap.
+  private mutating func transmit(_ index: Int) -> TimeSpan {
+    var span = delay() + connections[index].addedDelay
+    connections[index].segments.sent += 1
+    while connections[index].lossPercent > 0, random.chance(connections[index].lossPercent, in: 100)
+    {
+      connections[index].segments.sent += 1
+      connections[index].segments.lost += 1
+      span = span + parameters.heartbeat
+    }
+    return span
+  }
+
   // Sends a forwarded client call with TCP semantics: it arrives once and in order, or the
   // connection breaks. To model retransmission, calls are lost 100 times less often than Raft
   // messages.
@@ -85,7 +99,7 @@ struct SimulatedNetwork {
       return .breaks(now + random.span(from: .milliseconds(100), to: .milliseconds(2000)))
     }
     guard !connections[index].isBreaking else { return .lost }
-    let arrival = max(now + delay(), connections[index].lastArrival)
+    let arrival = max(now + transmit(index), connections[index].lastArrival)
     connections[index].lastArrival = arrival
     return .arrives(arrival, duplicateAt: nil)
   }

@@ -51,6 +51,7 @@ extension SimulatedCluster {
     takeBackup(of: node)
     for position in recovery.damaged.prefix(1) { enqueue(.snapshotDamaged(position), to: node) }
     startHosting(on: node)
+    enqueue(.details(NodeProcessInfo(), conditions: []), to: node)
     enqueue(.timePassed, to: node)
   }
 

@@ -14,6 +14,11 @@ extension SimulatedCluster {
     finishSync(of: node, at: diskTime(node))
   }
 
+  func probeDisk(of node: SimulatedNode) {
+    eventQueue.add(
+      .diskProbeDone(node.nodeIndex, runID: node.runID, began: now), at: diskTime(node))
+  }
+
   private func finishSync(of node: SimulatedNode, at end: Instant) {
     node.syncEnd = end
     eventQueue.add(.storageDone(node.nodeIndex, runID: node.runID), at: end)
@@ -47,7 +52,7 @@ extension SimulatedCluster {
     var end = start
     for _ in syncs + 1..<node.disk.syncs { end = end + diskTime(node).since(start) }
     let duration = end.since(node.batchStart)
-    if node.batchStart <= safetyEnded, duration > settings.electionMost {
+    if node.batchStart <= max(safetyEnded, degradationEnded), duration > settings.electionMost {
       stalledVoteWaitEnd = max(stalledVoteWaitEnd, end + min(duration, .seconds(4)))
     }
     storage.delayedResults = results

@@ -16,16 +16,17 @@ extension SimulatedCluster {
 
   private enum LastingFault: CaseIterable { case crash, isolation, hungDisk, fullDisk, fullMemory }
 
-  /// Ends a quarter of the runs.
+  /// Ends a quarter of the runs, and the check of a sick node another quarter.
   func runAssessmentPhase() throws(SimulationViolation) {
     guard !fencesStayOpen, !parameters.examinesHosts, !parameters.pinsAddresses,
-      isClockDriftBounded, diskRandom.chance(1, in: 4)
+      isClockDriftBounded, diskRandom.chance(1, in: 2)
     else { return }
     for node in nodes { repairDisk(of: node) }
     try heal(restartRemainingNodes())
     guard try waitForConvergence() else { return }
     guard !isChangingMembers, let membership else { return exempt(.membershipIsChanging) }
     let members = nodes.filter { $0.isUp && membership.members[$0.id] != nil }
+    if diskRandom.chance(1, in: 2) { return try checkSickNode(among: members) }
     // Faults of one kind meet more often than chance would have them.
     let common = LastingFault.allCases.pick(&diskRandom)
     for node in members where diskRandom.chance(2, in: 5) {
@@ -56,7 +57,7 @@ extension SimulatedCluster {
     }
   }
 
-  private func status(of node: SimulatedNode) throws(SimulationViolation) -> ClusterStatus? {
+  func status(of node: SimulatedNode) throws(SimulationViolation) -> ClusterStatus? {
     lastStatus = nil
     _ = sendOperatorRequest(node, .clusterStatus)
     try run(until: now + .seconds(2)) { self.lastStatus != nil }
@@ -78,9 +79,12 @@ extension SimulatedCluster {
       let isWritten = try write(probe, now + settings.electionMost * 2, [reporter])
       var untrue = unreachableAddresses(in: status, health)
       if health.writes == .working, !isWritten { untrue.append("writes") }
-      // After an error, the client may have moved on to another node.
-      if health.writes == .failing, isWritten, clients[probe].target == reporter.nodeIndex {
-        untrue.append("the failure of writes")
+      if health.writes == .failing, isWritten {
+        if clients[probe].target == reporter.nodeIndex {
+          untrue.append("the failure of writes")
+        } else {
+          exempt(.writeServedByAnotherNode)
+        }
       }
       if health.writes != .working, !health.verdict.isOutage { untrue.append("the verdict") }
       if health.verdict.isOutage { reach(.outageAssessed) }
@@ -105,7 +109,7 @@ extension SimulatedCluster {
   }
 
   /// Fails as many working voters as the assessment tolerates, and expects writes to go on.
-  private func checkToleratedFailures(
+  func checkToleratedFailures(
     of status: ClusterStatus, from reporter: SimulatedNode, _ probe: Int
   ) throws(SimulationViolation) {
     let health = ClusterAssessment(status)
@@ -116,8 +120,10 @@ extension SimulatedCluster {
     let lost = voters.shuffled(&diskRandom).prefix(health.toleratedFailures)
     for node in lost { inflict(.crash, on: node) }
     reach(.toleratedBesideFaults)
-    // A disk may fill up only now, which no assessment can foresee.
-    for node in nodes where node.process?.replica.isDiskFull == false { node.disk.capacity = .max }
+    for node in nodes where node.process?.replica.isDiskFull == false && node.disk.capacity < .max {
+      node.disk.capacity = .max
+      exempt(.diskSpaceReturnedBeforeFailures)
+    }
     let survivors = voters.filter(\.isUp)
     let isWritten = try succeeds(among: survivors) { (nodes, end) throws(SimulationViolation) in
       try self.write(probe, end + Self.assessmentLag, nodes)

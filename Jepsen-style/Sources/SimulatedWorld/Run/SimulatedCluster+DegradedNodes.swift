@@ -8,8 +8,8 @@ internal import Replica
 // Checks that a healthy quorum works while the other nodes keep running with one-way links and slow
 // or hung disks. Unlike a stopped node, such a node can campaign, lead, and be waited for.
 extension SimulatedCluster {
-  /// The number of observation periods within which one must be stable.
-  private static var stabilityAttempts: Int { 8 }
+  /// How long sick nodes may keep a healthy quorum from working.
+  static var sicknessCost: TimeSpan { .seconds(30) }
 
   func requireProgressBesideDegradedNodes(_ quorum: [SimulatedNode]) throws(SimulationViolation) {
     let degraded = nodes.filter { node in !quorum.contains { $0 === node } }
@@ -20,14 +20,18 @@ extension SimulatedCluster {
     // A connection needs both directions to open, and then survives the loss of one.
     try run(until: now + diskRandom.span(from: .zero, to: network.maxRedialDelay * 2))
     for node in degraded { degrade(node) }
-    defer { for node in degraded { repairDisk(of: node) } }
+    degradationEnded = .distantFuture
+    defer {
+      for node in degraded { repairDisk(of: node) }
+      degradationEnded = now
+    }
     let probe = makeProbe()
     let hungLeader = leader.flatMap { $0.hungDiskEvents == nil ? nil : $0 }
-    let inherited = leader?.logEnd.index ?? .zero
-    var (problem, attempts, progress) = ("", 0, CatchUpProgress())
-    while attempts < Self.stabilityAttempts {
-      let awaited = nodesAwaited(healthy: quorum)
-      let (committed, backlog) = (oracle.lastCommitted, missingEntries(of: awaited))
+    var (problem, deadline, progress) = ("", now + Self.sicknessCost, startCatchUp(of: quorum))
+    for _ in 0..<Self.attempts {
+      // A node that was slow in the first phase is no successor until it has been well for a while.
+      if quorum.contains(where: \.isAvoided) { deadline = now + Self.sicknessCost }
+      let start = now
       guard let found = try observeStability(probe, quorum) else {
         reach(.servedBesideDegradedNodes)
         if let hungLeader, hungLeader !== leader { reach(.hungLeaderReplaced) }
@@ -35,66 +39,23 @@ extension SimulatedCluster {
       }
       note("!!", found)
       problem = found
-      // With the smallest append limit, a leader reads one entry at a time from its slow disk. The
-      // next commit may have to wait until a follower has caught up in this way, or has
-      // received a snapshot in the smallest chunks.
-      let hasMoreEntries = missingEntries(of: awaited) < backlog
-      let isCatchingUp = progress.record(
-        hasMoreEntries: hasMoreEntries, snapshotBytes: snapshotBytes(awaited))
-      if oracle.lastCommitted == committed, isCatchingUp {
-        let follower: SimulatorExemption =
-          awaited.count > quorum.count ? .degradedFollowerAwaited : .healthyFollowerAwaited
-        exempt(hasMoreEntries ? follower : .snapshotTransferAwaited)
-      } else if oracle.lastCommitted != committed, oracle.lastCommitted < inherited {
-        // With that limit, clients can also outpace replication.
-        exempt(.backlogAwaited)
-      } else {
-        // The faults begin with the first period, which may therefore contain an election.
-        if attempts > 0 { exempt(.unstablePeriodRepeated) }
-        attempts += 1
-      }
+      if start >= deadline, !keepsPace(quorum, &progress) { break }
     }
     guard possibleMemberships().allSatisfy({ isQuorum(quorum, of: $0) }) else {
       return exempt(.healthyNodesLostMajority)
     }
     guard quorum.allSatisfy(isIntact) else { return exempt(.healthyNodeIsCorrupt) }
+    guard hasPeerProbes || !nodes.contains(where: \.isDiskDegraded) else {
+      return exempt(.slowDiskBelowLevel6)
+    }
     throw SimulationViolation(
       "liveness: beside the degraded nodes \(degraded.map(\.id)), \(problem)"
         + nodes.map { "\n  " + describe($0) }.joined())
   }
 
-  /// The nodes whose catch-up can delay a commit. Degraded followers count only if the leader
-  /// reaches a quorum with them and none without them.
-  private func nodesAwaited(healthy: [SimulatedNode]) -> [SimulatedNode] {
-    guard let leader, let membership = leader.process?.replica.state.core.membership else {
-      return healthy
-    }
-    let reached = nodes.filter { network.canConnect($0.nodeIndex, leader.nodeIndex) }
-    let degraded = reached.filter { node in node !== leader && !healthy.contains { $0 === node } }
-    let others = reached.filter { node in !degraded.contains { $0 === node } }
-    let needsDegraded = isQuorum(reached, of: membership) && !isQuorum(others, of: membership)
-    return needsDegraded ? healthy + degraded : healthy
-  }
+  var hasPeerProbes: Bool { initialLevel >= .peerProbes || isLevelRaised }
 
-  private func missingEntries(of quorum: [SimulatedNode]) -> UInt64 {
-    let committed = oracle.lastCommitted.number
-    return quorum.reduce(0) { $0 + committed - min(committed, $1.logEnd.index.number) }
-  }
-
-  /// The bytes of unfinished snapshot transfers that these nodes have stored. The leader's count
-  /// returns to zero at each rejected append, although the transfer resumes where it was.
-  func snapshotBytes(_ quorum: [SimulatedNode]) -> UInt64 {
-    guard case .leader(let leadership)? = leader?.process?.replica.state.core.role else { return 0 }
-    return quorum.reduce(0) { sum, node in
-      guard case .snapshotting(let transfer)? = leadership.progress[node.id]?.flow,
-        let incoming = node.process?.snapshots.incoming,
-        incoming.position == transfer.snapshot.position
-      else { return sum }
-      return sum + incoming.bytes
-    }
-  }
-
-  private func isIntact(_ node: SimulatedNode) -> Bool {
+  func isIntact(_ node: SimulatedNode) -> Bool {
     node.process.map { !$0.view.hasCorruptEntries && $0.view.isStateValid } ?? false
   }
 
@@ -146,21 +107,12 @@ extension SimulatedCluster {
     }
     guard let leader else { return "there is no leader" }
     guard leader === first, leader.process?.view.term == term else { return "the leader changes" }
-    guard let membership = leader.process?.replica.state.core.membership else {
-      return "the leader has no configuration"
+    // Raft keeps a leader that any majority follows, even if that leaves out healthy nodes.
+    let followers = quorum.filter {
+      network.canConnect($0.nodeIndex, leader.nodeIndex) && isIntact($0)
+        && membership?.members[$0.id] != nil
     }
-    // Raft keeps a leader that any majority follows. That majority may need a slow disk, and may
-    // leave out healthy nodes. A follower that lags is served from the leader's disk.
-    let followers = nodes.filter {
-      network.canConnect($0.nodeIndex, leader.nodeIndex) && !$0.isDiskDegraded
-        && membership.members[$0.id] != nil && isIntact($0)
-        && (!leader.isDiskDegraded || $0.logEnd.index >= oracle.lastCommitted)
-    }
-    let needsDegradedNodes = !isQuorum(followers, of: membership)
-    if needsDegradedNodes, oracle.lastCommitted == committed { return "nothing is committed" }
-    let lagging = followers.first { node in
-      quorum.contains { $0 === node } && node.process?.view.applied ?? .zero <= committed
-    }
+    let lagging = followers.first { $0.process?.view.applied ?? .zero <= committed }
     var problem = acknowledged == 0 ? "no write is acknowledged" : lagging.map { "\($0.id) lags" }
     if problem == nil, !fencesStayOpen, vipHolders != [leader.nodeIndex] {
       if isWitness(leader) {
@@ -169,8 +121,10 @@ extension SimulatedCluster {
         problem = "the leader lacks the VIP"
       }
     }
-    guard problem != nil, needsDegradedNodes else { return problem }
-    exempt(.leaderNeedsDegradedNodes)
-    return nil
+    return problem
   }
+}
+
+extension SimulatedNode {
+  var isAvoided: Bool { process?.replica.isAvoided == true }
 }

@@ -108,6 +108,7 @@ extension SimulatedCluster {
       }
     }
     for watchEvent in effects.notifications { services.port.receive(watchEvent) }
+    if effects.probesDisk { probeDisk(of: node) }
     for scan in effects.scans {
       // Models a background thread that reads an immutable view and finishes after a delay.
       let span = diskRandom.span(from: .zero, to: .milliseconds(20))

@@ -191,20 +191,19 @@ extension SimulatedCluster {
         + quorum.map { "\n  " + describe($0) }.joined())
   }
 
-  // Repeats `attempt` until it succeeds, for as long as the nodes keep catching up, which can be
-  // slow. Returns false after ten election timeouts without progress.
+  // Repeats `attempt` until it succeeds, for as long as the nodes catch up at the rate that their
+  // disks allow. Otherwise returns false after ten election timeouts.
   func succeeds(
     among quorum: [SimulatedNode],
     _ attempt: ([SimulatedNode], Instant) throws(SimulationViolation) -> Bool
   ) throws(SimulationViolation) -> Bool {
-    var progress = CatchUpProgress()
-    _ = hasAdvanced(quorum, since: &progress)
+    var progress = startCatchUp(of: quorum)
     for _ in 0..<Self.attempts {
       let (start, awaitsDisk) = (now, now < degradedSyncEnd)
       if try attempt(quorum, now + timeout) { return true }
-      let isCatchingUp = hasAdvanced(quorum, since: &progress)
-      if isCatchingUp || awaitsDisk {
-        exempt(isCatchingUp ? .catchUpAwaited : .degradedSyncAwaited)
+      if keepsPace(quorum, &progress) { continue }
+      if awaitsDisk {
+        exempt(.degradedSyncAwaited)
       } else if !awaitsStalledVote(since: start) {
         return false
       }
@@ -219,12 +218,36 @@ extension SimulatedCluster {
     return true
   }
 
-  /// Whether any of the nodes has appended or applied entries, or received more of a snapshot.
-  func hasAdvanced(_ subset: [SimulatedNode], since progress: inout CatchUpProgress) -> Bool {
-    let entries = subset.reduce(oracle.written.count) {
+  func startCatchUp(of subset: [SimulatedNode]) -> CatchUpProgress {
+    // A step takes a read, a sync and a round trip. This allows each four times its mean.
+    let step = (parameters.syncMean * 2 + .milliseconds(4)) * 4
+    return CatchUpProgress(
+      entries: entryCount(subset), chunks: snapshotChunks(subset),
+      stepsPerPeriod: Int(timeout.nanoseconds / step.nanoseconds))
+  }
+
+  /// Whether the nodes have appended, applied or received enough to be given another period.
+  func keepsPace(_ subset: [SimulatedNode], _ progress: inout CatchUpProgress) -> Bool {
+    progress.earnsPeriod(entries: entryCount(subset), chunks: snapshotChunks(subset))
+  }
+
+  private func entryCount(_ subset: [SimulatedNode]) -> Int {
+    subset.reduce(oracle.written.count) {
       $0 + Int($1.process?.view.applied.number ?? 0) + Int($1.logEnd.index.number)
     }
-    return progress.record(entries: entries, snapshotBytes: snapshotBytes(subset))
+  }
+
+  /// The chunks of unfinished snapshot transfers that these nodes have stored. The leader's count
+  /// returns to zero at each rejected append, although the transfer resumes where it was.
+  private func snapshotChunks(_ subset: [SimulatedNode]) -> Int {
+    guard case .leader(let leadership)? = leader?.process?.replica.state.core.role else { return 0 }
+    return subset.reduce(0) { sum, node in
+      guard case .snapshotting(let transfer)? = leadership.progress[node.id]?.flow,
+        let incoming = node.process?.snapshots.incoming,
+        incoming.position == transfer.snapshot.position
+      else { return sum }
+      return sum + Int(incoming.bytes) / parameters.chunkBytes
+    }
   }
 
   // Whether the healed nodes in `quorum` are no longer a majority because of a membership change
@@ -316,6 +339,9 @@ extension SimulatedCluster {
     node.disk.failsNextSync = false
     node.disk.failsNextWrite = false
     node.stalledUntil = now
+    if node.isUp, node.syncEnd > now + settings.electionMost {
+      degradedSyncEnd = max(degradedSyncEnd, node.syncEnd)
+    }
     memoryRestored(node)
     if let snapshots = node.process?.snapshots {
       // Reschedule slow snapshot jobs at normal disk speed.
@@ -402,7 +428,7 @@ extension SimulatedCluster {
     clients[probe].leaderHint = node.nodeIndex
     sendAttempt(probe)
     // Allow for the client's whole retry period plus its last attempt.
-    try run(until: now + parameters.clientTimeout * 6) { self.clients[probe].operation == nil }
+    try run(until: now + clientTimeout * 6) { self.clients[probe].operation == nil }
     guard clients[probe].operation == nil else {
       throw SimulationViolation("liveness: no answer to \(task) at \(node.id)")
     }

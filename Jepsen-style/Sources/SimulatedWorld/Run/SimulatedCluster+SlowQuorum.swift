@@ -41,14 +41,21 @@ extension SimulatedCluster {
       throw SimulationViolation("liveness: \(leader.id) never stops beside slow disks")
     }
     let committed = oracle.lastCommitted
-    let hasCommitted = try succeeds(among: survivors) { (_, end) throws(SimulationViolation) in
+    func commits(by end: Instant) throws(SimulationViolation) -> Bool {
       let write = SimulatedClient.OperationKind.write(key: 0, value: self.newValue())
       _ = self.sendOperatorRequest(
         survivors[0], write.request(nil, timeToLive: .zero, .linearizable))
-      // An election takes four syncs, and its first entry one. The rest allows for a split vote.
-      return try self.poll(until: end + slowest * 10) {
+      return try self.poll(until: end) {
         self.oracle.committedPositions.last.map { $0.term > term && $0.index > committed } ?? false
       }
+    }
+    // The manual allows seven syncs until the first write, and seven more for each split vote.
+    var hasCommitted = try succeeds(among: survivors) { (_, end) throws(SimulationViolation) in
+      try commits(by: end + slowest * 14)
+    }
+    if !hasCommitted, survivors.contains(where: { $0.process?.view.term == term.next.next.next }) {
+      exempt(.secondSplitVote)
+      hasCommitted = try commits(by: now + timeout + slowest * 7)
     }
     guard hasCommitted else {
       throw SimulationViolation(

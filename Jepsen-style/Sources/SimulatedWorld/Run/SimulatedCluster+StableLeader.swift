@@ -50,14 +50,12 @@ extension SimulatedCluster {
   /// Waits for all running nodes to converge, for as long as they keep catching up.
   /// - Returns: False if there is no leader, and an exemption says why none can be elected.
   func waitForConvergence() throws(SimulationViolation) -> Bool {
-    var progress = CatchUpProgress()
-    _ = hasAdvanced(nodes, since: &progress)
+    var progress = startCatchUp(of: nodes)
     for _ in 0..<Self.attempts {
       let start = now
       try run(until: now + timeout) { self.hasConverged }
       if hasConverged { return true }
-      guard hasAdvanced(nodes, since: &progress) || awaitsStalledVote(since: start) else { break }
-      if leader != nil { exempt(.catchUpAwaited) }
+      guard keepsPace(nodes, &progress) || awaitsStalledVote(since: start) else { break }
     }
     let running = nodes.filter(\.isUp)
     if let leader {

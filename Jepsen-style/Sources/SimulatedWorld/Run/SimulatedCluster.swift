@@ -17,6 +17,7 @@ internal import WriteAheadLog
 /// services, replica, log, store, protocol and address hosting are production code.
 final class SimulatedCluster {
   let parameters: SwarmConfiguration
+  var clientTimeout: TimeSpan
   var reduction = SimulationReduction()
   var now = Instant(nanoseconds: 0)
   var eventQueue: EventQueue<SimulationEvent>
@@ -64,6 +65,8 @@ final class SimulatedCluster {
   var membershipRequests: [OperatorMembershipRequest] = []
   /// Whether a learner awaiting promotion was stopped at the start of the liveness phase.
   var crashedPromotableLearner = false
+  /// When the faults of the liveness phase were healed. The distant future while they last.
+  var degradationEnded = Instant(nanoseconds: 0)
   /// When the last sync ends that a degraded node began before it was healed.
   var degradedSyncEnd = Instant(nanoseconds: 0)
   /// Until when a node may abstain from pre-votes, because a fault has stalled its vote's sync.
@@ -79,6 +82,7 @@ final class SimulatedCluster {
     throws(SimulationViolation)
   {
     self.parameters = parameters
+    clientTimeout = parameters.clientTimeout
     transcript = EventTraceHasher(trace: trace)
     eventQueue = EventQueue(granularity: parameters.turnEvery)
     network = SimulatedNetwork(parameters, random.split())
@@ -222,6 +226,9 @@ final class SimulatedCluster {
     case .timer(let nodeIndex, let runID): try timer(nodes[nodeIndex], runID)
     case .storageDone(let nodeIndex, let runID):
       if nodes[nodeIndex].runID == runID { try storageDone(nodes[nodeIndex]) }
+    case .diskProbeDone(let nodeIndex, let runID, let began):
+      guard nodes[nodeIndex].runID == runID else { return }
+      enqueue(.diskProbed(.synced(in: now.since(began))), to: nodes[nodeIndex])
     case .spareSegmentDone(let nodeIndex, let runID, let job):
       if nodes[nodeIndex].runID == runID { spareSegmentDone(nodes[nodeIndex], job) }
     case .snapshotDone(let nodeIndex, let runID, let queue):

@@ -18,6 +18,7 @@ enum SimulationEvent {
   case stallEnds(from: Int, to: Int)
   case timer(Int, runID: Int)
   case storageDone(Int, runID: Int)
+  case diskProbeDone(Int, runID: Int, began: Instant)
   case spareSegmentDone(Int, runID: Int, SpareSegmentJob)
   case snapshotDone(Int, runID: Int, SimulatedSnapshotWorker.JobQueue)
   /// A long read that ran off the event loop has finished.
@@ -102,12 +103,14 @@ enum SimulationEvent {
     case .applicationWakes: 34
     case .applicationRequest: 35
     case .staleRead: 38
+    case .diskProbeDone: 39
     }
   }
 
   /// The index of the node whose disk has finished an operation.
   var disk: Int? {
     if case .storageDone(let nodeIndex, _) = self { return nodeIndex }
+    if case .diskProbeDone(let nodeIndex, _, _) = self { return nodeIndex }
     if case .spareSegmentDone(let nodeIndex, _, _) = self { return nodeIndex }
     if case .snapshotDone(let nodeIndex, _, _) = self { return nodeIndex }
     return nil
@@ -119,7 +122,7 @@ enum SimulationEvent {
     switch self {
     case .arrival(let packet): packet.to
     case .linkLost(let nodeIndex, _, _, _), .timer(let nodeIndex, _),
-      .storageDone(let nodeIndex, _),
+      .storageDone(let nodeIndex, _), .diskProbeDone(let nodeIndex, _, _),
       .spareSegmentDone(let nodeIndex, _, _), .snapshotDone(let nodeIndex, _, _),
       .scanDone(let nodeIndex, _, _),
       .memoryRestored(let nodeIndex, _), .request(_, _, let nodeIndex, _),

@@ -11,7 +11,7 @@ extension ModelChecker {
     if initialState == .contested || initialState == .unfinished {
       _ = try apply(.propose, at: 0, &cluster)
       if initialState == .contested { try settle(among: [0], &cluster) }
-      cluster.inFlight = []
+      // The former leader's append stays in flight, because it sends an entry only once.
       try elect(1, voter: 2, &cluster)
       try settle(among: [1], &cluster)
     }

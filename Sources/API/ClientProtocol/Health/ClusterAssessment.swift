@@ -1,3 +1,4 @@
+internal import Determinism
 package import RaftTypes
 
 /// The one judgment of a cluster's health. `kvctl status`, the HTTP API and the dashboard render
@@ -79,7 +80,7 @@ package struct ClusterAssessment: Hashable, Sendable {
     if quorum.voters == 0 { return .notMember }
     if !quorum.isLed { return quorum.reachable < quorum.needed ? .noQuorum : .noLeader }
     if !quorum.canCommit || quorum.leader?.isOutOfSpace == true { return .cannotWrite }
-    if hasOutage(.certificateInvalid) { return .clientsRefused }
+    if hasOutage(.certificateInvalid, .clientsClosed) { return .clientsRefused }
     if hasOutage(.vipDown, .vipBlocked, .vipLacking) { return .vipDown }
     if hasOutage(.addressDown, .addressUnknown) { return .addressDown }
     return problems.isEmpty && toleratedFailures > 0 ? .healthy : .degraded
@@ -126,7 +127,7 @@ package struct QuorumEvidence: Hashable, Sendable {
   /// For the clients of the reporting node. A leader that it follows may only have been late.
   var reads: ClusterAssessment.Availability {
     guard isLed else { return isLeaderKnown ? .unknown : .failing }
-    return leader?.has(.certificateInvalid) == true ? .failing : .working
+    return leader?.refusesClients == true ? .failing : .working
   }
 
   var writes: ClusterAssessment.Availability {
@@ -150,27 +151,33 @@ extension ClusterStatus {
     }
   }
 
-  /// `canLose`, unless the next leader might not accept writes. Any voter may be elected, even one
-  /// that is out of memory.
-  fileprivate var survivableFailures: Int {
-    let candidates = nodes.filter { $0.isVoter && $0.reachable && $0.details?.isWitness != true }
-    guard !candidates.contains(where: { $0.has(.memoryFull) }) else { return 0 }
-    return max(0, canLose - votersBehindFailedLinks)
+  /// The slow links that nodes report, from either end. The other end need not have responded.
+  var slowLinks: [(ends: [NodeID], problem: LinkProblem)] {
+    let failed = failedLinks.map { [$0.from.id, $0.to.id].sorted() }
+    return nodes.filter(\.reachable).flatMap { node in
+      (node.details?.slowLinks ?? SortedMap()).map { ([node.id, $0].sorted(), $1) }
+    }.filter { !failed.contains($0.ends) }
   }
 
-  /// How many voters must be left out so that the rest all reach each other. A leader may get along
-  /// without a link between followers, but its successor would not.
-  private var votersBehindFailedLinks: Int {
-    var links = failedLinks.filter { $0.from.isVoter && $0.to.isVoter }.map {
-      [$0.from.id, $0.to.id]
-    }
-    var count = 0
+  /// `canLose`, unless the next leader might not accept writes. Any voter may be elected, even one
+  /// that is out of memory. A leader may get along without a link between followers, but its
+  /// successor would not.
+  var survivableFailures: Int {
+    let candidates = nodes.filter { $0.isVoter && $0.reachable && $0.details?.isWitness != true }
+    guard !candidates.contains(where: { $0.has(.memoryFull) }) else { return 0 }
+    let links = failedLinks.filter { $0.from.isVoter && $0.to.isVoter }
+    return max(0, canLose - Self.nodes(toBlameFor: links.map { [$0.from.id, $0.to.id] }).count)
+  }
+
+  /// The nodes to leave out so that none of `links` remains, the one with the most links first.
+  static func nodes(toBlameFor links: [[NodeID]]) -> [NodeID] {
+    var (links, blamed) = (links, [NodeID]())
     while let worst = links.joined().max(by: { a, b in
       links.count { $0.contains(a) } < links.count { $0.contains(b) }
     }) {
       links.removeAll { $0.contains(worst) }
-      count += 1
+      blamed.append(worst)
     }
-    return count
+    return blamed
   }
 }

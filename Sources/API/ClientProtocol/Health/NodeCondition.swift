@@ -31,6 +31,8 @@ extension NodeStatus {
   /// Whether the node is reachable and its disk can store log entries.
   package var canStore: Bool { reachable && !has(.diskFull) && !has(.diskHung) }
 
+  var refusesClients: Bool { has(.certificateInvalid) || has(.clientsClosed) }
+
   package var isOutOfSpace: Bool { has(.diskFull) || has(.memoryFull) }
 
   /// Whether the node counts toward a quorum, also during a membership change.

@@ -11,7 +11,7 @@ struct ProblemFinder {
   var problems: [Problem] {
     let all =
       status.nodes.flatMap(problems) + leadership + vip + addresses + differingSettings + clocks
-      + differingStates + links
+      + differingStates + links + slowness
     return HealthCode.allCases.flatMap { code in all.filter { $0.code == code } }
   }
 
@@ -55,7 +55,7 @@ struct ProblemFinder {
     case .diskHung: return node.isVoter && !quorum.canCommit
     case .diskFull: return isLeader || node.isVoter && !quorum.canCommit
     case .memoryFull: return isLeader
-    case .certificateInvalid: return isLeader || node.details?.isWitness != true
+    case .certificateInvalid, .clientsClosed: return isLeader || node.details?.isWitness != true
     case .vipLacking: return status.vip?.holder == nil
     case .vipBlocked, .addressDown, .addressUnknown: return true
     case _: return false
@@ -107,6 +107,32 @@ struct ProblemFinder {
         .linkDown, of: from.id, "cannot connect to \(to.id) at \(to.peerAddress)",
         isOutage: !quorum.isLed && from.isVoter && to.isVoter)
     }
+  }
+
+  /// Names the nodes that have slow links, and says what the slow voters cost.
+  private var slowness: [Problem] {
+    let links = status.slowLinks
+    let blamed = ClusterStatus.nodes(toBlameFor: links.map(\.ends))
+    let found = blamed.map { node in
+      let own = links.filter { $0.ends.contains(node) }
+      let peers = status.nodes.map(\.id).filter { peer in
+        peer != node && own.contains { $0.ends.contains(peer) }
+      }
+      let list = peers.map(\.description).joined(separator: ", ")
+      return Problem(.networkSlow, of: node, "has a bad network path to \(list): \(own[0].problem)")
+    }
+    let storing = status.nodes.filter { $0.isVoter && $0.canStore && status.isConnected($0) }
+    var slow = storing.filter { $0.has(.diskSlow) || $0.has(.cpuSlow) }.map(\.id)
+    // Leaving out a slow node also leaves out its links.
+    let others = links.map(\.ends).filter { ends in !ends.contains(where: slow.contains) }
+    slow += ClusterStatus.nodes(toBlameFor: others).filter(storing.map(\.id).contains)
+    guard !slow.isEmpty, quorum.canCommit else { return found }
+    let names = slow.map(\.description).joined(separator: " or ")
+    let spare = storing.count - slow.count - quorum.needed
+    if spare < 0 { return found + [Problem(.writesSlow, "writes are slow: they need \(names)")] }
+    guard spare < status.survivableFailures else { return found }
+    let failures = spare == 0 ? "another voter fails" : "\(spare + 1) other voters fail"
+    return found + [Problem(.failoverSlow, "if \(failures), writes will wait for \(names)")]
   }
 
   private var vip: [Problem] {

@@ -52,8 +52,11 @@ package enum ReleasedRemarks {
 
   /// The remarks to send below feature level 6: those that 0.3.0 would have sent.
   package static func remarks(for conditions: [NodeCondition]) -> [String] {
-    conditions.filter { ![.logCorrupt, .stateCorrupt, .tlsReloadFailed].contains($0.code) }
-      .map(\.message)
+    let later: [HealthCode] = [
+      .logCorrupt, .stateCorrupt, .tlsReloadFailed, .diskError, .clientsClosed, .auditFailing,
+      .logBlocked,
+    ]
+    return conditions.filter { !later.contains($0.code) }.map(\.message)
   }
 
   package static func isLeaving(_ health: ServiceHealth) -> Bool { health.remark == leaving }

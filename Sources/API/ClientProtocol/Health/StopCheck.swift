@@ -36,6 +36,9 @@ package struct StopCheck: Sendable {
     guard status.leader != nil else { return leadershipObstacle }
     for node in status.nodes where node.standing == .voter {
       guard node.reachable else { return "node \(node.id.number) is unreachable" }
+      if let closed = node.condition(.clientsClosed) {
+        return "node \(node.id.number) \(closed.message)"
+      }
       guard node.appliedIndex >= commit else { return "node \(node.id.number) is catching up" }
     }
     return status.vip != nil && status.vip?.holder == nil ? "the VIP has no holder" : nil

@@ -32,7 +32,8 @@ extension HTTPServer {
   private func adoptNext() {
     guard let accepted = unadopted.popFirst() else { return }
     let permit = accepted.permit
-    guard !permit.isRevoked, let listener = listeners.first(where: { $0.socket === permit.source })
+    guard acceptsConnections, !permit.isRevoked,
+      let listener = listeners.first(where: { $0.socket === permit.source })
     else { return discard(accepted) }
     listener.hasNewConnections = true
     // The initializer takes the permit. It does not run if the socket cannot be configured.

@@ -38,6 +38,8 @@ package final class HTTPServer {
   package var serveHTTP2: ((any Channel, Credential?) throws -> any DrainableConnection)?
   /// Replaces `serveHTTP2` above the connection limit. Nil rejects HTTP/2 there.
   package var serveHTTP2Probes: ((any Channel, Credential?) throws -> any DrainableConnection)?
+  /// While this is false, new connections are reset before anything is read from them.
+  package var acceptsConnections = true
   /// Nil if TLS is disabled.
   package var security: (any ClientTLSProvider)?
   /// The settings that a joining node inherits, by their keys in node.yaml.

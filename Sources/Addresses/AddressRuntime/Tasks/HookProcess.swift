@@ -6,7 +6,10 @@ internal import NodeRuntime
 /// A child process that runs an operator-supplied program. The event loop monitors it without
 /// blocking.
 package final class HookProcess {
-  package enum Outcome { case succeeded, failed, timedOut }
+  package enum Outcome: Equatable {
+    case succeeded, failed, timedOut
+    case notStarted(reason: String)
+  }
 
   /// When the process and all its descendants are killed.
   private let deadline: Instant
@@ -24,7 +27,7 @@ package final class HookProcess {
     on loop: any EventLoop,
     completion: @escaping (Outcome) -> Void
   ) throws(SpawnError) {
-    process = try ChildProcess(ProcessInvocation(arguments, environment: environment), as: .task)
+    process = try ChildProcess(launching: ProcessInvocation(arguments, environment: environment))
     (self.deadline, self.loop, self.completion) = (deadline, loop, completion)
     poll(after: .milliseconds(1))
   }
@@ -42,6 +45,7 @@ package final class HookProcess {
         return poll(after: min(delay * 2, .milliseconds(8)))
       }
       kill()
+      if let error = process.launchError { return completion(.notStarted(reason: "\(error)")) }
       completion(status.map { $0 == .exited(0) ? .succeeded : .failed } ?? .timedOut)
     }
   }

@@ -1,4 +1,5 @@
 internal import AddressHosting
+internal import BlockingWork
 internal import ChildProcesses
 internal import ClientProtocol
 internal import Determinism
@@ -57,15 +58,24 @@ struct HookRunner {
       .flatMap { try? JSONDecoder().decode(Record.self, from: $0) }
   }
 
-  /// Why the hook cannot run on this host.
-  func problem(with hook: String) -> String? {
+  /// - Parameter completion: called with the reason that the hook cannot run on this host, or nil.
+  func find(_ hook: String, completion: @escaping (String?) -> Void) {
     guard let programs else {
-      return "addresses.programs is not set on this host; set it to the directory that contains "
-        + "the hook \(hook)"
+      return completion(
+        "addresses.programs is not set on this host; set it to the directory that contains "
+          + "the hook \(hook)")
     }
     let path = "\(programs)/\(hook)"
-    guard access(path, X_OK) != 0 else { return nil }
-    return errno == ENOENT ? "\(path) is missing" : "\(path) is not executable by kvnode's user"
+    ExternalPath(programs).check(
+      on: loop,
+      {
+        guard access(path, X_OK) != 0 else { return nil }
+        return switch errno {
+        case ENOENT: "\(path) is missing"
+        case EACCES: "\(path) is not executable by kvnode's user"
+        case let code: "\(path): \(String(cString: strerror(code)))"
+        }
+      }, completion: completion)
   }
 
   /// - Parameter completion: called with the failure message, or nil on success.
@@ -127,6 +137,7 @@ struct HookRunner {
         switch outcome {
         case .succeeded: result.succeed(nil)
         case .failed: result.succeed("failed")
+        case .notStarted(let reason): result.succeed("cannot run: \(reason)")
         case .timedOut: result.succeed("was killed after \(claim.timeoutMilliseconds) ms")
         }
       }

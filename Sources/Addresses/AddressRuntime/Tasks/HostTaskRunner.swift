@@ -50,7 +50,7 @@ package final class HostTaskRunner {
       check.start(probe, on: loop)
     case .hook(let action, let hook): hooks.run(action, hook, completion: finish)
     case .markPinned(let address, let marker): hooks.mark(address, marker, completion: finish)
-    case .findHook(let name): finish(hooks.problem(with: name))
+    case .findHook(let name): hooks.find(name, completion: finish)
     case .findUnit(let name):
       let path = SystemdUnitPaths.path(of: name)
       finish(access(path, F_OK) != 0 && errno == ENOENT ? "\(path) is missing" : nil)
@@ -68,6 +68,7 @@ package final class HostTaskRunner {
     }
     do throws(SpawnError) {
       return try HookProcess(["\(programs)/\(name)"], until: .distantFuture, on: loop) {
+        if case .notStarted(let reason) = $0 { return completion(reason) }
         completion($0 == .succeeded ? nil : "the program failed")
       }.kill
     } catch {

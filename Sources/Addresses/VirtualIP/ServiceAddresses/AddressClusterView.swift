@@ -26,6 +26,8 @@ package struct AddressClusterView: Hashable, Sendable {
   /// How many more voters can fail without the cluster losing its quorum.
   package var spareVoters: UInt64 = 0
   package var drained: [NodeID] = []
+  /// The members that are slow, or were recently.
+  package var avoided: [NodeID] = []
   package var previousLeader: LeaderContact?
   /// When the cluster lost its previous leader. Nil if unknown, and below feature level 6.
   package var leaderlessSince: Instant?

@@ -9,6 +9,8 @@ struct PlacementCandidate: Hashable, Sendable {
   var isLeader = false
   /// Whether the node is drained or stopping.
   var isDrained = false
+  /// Whether the node is slow, or was recently. It keeps its addresses, but gets others last.
+  var isAvoided = false
   var health = SortedMap<IPAddress, ServiceHealth>()
   /// The log index that `health` reflects. Nil below feature level 5.
   var appliedIndex: LogIndex?
@@ -171,10 +173,12 @@ struct AddressPlacementPlanner {
   }
 
   private func best(for service: ServiceAddress) -> NodeID? {
-    let eligible = candidates.filter { isEligible($0.node, for: service) }
+    var eligible = candidates.filter { isEligible($0.node, for: service) }
     if service.policy == .leader, let leader = eligible.first(where: \.isLeader) {
       return leader.node
     }
+    let well = eligible.filter { !$0.isAvoided || $0.node == plannedHolders[service.address] }
+    if !well.isEmpty { eligible = well }
     return eligible.min {
       rank($0.node, service).lexicographicallyPrecedes(rank($1.node, service))
     }?

@@ -395,6 +395,7 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
       var candidate = PlacementCandidate(node)
       candidate.isLeader = node == cluster.leader
       candidate.isDrained = cluster.drained.contains(node) || received.report.isLeaving
+      candidate.isAvoided = cluster.avoided.contains(node)
       candidate.health = received.report.health
       candidate.appliedIndex = received.report.appliedIndex
       candidate.healthySince = received.healthySince

@@ -3,6 +3,7 @@
 #ifndef CPROCESS_CHILD_H
 #define CPROCESS_CHILD_H
 
+#include <semaphore.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -21,6 +22,19 @@ struct child_plan {
 /// Starts a child in a new session if `is_daemon`. Otherwise it leads a new process group and
 /// adopts its orphaned descendants (PR_SET_CHILD_SUBREAPER), so `child_kill_tree` finds them all.
 int child_start(const struct child_plan *plan, bool is_daemon, int32_t *pid);
+
+/// Where a child announces itself before exec(2), which may never return.
+struct child_launch {
+  /// First, so that its address is that of the structure.
+  sem_t forked;
+  int32_t pid;
+};
+
+/// Like `child_start` for a child that is no daemon and reads from /dev/null. The caller reaps it,
+/// even if exec fails. Call this on a new thread, which loses its descriptors. If `is_silent`, the
+/// child's output goes to /dev/null too.
+int child_start_announced(const struct child_plan *plan, bool is_silent,
+                          struct child_launch *launch);
 
 /// Kills a child of `child_start` and all its descendants, and reaps it. Blocks for a few
 /// milliseconds at most, even if a process is stuck in the kernel.

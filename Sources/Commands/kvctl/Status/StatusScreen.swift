@@ -186,7 +186,8 @@ struct StatusScreen {
         "\(node.term.number)", NumberFormat.grouped(node.appliedIndex.number),
         NumberFormat.grouped(newest.distance(from: node.appliedIndex)),
         NumberFormat.grouped(node.keys), NumberFormat.bytes(node.diskBytes),
-        node.details?.diskFreeBytes.map(NumberFormat.bytes) ?? "-", problem?.code.rawValue ?? "ok",
+        node.details?.diskFreeBytes.map(NumberFormat.bytes) ?? "-",
+        problem?.code.rawValue ?? (node.details?.isAvoided == true ? "avoided" : "ok"),
         node.details.map { ControlCharacterEscaper.escape($0.host) } ?? "-",
         NumberFormat.hash(node.stateHash),
       ])

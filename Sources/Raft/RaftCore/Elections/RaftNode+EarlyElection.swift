@@ -40,7 +40,7 @@ extension RaftNode {
   private func campaignDelay(after leader: NodeID) -> TimeSpan {
     let others = membership?.voters.filter { $0 != leader } ?? []
     let rank = UInt64(others.firstIndex(of: id) ?? 0)
-    return settings.heartbeat * rank / 5
+    return settings.heartbeat * (avoided.contains(id) ? rank + 10 : rank) / 5
   }
 
   /// When to retry the pre-vote after losing the leader's connection. The delay is short, because

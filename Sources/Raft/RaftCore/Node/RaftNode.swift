@@ -104,6 +104,9 @@ public struct RaftNode: Hashable, Sendable {
   public var isFit = true
   /// Whether this node, although unfit, could keep the cluster working if no voter is fit.
   package var isFallback = false
+  /// The members that are slow, or were recently, possibly including this one. They are the last
+  /// choice of a transfer, and let others campaign first.
+  package var avoided: [NodeID] = []
   /// Whether this node's disk is hung or full.
   package var hasFailedDisk = false
   /// Backpressure from the state machine: while set, committed entries are not delivered.
@@ -279,7 +282,8 @@ extension RaftNode {
 
   /// Returns a randomized election deadline (§5.2).
   mutating func nextElectionDeadline() -> Instant {
-    now + random.span(from: settings.electionLeast, to: settings.electionMost)
+    let deadline = now + random.span(from: settings.electionLeast, to: settings.electionMost)
+    return avoided.contains(id) ? deadline + settings.electionLeast : deadline
   }
 
   /// Queues a message. It is held back until the current hard state is durable.

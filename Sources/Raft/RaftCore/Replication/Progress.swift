@@ -32,8 +32,11 @@ public struct Progress: Hashable, Sendable {
     public var next: LogIndex
     public var flights: [InFlightAppend] = []
     public var bytes = 0
-    /// When the follower last made progress or the pipeline was last empty.
+    /// When the follower last made progress or was checked for loss, or the pipeline was last
+    /// empty.
     public var movedAt: Instant
+    /// Whether the leader has checked for lost appends since the follower last made progress.
+    var isInDoubt = false
   }
 
   /// A snapshot being sent to a follower that needs compacted entries or has lost its state.
@@ -45,6 +48,11 @@ public struct Progress: Hashable, Sendable {
     /// The unacknowledged append sent during this snapshot transfer, if any. A follower that needs
     /// a snapshot only because its state machine is invalid still receives log entries.
     public var besides: InFlightAppend?
+    /// How long to wait for an acknowledgement, if the follower has shown that it needs more than
+    /// an election timeout.
+    var timeout = TimeSpan.zero
+    /// Whether the chunk was sent again, so that its acknowledgement cannot be timed (RFC 6298, 3).
+    var isRepeated = false
 
     /// An unacknowledged append sent during a snapshot transfer.
     public struct InFlightAppend: Hashable, Sendable {
@@ -118,6 +126,9 @@ public struct Progress: Hashable, Sendable {
     case .probing: flow = .replicating(Pipeline(next: match.next, movedAt: now))
     case .replicating(var pipeline):
       flow = .probing(ProbeState(next: match.next, sentAt: nil))  // avoids copying `flights`
+      // A follower that is still writing does not respond. This one needs the next entry again.
+      if pipeline.isInDoubt, !grew { return }
+      pipeline.isInDoubt = false
       var ackedCount = 0
       while ackedCount < pipeline.flights.count, pipeline.flights[ackedCount].last <= match {
         pipeline.bytes -= pipeline.flights[ackedCount].bytes
@@ -180,7 +191,10 @@ public struct Progress: Hashable, Sendable {
       probing.sentAt = nil
       flow = .probing(probing)
     case .replicating: flow = .probing(ProbeState(next: match.next, sentAt: nil))
-    case .snapshotting: break
+    case .snapshotting(var transfer):
+      // The chunks are lost rather than late, so the wait for a slow disk does not apply.
+      transfer.timeout = .zero
+      flow = .snapshotting(transfer)
     }
   }
 }

@@ -68,9 +68,10 @@ extension RaftNode {
     case .replicating where progress.needsState && snapshot != nil: beginSnapshot(for: peer)
     case .probing(let probing): probe(peer, probing)
     case .replicating(let pipeline):
-      if !pipeline.flights.isEmpty, now >= pipeline.movedAt + settings.electionLeast {
-        // No progress for an election timeout, so the in-flight appends may be lost.
-        restartProbing(peer)
+      if !pipeline.flights.isEmpty,
+        now >= pipeline.movedAt + (pipeline.isInDoubt ? settings.heartbeat : settings.electionLeast)
+      {
+        checkForLoss(pipeline, of: peer)
       } else if pipeline.next <= log.base.index
         || (isUnreadable(pipeline.next, progress) && snapshotCovers(pipeline.next))
       {
@@ -91,6 +92,17 @@ extension RaftNode {
     }
   }
 
+  /// A missing acknowledgement may be lost or merely late. An empty append after the last one shows
+  /// which: the follower rejects it only if entries are missing. Sending them again instead would
+  /// multiply the work of a slow disk.
+  private mutating func checkForLoss(_ pipeline: Progress.Pipeline, of peer: NodeID) {
+    guard pipeline.next > log.base.index else { return restartProbing(peer) }
+    sendAppend([], from: pipeline.next, to: peer)
+    var pipeline = pipeline
+    (pipeline.movedAt, pipeline.isInDoubt) = (now, true)
+    role.leadership?.progress.update(peer) { $0.flow = .replicating(pipeline) }
+  }
+
   private func snapshotCovers(_ index: LogIndex) -> Bool {
     snapshot.map { $0.position.index >= index } ?? false
   }
@@ -102,7 +114,7 @@ extension RaftNode {
       case .snapshotting(var transfer) = progress.flow, progress.match >= log.base.index
     else { return }
     if let flight = transfer.besides, progress.match < flight.last,
-      now < flight.sentAt + settings.electionLeast
+      now < flight.sentAt + max(settings.electionLeast, transfer.timeout)
     {
       return
     }

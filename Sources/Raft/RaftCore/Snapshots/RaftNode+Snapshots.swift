@@ -50,12 +50,17 @@ extension RaftNode {
 
   /// Resends an unacknowledged window of chunks, or restarts with a newer snapshot if there is one.
   mutating func continueSnapshot(for peer: NodeID, _ transfer: Progress.SnapshotTransfer) {
-    guard now >= transfer.askedAt + settings.electionMost else { return }
+    // Only a follower that responds can be slow. One that was down must not wait when it returns.
+    let contact = role.leadership?.progress[peer]?.contact
+    let isResponsive = contact.map { now < $0 + settings.electionMost } ?? false
+    let timeout = max(settings.electionMost, isResponsive ? transfer.timeout : .zero)
+    guard now >= transfer.askedAt + timeout else { return }
     if let snapshot, snapshot.position.index > transfer.snapshot.position.index {
       beginSnapshot(for: peer)
     } else {
       var retry = transfer
-      retry.askedAt = now
+      (retry.askedAt, retry.isRepeated) = (now, true)
+      retry.timeout = isResponsive ? min(timeout * 2, Limits.slowestSync * 2) : .zero
       sendNextWindow(peer, retry)
       requestNewerSnapshotIfNeeded(for: peer, transfer)
     }
@@ -87,7 +92,8 @@ extension RaftNode {
     let isNew = reply.received > transfer.received
     transfer.received = reply.received
     if isNew {
-      transfer.askedAt = now
+      if !transfer.isRepeated { transfer.timeout = now.since(transfer.askedAt) * 2 }
+      (transfer.askedAt, transfer.isRepeated) = (now, false)
       role.leadership?.progress.update(peer) { [now] in $0.storedAt = now }
       sendNextWindow(peer, transfer)
     } else {

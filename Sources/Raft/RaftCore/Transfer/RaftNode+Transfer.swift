@@ -63,14 +63,16 @@ extension RaftNode {
   package var successor: NodeID? { role.leadership.flatMap(bestSuccessor) }
 
   /// Picks a successor among the recently active voters. It prefers voters that report being fit to
-  /// lead (`isFit`), then fallbacks, then the longest log, then the lowest ID.
+  /// lead (`isFit`), then fallbacks, then those that are not `avoided`, then the longest log, then
+  /// the lowest ID.
   func bestSuccessor(_ leadership: CopyOnWriteBox<LeaderState>) -> NodeID? {
     var best: (id: NodeID, rank: Int, match: LogIndex)?
     for (peer, progress) in leadership.progress where membership?.isVoter(peer) == true {
       guard let contact = progress.contact, now < contact + settings.electionLeast else {
         continue
       }
-      let rank = progress.isFit ? 2 : progress.isFallback ? 1 : 0
+      let rank =
+        (progress.isFit ? 4 : progress.isFallback ? 2 : 0) + (avoided.contains(peer) ? 0 : 1)
       if let best, (best.rank, best.match) >= (rank, progress.match) { continue }
       best = (peer, rank, progress.match)
     }

@@ -12,6 +12,7 @@ extension ReplicaState {
     var view = AddressClusterView(leader: settings.id, members: core.membership?.members.keys ?? [])
     view.level = store.level
     view.drained = store.services.drained
+    view.avoided = core.avoided
     view.spareVoters = UInt64(core.spareVoters)
     view.essential = view.spareVoters == 0 ? core.votersInStep : []
     guard case .leader(let leadership) = core.role else { return view }

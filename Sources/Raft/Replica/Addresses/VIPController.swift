@@ -62,13 +62,23 @@ struct VIPController: Sendable {
   // MARK: Acquiring and releasing the virtual IP
 
   mutating func handleDeadlines(_ node: inout ReplicaState) {
+    if node.now >= ownership.lease || ownership.isPaused { updatePausePolicy(&node) }
     if let action = ownership.tick(at: node.now) { perform(action, &node) }
+  }
+
+  /// Only the fence silences a connection at once, and a transfer would end it anyway.
+  private mutating func updatePausePolicy(_ node: inout ReplicaState) {
+    ownership.mayPause =
+      (isHeld || ownership.isPaused) && leasePolicy?.tier == .gate && node.core.takesProposals
+      && !node.isHandingOver && !node.isLeaving
   }
 
   /// Acquires the virtual IP once the leader has applied its term's first entry and so can serve
   /// every request. Extends the lease on the address whenever a quorum acknowledges a heartbeat.
   mutating func reconcile(mayClaim: Bool, _ node: inout ReplicaState) {
     guard let leasePolicy else { return }
+    // A transfer that has begun in this step must end a pause before the fence can open.
+    if ownership.isPaused { handleDeadlines(&node) }
     if !isHeld, mayClaim, node.core.isLeader { claim(leasePolicy, &node) }
     guard let sent = node.core.leaseFrom else { return }
     handle(.leased(node.core.term, until: sent + leasePolicy.lease), &node)
@@ -137,7 +147,8 @@ struct VIPController: Sendable {
       failures.recordFailure(
         "the connection to vipguard was lost, so the node cannot hold the VIP in this Raft term",
         at: node.now)
-    case .lost, .mayHold, .leased, .mustRelease: break
+    case .lost: updatePausePolicy(&node)
+    case .mayHold, .leased, .mustRelease: break
     }
     handle(event, &node)
     // Give up the virtual IP for the rest of the term: the exiting vipguard helper may already have
@@ -227,8 +238,10 @@ struct VIPController: Sendable {
 
   // MARK: Connections
 
-  /// Clients can connect before the host has confirmed a claim.
-  private var isClaiming: Bool { if case .claiming = ownership.state { true } else { false } }
+  /// Clients can connect before the host has confirmed a claim, and stay during a pause.
+  private var isClaiming: Bool {
+    if case .claiming = ownership.state { true } else { ownership.isPaused }
+  }
 
   mutating func flowsChanged(opened: [Flow], closed: [Flow], _ node: inout ReplicaState) {
     if isHeld || isClaiming { flowPublisher.change(opened: opened, closed: closed) }

@@ -14,6 +14,8 @@ struct LeaderEligibilityTracker: Sendable {
   /// The reason that this host cannot hold the virtual IP, if any.
   private(set) var addressProblem: String?
   var isCertificateInvalid = false
+  /// Whether the periodic probe of the disk, which also reads, is overdue.
+  var isProbeHung = false
   /// The node is unfit to lead until this time, because it failed to acquire the virtual IP for a
   /// possibly host-specific reason.
   private var unfitUntil = Instant(nanoseconds: 0)
@@ -101,7 +103,7 @@ struct LeaderEligibilityTracker: Sendable {
   /// Whether the disk has been unresponsive for so long that clients should use another node.
   func isHung(at now: Instant) -> Bool {
     let since = min(syncPendingSince ?? now, hardStatePendingSince ?? now)
-    return now >= since + Self.hangTimeout
+    return isProbeHung || now >= since + Self.hangTimeout
   }
 
   static let hangTimeout = TimeSpan.seconds(5)
@@ -117,7 +119,10 @@ struct LeaderEligibilityTracker: Sendable {
     if isStalled(at: now) {
       return "a disk sync has been pending for \(stallTimeout.milliseconds) ms"
     }
-    if isCertificateInvalid { return "the certificate for clients has expired or is not yet valid" }
+    if isHung(at: now) { return "the disk does not respond" }
+    if isCertificateInvalid {
+      return "the certificate for clients is invalid, or client access is closed"
+    }
     return addressProblem ?? (now < unfitUntil ? "the virtual IP cannot be acquired" : nil)
   }
 

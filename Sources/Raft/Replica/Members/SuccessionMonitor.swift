@@ -49,7 +49,7 @@ struct SuccessionMonitor: Sendable {
 }
 
 extension ReplicaState {
-  fileprivate func areOthersQuorum(_ isIncluded: (NodeID) -> Bool) -> Bool {
+  func areOthersQuorum(_ isIncluded: (NodeID) -> Bool) -> Bool {
     guard let membership = core.membership else { return false }
     return Quorum.tally(in: membership) { $0 != settings.id && isIncluded($0) } == .won
   }

@@ -177,9 +177,9 @@ extension ClientError {
   static func unfitSuccessor(_ target: NodeID?) -> Self {
     badRequest(
       (target.map { "node \($0.number)" } ?? "every reachable follower")
-        + " would give up leadership at once: it is a witness, is drained, has a full or slow "
-        + "disk or an invalid certificate, or cannot hold the virtual IP; see `kvctl status` for a "
-        + "node that can lead")
+        + " would give up leadership at once: it is a witness, is drained, has a full or hung "
+        + "disk or an invalid certificate, accepts no clients, or cannot hold the virtual IP; see "
+        + "`kvctl status` for a node that can lead")
   }
 
   static func transferUnconfirmed(by target: NodeID) -> Self {

@@ -1,10 +1,12 @@
 import BinaryCodec
+import BlockingWork
 internal import ClientServices
 import FoundationEssentials
 import Glibc
 import JSONText
 import Logging
-import NIOPosix
+import NIOCore
+import NodeRuntime
 internal import Synchronization
 
 /// Writes one line of JSON per audit event to a rotating file. Writes run on a dedicated thread, so
@@ -18,33 +20,68 @@ final class AuditLog: AuditSink, Sendable {
   /// are dropped.
   private static let backlogBytes = 32 << 20
 
-  private let path: String
-  private let pool = NIOThreadPool(numberOfThreads: 1)
+  private let file: ExternalPath
+  private var path: String { file.path }
+  private let lastError = Mutex<(text: String, isOfOpen: Bool)?>(nil)
   private let log: Logger
-  /// Bytes queued for writing, and the number of events dropped because the queue was full.
+  /// Bytes queued for writing, and the number of events lost since the last line.
   private let backlog = Mutex((bytes: 0, dropped: 0))
 
   init(_ path: String, log: Logger) {
-    self.path = path
+    file = ExternalPath(path)
     self.log = log
-    pool.start()
   }
 
-  /// Throws if the audit log cannot be opened for writing. A full disk is tolerated, so that the
-  /// node can still start.
-  static func check(_ path: String) throws(StartError) {
+  /// Why events do not reach the file, if they do not.
+  var problem: String? { file.isHung ? file.timeout.description : lastError.withLock { $0?.text } }
+
+  /// Keeps `problem` current while there are no events.
+  func probe() {
+    guard !file.isHung else { return }
+    file.submit { [self] in
+      _ = access(path, W_OK)
+      guard lastError.withLock({ $0?.isOfOpen == true }), findProblem() == nil else { return }
+      lastError.withLock { $0 = nil }
+    }
+  }
+
+  /// Throws if the file cannot be opened for writing, and returns false if it does not respond.
+  func check() throws(StartError) -> Bool {
+    let reason: String?
+    do { reason = try file.wait(for: findProblem) } catch { return false }
+    if let reason { throw .unusable("audit.file", reason: reason) }
+    return true
+  }
+
+  /// Keeps `gate` closed until the file can be opened.
+  func hold(_ gate: ClientGate, on loop: any EventLoop) {
+    gate.set(file.timeout.description, with: .auditLog)
+    poll(gate, on: loop)
+  }
+
+  private func poll(_ gate: ClientGate, on loop: any EventLoop) {
+    file.check(on: loop, findProblem) { problem in
+      gate.set(problem, with: .auditLog)
+      guard problem != nil else { return }
+      loop.assumeIsolated().scheduleTask(in: .seconds(1)) { self.poll(gate, on: loop) }
+    }
+  }
+
+  /// A full disk is tolerated, so that the node can still start.
+  @Sendable private func findProblem() -> String? {
     let file = open(path, O_CREAT | O_APPEND | O_WRONLY | O_CLOEXEC | O_NONBLOCK, 0o600)
     let code = errno
     if file >= 0 { close(file) }
     // Tolerate ENXIO too, which means that the path is a FIFO whose reader has not started yet.
-    guard file < 0, ![ENOSPC, EDQUOT, ENXIO].contains(code) else { return }
-    throw .unusable(
-      "audit.file",
-      reason: "cannot open \(path): \(String(cString: strerror(code))); its directory must exist, "
-        + "and be writable for the node's user")
+    guard file < 0, ![ENOSPC, EDQUOT, ENXIO].contains(code) else { return nil }
+    return "cannot open \(path): \(String(cString: strerror(code))); its directory must exist, "
+      + "and be writable for the node's user"
   }
 
-  func stop() { pool.shutdownGracefully { _ in } }
+  /// Blocks until the queued events are written, or the file's timeout has passed.
+  func flush() {
+    do { try file.wait {} } catch { log.error("the last audit events were not logged: \(error)") }
+  }
 
   func record(_ event: AuditEvent) {
     var lines = Self.line(of: event)
@@ -59,13 +96,16 @@ final class AuditLog: AuditSink, Sendable {
     guard let dropped else { return }
     let count = lines.count
     if dropped > 0 {
-      let action = "\(dropped) audit events were not logged, because the disk was too slow"
+      let action =
+        "\(dropped) audit events were not logged, because the file failed or was too slow"
       log.error("audit.file: \(action)")
       lines = Self.line(of: AuditEvent(user: nil, action: action, outcome: "dropped")) + lines
     }
-    pool.submit { [self, lines] _ in
-      write(lines)
-      backlog.withLock { $0.bytes -= count }
+    file.submit { [self, lines] in
+      let error = write(lines)
+      if let error { log.error("\(error.text); an audit event was not logged") }
+      lastError.withLock { $0 = error }
+      backlog.withLock { $0 = ($0.bytes - count, $0.dropped + (error == nil ? 0 : dropped + 1)) }
     }
   }
 
@@ -92,18 +132,18 @@ final class AuditLog: AuditSink, Sendable {
     return json.bytes + [UInt8(ascii: "\n")]
   }
 
-  private func write(_ line: [UInt8]) {
+  /// Returns the error, if any.
+  private func write(_ line: [UInt8]) -> (text: String, isOfOpen: Bool)? {
     let file = open(path, O_CREAT | O_APPEND | O_WRONLY | O_CLOEXEC, 0o600)
     guard file >= 0 else {
-      return log.error(
-        "cannot open \(path): \(String(cString: strerror(errno))); an audit event was not logged")
+      return ("cannot open \(path): \(String(cString: strerror(errno)))", true)
     }
     defer { close(file) }
-    if Glibc.write(file, line, line.count) != line.count {
-      log.error(
-        "cannot write \(path): \(String(cString: strerror(errno))); an audit event was not logged")
-    }
+    let isWritten = Glibc.write(file, line, line.count) == line.count
+    let error =
+      isWritten ? nil : ("cannot write \(path): \(String(cString: strerror(errno)))", false)
     if lseek(file, 0, SEEK_END) >= Self.rotationBytes { rotate() }
+    return error
   }
 
   private func rotate() {

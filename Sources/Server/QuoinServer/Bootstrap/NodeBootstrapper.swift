@@ -1,6 +1,7 @@
 import AdminSupport
 import Backups
 import BinaryCodec
+import BlockingWork
 import Certificates
 import ClientProtocol
 import ClusterBootstrap
@@ -54,7 +55,8 @@ struct NodeBootstrapper: Sendable {
 
   private func checkSecret() {
     do {
-      guard try !hasCAOfSecret() else { return }
+      let secret = ExternalPath(replicas.secret.directory)
+      guard try !secret.wait(for: { Result { try hasCAOfSecret() } }).get() else { return }
       log.warning(
         """
         cluster.secret does not contain this cluster's CA, so a replica with an empty volume \

@@ -11,11 +11,7 @@ enum LeadershipPreference: Hashable, Sendable {
   case preferred(after: TimeSpan)
 
   init(_ values: ConfigurationValues) throws(ConfigurationError) {
-    let witness = values[.nodeWitness] ?? "off"
-    guard ["on", "off"].contains(witness) else {
-      throw .invalidValue(.nodeWitness, witness, "on or off")
-    }
-    guard witness == "off" else {
+    guard try values.isOn(.nodeWitness) != true else {
       let holding: [ConfigurationKey] = [.nodePreferred, .vipAddress, .addressesNetworks]
       if let key = holding.first(where: { values[$0] != nil }) {
         throw .conflict(.nodeWitness, key, "a witness cannot be leader or hold addresses")

@@ -28,6 +28,7 @@ package struct NodeConfiguration: Sendable {
   let services: ServiceAddressSettings
   let leadership: LeadershipPreference
   let consensus: Settings
+  let movesFromSlowNodes: Bool
   let history: HistoryRetentionLimit
   /// The configured `memory.limit`, or nil to use a default based on the host's memory.
   let memory: MemoryLimit?
@@ -74,7 +75,8 @@ package struct NodeConfiguration: Sendable {
     let ownNames = replicas.map { [$0.host] } ?? []
     names = try Self.names(values, including: [client.host] + ownNames)
     user = values[.nodeUser]
-    consensus = try Self.profile(values).with(leaseReads: Self.leaseReads(values))
+    consensus = try Self.profile(values).with(leaseReads: values.isOn(.readsLease) ?? false)
+    movesFromSlowNodes = try values.isOn(.healthMoves) ?? true
     virtualAddress = try VIPConfiguration(values, beside: client)
     services = try ServiceAddressSettings(values)
     leadership = try LeadershipPreference(values)
@@ -158,15 +160,6 @@ package struct NodeConfiguration: Sendable {
       throw .invalidValue(.httpNames, name, "host names without a port, such as kv.example.com")
     }
     return AllowedHosts((names ?? []) + own, enforceOnAllListeners: names != nil)
-  }
-
-  private static func leaseReads(_ values: ConfigurationValues) throws(ConfigurationError) -> Bool {
-    let text = values[.readsLease] ?? "off"
-    switch text {
-    case "on": return true
-    case "off": return false
-    case _: throw .invalidValue(.readsLease, text, "on or off")
-    }
   }
 
   private static func profile(_ values: ConfigurationValues) throws(ConfigurationError) -> Settings

@@ -43,7 +43,7 @@ struct BackupCommandRunner {
     attemptsLeft? -= 1
     do throws(SpawnError) {
       running = (
-        try ChildProcess(ProcessInvocation([program, directory]), as: .task), version,
+        try ChildProcess(launching: ProcessInvocation([program, directory])), version,
         now + Self.timeout
       )
     } catch {
@@ -92,7 +92,8 @@ struct BackupCommandRunner {
       idleDelay =
         run.version.files == copied.files ? min(idleDelay * 2, Self.timeout) : Self.baseDelay
       (copied, failure) = (run.version, nil)
-    case false?: failure = "\(program) did not exit with status 0"
+    case false?:
+      failure = run.process.launchError?.description ?? "\(program) did not exit with status 0"
     case nil:
       guard now >= run.deadline else { return }
       run.process.kill()

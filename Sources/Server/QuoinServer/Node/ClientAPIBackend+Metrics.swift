@@ -55,8 +55,34 @@ extension ClientAPIBackend {
       "Later epochs and separate recoveries seen recently that only raise an alert.",
       Double(others.count { $0.state == .seen }))
     write(loop.replica, to: &page)
+    writeSpeed(of: loop.replica, to: &page)
     page.writeServiceAddresses(of: loop.replica)
     writeEtcdMetrics(to: &page)
+  }
+
+  private func writeSpeed(of replica: Replica, to page: inout MetricsPage) {
+    let details = replica.localStatus.details
+    if let time = details?.syncMicroseconds {
+      page.gauge(
+        "quoin_disk_probe_seconds", "Median time of the latest probes to write and sync a page.",
+        Double(time) / 1e6)
+    }
+    if let delay = details?.schedulingDelayMicroseconds {
+      page.gauge(
+        "quoin_scheduling_delay_seconds", "Median delay of the replica's timer in the last 10 s.",
+        Double(delay) / 1e6)
+    }
+    let name = "quoin_peer_round_trip_seconds"
+    page.begin(name, "Least round trip of the latest probes of another voter.", type: "gauge")
+    for (peer, time) in replica.roundTrips {
+      page.sample(name, labels: "peer=\"\(peer.number)\"", Double(time.nanoseconds) / 1e9)
+    }
+    page.gauge(
+      "quoin_avoided", "1 while this node is the last choice, because it is or was slow.",
+      replica.isAvoided ? 1 : 0)
+    page.counter(
+      "quoin_slow_handovers_total", "Attempts to give up leadership because this node was slow.",
+      replica.slowHandovers)
   }
 
   private func write(_ replica: Replica, to page: inout MetricsPage) {

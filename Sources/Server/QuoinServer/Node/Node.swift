@@ -4,6 +4,7 @@ internal import ClientServices
 import Determinism
 import Glibc
 import HTTPAPI
+import HostProbes
 import KeyValueStore
 import Logging
 internal import LoopEnvironment
@@ -46,7 +47,7 @@ final class Node: RunningNode {
 
   init(
     _ configuration: NodeConfiguration, _ disk: RecoveredNodeStorage, on loops: NodeEventLoops,
-    ended: EventLoopPromise<NodeExitReason>, security: NodeTLSManager, log: Logger
+    ended: EventLoopPromise<NodeExitReason>, security: NodeTLSManager, audit: AuditLog?, log: Logger
   ) throws {
     self.configuration = configuration
     let loop = loops.replica
@@ -63,7 +64,8 @@ final class Node: RunningNode {
       deliver: { inputs in
         loop.execute { for input in inputs { target.value?.enqueue(input) } }
       }, failed: { reason in loop.execute { ended.fail(StartError.failed(reason)) } })
-    storage = StorageWorker(disk.log, on: disk.files, mailbox: mailbox)
+    let probeFile = ProbeFile(in: disk.files.root)
+    storage = StorageWorker(disk.log, on: disk.files, mailbox: mailbox) { probeFile.probe() }
     let settings = ReplicaSettings(configuration, disk)
     snapshots = SnapshotWorkers(
       on: disk.files, storage: storage, mailbox: mailbox,
@@ -81,7 +83,7 @@ final class Node: RunningNode {
     gateway = ClientAPIBackend(port)
     requests = ClientRequestDispatcher(
       port: port, environment: EventLoopTimeAndRandomSource(loop))
-    audit = configuration.auditFile.map { AuditLog($0, log: log) }
+    self.audit = audit
     workers = try IOWorkerPool(
       configuration, port: port, source: gateway,
       member: .init(cluster: identity.cluster, scans: scans, audit: audit), on: loops, log: log)
@@ -116,7 +118,7 @@ final class Node: RunningNode {
     gateway.snapshots = snapshots
     gateway.security = security
     gateway.version = configuration.version
-    gateway.reporter = ProcessStatusReporter(gateway, configuration, on: loop)
+    gateway.reporter = ProcessStatusReporter(gateway, configuration, hub, audit, on: loop)
     gateway.epochs = RecoveryEpochService(disk, on: loop, log: log)
     gateway.epochs?.didChange = { [weak gateway] in
       gateway?.replica?.enqueue(.superseded($0))
@@ -226,7 +228,6 @@ final class Node: RunningNode {
       let (snapshots, files, log) = (self.snapshots, self.files, self.log)
       self.gateway.port.abandonAll()
       self.scans.stop()
-      self.audit?.stop()
       self.storage.stop { [storage = self.storage] in
         do { try storage.recordSyncedEnd() } catch {
           log.warning("could not record the log's end, so damage to it may go unnoticed: \(error)")
@@ -363,6 +364,7 @@ extension ReplicaSettings {
     history = configuration.history
     addressLeasePolicy = configuration.virtualAddress.leasePolicy(configuration.consensus)
     isWitness = configuration.leadership == .witness
+    movesFromSlowNodes = configuration.movesFromSlowNodes
     makesBackups = configuration.backups != nil
     supersession = disk.epochs.supersessions.first
     servesAddresses = !configuration.services.networks.isEmpty

@@ -48,11 +48,12 @@ final class NodeBackupScheduler {
     self.log = log
     command = settings.command.map { BackupCommandRunner($0, directory: settings.directory) }
     let files = PosixFileSystem(root: settings.directory)
-    // Ignore a failure to create the backup directory: the node can serve without it, and the first
-    // backup reports the failure.
-    try? files.makeRoot()
     workers = BackupWorkers(
-      files, of: disk.node, in: disk.cluster, every: settings.every, keep: settings.keep, log: log)
+      files, of: disk.node, in: disk.cluster, every: settings.every, keep: settings.keep, log: log
+    ) {
+      // The first backup reports a directory that is still missing.
+      try? files.makeRoot()
+    }
   }
 
   func append(_ applied: [Entry]) {

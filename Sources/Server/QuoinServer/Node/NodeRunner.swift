@@ -36,6 +36,7 @@ final class NodeRunner: Sendable {
   private let log: Logger
   private let files: PosixFileSystem
   private let bootstrap: NodeBootstrapper?
+  private let audit: AuditLog?
   private let workers = WorkerThreadGroup()
   /// Whether the process exits when the node stops. If so, shutdown does not wait for the worker
   /// threads, because exiting ends them sooner.
@@ -54,6 +55,7 @@ final class NodeRunner: Sendable {
     self.log = log
     self.ownsProcess = ownsProcess
     files = PosixFileSystem(root: configuration.data)
+    audit = configuration.auditFile.map { AuditLog($0, log: log) }
     bootstrap = configuration.replicas.map { [files] in
       NodeBootstrapper($0, files, backups: configuration.backups, log: log)
     }
@@ -65,7 +67,8 @@ final class NodeRunner: Sendable {
     let security: NIOLoopBound<NodeTLSManager>
     do {
       try await Self.blocking { try self.lockDirectory() }
-      security = try await loop.submit { try self.startOnLoop() }.get()
+      let isAuditReady = try await Self.blocking { try self.audit?.check() ?? true }
+      security = try await loop.submit { try self.startOnLoop(isAuditReady: isAuditReady) }.get()
       try await launch(security)
     } catch {
       try? await release()
@@ -103,14 +106,14 @@ final class NodeRunner: Sendable {
     state.withLockedValue { $0.lock = lock }
     if lock.isCopied { warnOfCopy() }
     try StartError.withContext("cluster.secret") { try bootstrap?.installCertificates() }
-    if let file = configuration.auditFile { try AuditLog.check(file) }
   }
 
-  private func startOnLoop() throws -> NIOLoopBound<NodeTLSManager> {
+  private func startOnLoop(isAuditReady: Bool) throws -> NIOLoopBound<NodeTLSManager> {
     let security = try StartError.withContext("TLS") {
       try NodeTLSManager(configuration.security, on: loop, log: log)
     }
     security.warnAboutPlaintext(configuration)
+    if !isAuditReady { audit?.hold(security.gate, on: loop) }
     security.start()
     return NIOLoopBound(security, eventLoop: loop)
   }
@@ -159,6 +162,7 @@ final class NodeRunner: Sendable {
   /// Stops the worker threads, shuts down the event loops and unlocks the data directory. The
   /// workers stop first, because they use both the loops and the directory.
   private func release() async throws {
+    if let audit { try? await Self.blocking { audit.flush() } }
     if !ownsProcess { await workers.stop() }
     defer { state.withLockedValue { $0.lock = nil } }
     try await loops.shutDown()
@@ -231,11 +235,12 @@ final class NodeRunner: Sendable {
     }
     let incarnation = disk?.recovery.identity.incarnation ?? founder?.state.disk ?? newIncarnation
     state.withLockedValue { $0.identity = (incarnation, disk?.recovery.identity.cluster) }
-    return try await loop.submit { [configuration, loop, loops, log, workers, bootstrap] in
+    return try await loop.submit { [configuration, loop, loops, log, workers, bootstrap, audit] in
       let node = try workers.collect { () -> any RunningNode in
         if let disk {
           return try Node(
-            configuration, disk, on: loops, ended: ended, security: security.value, log: log)
+            configuration, disk, on: loops, ended: ended, security: security.value, audit: audit,
+            log: log)
         }
         let waiting = try UninitializedNode(
           configuration, as: incarnation, on: loops, ended: ended, security: security.value,

@@ -1,4 +1,5 @@
 import Certificates
+import ChildProcesses
 import ClientProtocol
 internal import ClientServices
 import Determinism
@@ -15,6 +16,7 @@ import PosixStorage
 import RaftCore
 import RaftTypes
 import Replica
+import Synchronization
 
 /// Sends process-level status (host, settings, resources, lag) to the replica once a second.
 /// Confined to the node's event loop.
@@ -24,6 +26,9 @@ final class ProcessStatusReporter {
   private var failedLinks: Set<NodeID> = []
   private(set) var lag = ReplicationLag()
   private unowned let gateway: ClientAPIBackend
+  private unowned let hub: PeerConnectionManager
+  private let audit: AuditLog?
+  private var lastCPU = (time: BootClock.processTime, at: BootClock.now())
   private let loop: any EventLoop
   private let host = ProcessMetadata.hostName
   private var next: Scheduled<Void>?
@@ -38,7 +43,11 @@ final class ProcessStatusReporter {
   /// The number of consecutive seconds for which this node has been a follower that is fit to lead.
   private var healthySeconds: UInt64 = 0
 
-  init(_ gateway: ClientAPIBackend, _ configuration: NodeConfiguration, on loop: any EventLoop) {
+  init(
+    _ gateway: ClientAPIBackend, _ configuration: NodeConfiguration, _ hub: PeerConnectionManager,
+    _ audit: AuditLog?, on loop: any EventLoop
+  ) {
+    (self.hub, self.audit) = (hub, audit)
     leadership = configuration.leadership
     settings = configuration.comparedSettings
     self.gateway = gateway
@@ -103,8 +112,17 @@ final class ProcessStatusReporter {
     let reload = gateway.security?.reloadProblem.map {
       NodeCondition(.tlsReloadFailed, "keeps its earlier TLS settings: \($0)")
     }
+    let closed = gateway.security?.gate.reason.map {
+      NodeCondition(.clientsClosed, "accepts no clients: \($0)")
+    }
+    let audit = audit?.problem.map {
+      NodeCondition(.auditFailing, "cannot log audit events: \($0)")
+    }
+    let output =
+      ChildProcess.isOutputBlocked.withLock({ $0 })()
+      ? NodeCondition(.logBlocked, "cannot write its log: the output blocks") : nil
     return (gateway.epochs?.monitor.conditions ?? [])
-      + [rejection, certificate, reload].compactMap { $0 }
+      + [rejection, certificate, closed, reload, audit, output].compactMap { $0 }
   }
 
   /// Why this node is excluded from Raft or is rejected by another member, if it is.
@@ -152,7 +170,13 @@ final class ProcessStatusReporter {
       UInt64(max(0, $0 - Double(now)))
     }
     certificateProblem = gateway.security?.servingProblem
-    loop.enqueue(.certificateInvalid(certificateProblem != nil))
+    loop.enqueue(
+      .certificateInvalid(certificateProblem != nil || gateway.security?.gate.reason != nil))
+    audit?.probe()
+    details.cpuPercent = measureCPU()
+    for peer in loop.replica.state.core.membership?.voters ?? [] {
+      if let counts = hub.segmentCounts(to: peer) { loop.enqueue(.segments(counts, to: peer)) }
+    }
     if loop.replica.state.core.membership?.learners.contains(loop.replica.state.settings.id) == true
     {
       let applied = Int(clamping: loop.replica.state.store.appliedTime.milliseconds)
@@ -169,8 +193,16 @@ final class ProcessStatusReporter {
     publishWarnings()
   }
 
+  private func measureCPU() -> UInt64 {
+    let (before, now) = (lastCPU, (time: BootClock.processTime, at: BootClock.now()))
+    lastCPU = now
+    let elapsed = max(now.at.since(before.at), .seconds(1))
+    return (now.time.nanoseconds - before.time.nanoseconds) * 100 / elapsed.nanoseconds
+  }
+
   private func seekLeadership(after delay: TimeSpan, _ core: RaftNode) {
-    let couldLead = core.leader != nil && !core.isLeader && core.isFit
+    let couldLead =
+      core.leader != nil && !core.isLeader && core.isFit && !core.avoided.contains(core.id)
     healthySeconds = couldLead && core.membership?.isVoter(core.id) == true ? healthySeconds + 1 : 0
     guard TimeSpan.seconds(healthySeconds) > delay else { return }
     healthySeconds = 0
@@ -195,6 +227,7 @@ extension NodeConfiguration {
     info.history = kept.isEmpty ? "all" : kept
     info.servesNoAddresses = services.networks.isEmpty
     info.leaseReads = consensus.leaseReads ? "on" : "off"
+    info.healthMoves = movesFromSlowNodes ? "on" : "off"
     return info
   }
 }

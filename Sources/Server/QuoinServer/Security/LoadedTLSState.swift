@@ -36,14 +36,18 @@ struct LoadedTLSState: Sendable {
       try? directory.recordApplied(modes, plain: plain)
       return
     }
-    let current = try known ?? NodeCertificates(settings.options, at: Date())
-    events = current.refresh(since: since, hosts: hosts, at: Date())
-    guard modes.members == .off || current.hasCA else {
-      throw CertificateManagementError(
-        "tls.members needs the cluster's CA in \(directory.path): create it with kvctl cluster "
-          + "secure"
-      )
+    let lacksCA = CertificateManagementError(
+      "tls.members needs the cluster's CA in \(directory.path): create it with kvctl cluster secure"
+    )
+    let current: NodeCertificates
+    do {
+      current = try known ?? NodeCertificates(settings.options, at: Date())
+    } catch let error as CertificateManagementError where error.isTimeout && modes.members != .off {
+      // A node may start without the file that hangs, but never without TLS for its peers.
+      throw lacksCA
     }
+    events = current.refresh(since: since, hosts: hosts, at: Date())
+    guard modes.members == .off || current.hasCA else { throw lacksCA }
     certificates = current
     self.modes = modes
     try? directory.recordApplied(modes, plain: plain)

@@ -22,18 +22,25 @@ final class NodeTLSManager {
   private weak var workers: IOWorkerPool?
   private let peerHandshakes: HandshakeScheduler
   private var reloadTask: RepeatedTask?
+  private var isReloading = false
   private var lastError: String?
+  let gate: ClientGate
   /// This node's addresses in the membership, which may differ from those that it listens on.
   var memberHosts: () -> [String] = { [] }
 
-  /// Throws if TLS is enabled but cannot be set up.
+  /// Throws if TLS is enabled but cannot be set up, unless a file merely does not respond.
   init(_ settings: SecuritySettings, on loop: any EventLoop, log: Logger) throws {
     self.settings = settings
     self.loop = loop
     self.log = log
     peerHandshakes = HandshakeScheduler(on: loop, policy: .fixedShare)
-    let state = try LoadedTLSState(settings, nil, previous: .off, since: nil, hosts: [], plain: 0)
-    adopt(state)
+    gate = ClientGate(log: log)
+    do {
+      adopt(try LoadedTLSState(settings, nil, previous: .off, since: nil, hosts: [], plain: 0))
+    } catch let error as CertificateManagementError where error.isTimeout {
+      // The node has no certificate of its own, and `tls.members` is off.
+      gate.set(error.description, with: .certificates)
+    }
   }
 
   func start() {
@@ -65,11 +72,15 @@ final class NodeTLSManager {
     self.hub = hub
     self.workers = workers
     apply()
+    gate.workers = workers
   }
 
   private func reload() {
     // Expiry must take effect even if the files cannot be read.
     closeInvalidConnections()
+    // A hung data directory must not fill the shared thread pool.
+    guard !isReloading else { return }
+    isReloading = true
     let this = NIOLoopBound(self, eventLoop: loop)
     let (settings, certificates, modes) = (settings, certificates, modes)
     let (since, hosts) = (hub?.membershipIndexIfMember?.number, memberHosts())
@@ -78,6 +89,7 @@ final class NodeTLSManager {
       try LoadedTLSState(
         settings, certificates, previous: modes, since: since, hosts: hosts, plain: plain)
     }.whenComplete { result in
+      this.value.isReloading = false
       switch result {
       case .success(let state): this.value.adopt(state)
       case .failure(let error): this.value.logFailure("\(error)")
@@ -94,6 +106,7 @@ final class NodeTLSManager {
       log.notice("TLS mode: clients \(modes.clients), members \(modes.members)")
       apply()
     }
+    gate.set(certificates?.missingFile, with: .certificates)
     closeInvalidConnections()
   }
 
@@ -124,6 +137,9 @@ final class NodeTLSManager {
   }
 
   private func logFailure(_ error: String) {
+    if gate.awaits(.certificates), certificates == nil {
+      return gate.set(error, with: .certificates)
+    }
     guard error != lastError else { return }
     lastError = error
     log.error("cannot change the TLS mode: \(error)")
@@ -152,7 +168,7 @@ final class NodeTLSManager {
       ("members", configuration.peer, modes.members),
     ]
     let open = listeners.filter { $0.2 != .on && !Self.isLocal($0.1.host) }
-    guard !open.isEmpty else { return }
+    guard !open.isEmpty, gate.reason == nil else { return }
     log.warning(
       """
       anyone who can reach \(open.map { "\($0.1)" }.joined(separator: " or ")) can read and write \

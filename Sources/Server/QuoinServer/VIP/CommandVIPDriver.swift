@@ -1,4 +1,5 @@
 import AddressRuntime
+import BlockingWork
 import ChildProcesses
 import ClientProtocol
 import Determinism
@@ -27,7 +28,9 @@ final class CommandVIPDriver: VIPDriver {
   private lazy var drainer = VIPConnectionDrainer(listeners)
   private var listener: StandbyVIPListener?
   private var problem = VIPProblemReporter()
+  private var programProblem: String?
   private var nextCheck: Scheduled<Void>?
+  private var isStopped = false
 
   /// The Raft term in which this node holds or is acquiring the VIP, if any.
   private var term: Term?
@@ -55,26 +58,35 @@ final class CommandVIPDriver: VIPDriver {
 
   func start() -> EventLoopFuture<Void> {
     let listener = StandbyVIPListener(on: binding.addresses, port: binding.port, listeners, loop) {
-      [weak self] in self?.checkProgram()
+      [weak self] in self?.reportProblem()
     }
     self.listener = listener
-    checkProgram()
-    return listener.start()
+    let checked = loop.makePromise(of: Void.self)
+    checkProgram(then: checked)
+    return listener.start().flatMap { checked.futureResult }
   }
 
   func stop() -> EventLoopFuture<Void> {
+    isStopped = true
     nextCheck?.cancel()
     listener?.stop()
     return release() ?? loop.makeSucceededVoidFuture()
   }
 
-  private func checkProgram() {
+  private func checkProgram(then checked: EventLoopPromise<Void>? = nil) {
     let missing = "\(program) (vip.command) is missing or not executable by this user"
-    problem.update(
-      ExecutableLocator.isExecutable(program) ? listener?.failure : missing, log, submit)
-    nextCheck?.cancel()
-    nextCheck = loop.schedule(after: Self.checkInterval) { [weak self] in self?.checkProgram() }
+    ExternalPath(program).check(
+      on: loop, { [program] in ExecutableLocator.isExecutable(program) ? nil : missing },
+      completion: { [weak self] found in
+        defer { checked?.succeed() }
+        guard let self, !isStopped else { return }
+        programProblem = found
+        reportProblem()
+        nextCheck = loop.schedule(after: Self.checkInterval) { [weak self] in self?.checkProgram() }
+      })
   }
+
+  private func reportProblem() { problem.update(programProblem ?? listener?.failure, log, submit) }
 
   var report: VIPReport {
     var report = VIPReport()
@@ -132,6 +144,7 @@ final class CommandVIPDriver: VIPDriver {
   }
 
   private func claimEnded(_ outcome: HookProcess.Outcome) {
+    if case .notStarted(let reason) = outcome { return failClaim(reason) }
     guard outcome == .succeeded else { return failClaim("\(program) failed") }
     pendingClaims -= 1
     guard pendingClaims == 0, let term else { return }
@@ -193,6 +206,7 @@ final class CommandVIPDriver: VIPDriver {
     let done = loop.makePromise(of: Void.self)
     do throws(SpawnError) {
       try HookProcess([program] + arguments, until: deadline, on: loop) { [log, program] outcome in
+        if case .notStarted(let reason) = outcome { log.error("\(reason)") }
         if outcome == .failed {
           log.error(
             """

@@ -1,7 +1,7 @@
 internal import CProcess
 
 /// Runs a closure on a new, named thread.
-enum DedicatedThread {
+package enum DedicatedThread {
   private final class ClosureBox: Sendable {
     let body: @Sendable () -> Void
 
@@ -10,14 +10,17 @@ enum DedicatedThread {
 
   /// Runs `body` on a new thread, which exits when it returns.
   /// - Parameter name: The name shown by profilers and `top -H`, at most 15 bytes.
-  static func start(_ name: String, _ body: @escaping @Sendable () -> Void) {
+  /// - Returns: Zero, or the errno value if the thread could not be created.
+  package static func start(_ name: String, _ body: @escaping @Sendable () -> Void) -> Int32 {
     precondition(name.utf8.count <= 15, "DedicatedThread: the name \(name) is too long")
+    let box = Unmanaged.passRetained(ClosureBox(body))
     let code = process_start_thread(
       name,
       { context in
         if let context { Unmanaged<ClosureBox>.fromOpaque(context).takeRetainedValue().body() }
         return nil
-      }, Unmanaged.passRetained(ClosureBox(body)).toOpaque())
-    precondition(code == 0, "pthread_create for \(name): errno \(code)")
+      }, box.toOpaque())
+    if code != 0 { box.release() }
+    return code
   }
 }

@@ -1,0 +1,87 @@
+internal import BinaryCodec
+package import ClientProtocol
+package import Determinism
+
+/// The messages with which members measure their links and compare their speed (decision 83).
+package enum PeerProbe: Hashable, Sendable {
+  /// Padded to fill a jumbo frame, so that it fails wherever a large entry would.
+  case request(sentAt: Instant)
+  case reply(sentAt: Instant)
+  case report(Report)
+
+  /// What the sender has measured, and what it concludes about itself. Nil is unknown.
+  package struct Report: Hashable, Sendable {
+    package var syncTime: TimeSpan?
+    package var schedulingDelay: TimeSpan?
+    package var fastestRoundTrip: TimeSpan?
+    /// The delay that a slow disk or CPU, or loss on most of its links, adds to the sender's
+    /// acknowledgements.
+    package var slowdown = TimeSpan.zero
+    /// The delay that slow nodes and links would add to a write if the sender led. Nil if it should
+    /// not lead.
+    package var leaderSlowdown: TimeSpan?
+    package var isAvoided = false
+    /// The sender's finding about its link to the receiver.
+    package var link: LinkProblem?
+
+    package init() {}
+  }
+
+  private static let padding = [UInt8](repeating: 0, count: 9000)
+
+  /// An upper bound.
+  var encodedSize: Int { if case .request = self { 9 + Self.padding.count } else { 80 } }
+
+  func write(to writer: inout ByteWriter) {
+    switch self {
+    case .request(let sentAt):
+      writer.write(UInt8(1))
+      writer.write(sentAt.nanoseconds)
+      writer.write(raw: Self.padding[...])
+    case .reply(let sentAt):
+      writer.write(UInt8(2))
+      writer.write(sentAt.nanoseconds)
+    case .report(let report):
+      writer.write(UInt8(3))
+      for span in [
+        report.syncTime, report.schedulingDelay, report.fastestRoundTrip, report.slowdown,
+        report.leaderSlowdown,
+      ] {
+        // The width keeps the receiver's arithmetic from overflowing.
+        writer.write(optional: span) { $0.write(UInt32(clamping: $1.nanoseconds / 1000)) }
+      }
+      writer.write(report.isAvoided)
+      writer.write(text: report.link?.text ?? "")
+    }
+  }
+
+  init(from reader: inout ByteReader) throws(BinaryDecodingError) {
+    func span() throws(BinaryDecodingError) -> TimeSpan? {
+      try reader.readBool() ? .microseconds(UInt64(try reader.readUInt32())) : nil
+    }
+    switch try reader.readUInt8() {
+    case 1:
+      self = .request(sentAt: Instant(nanoseconds: try reader.readUInt64()))
+      _ = try reader.readRaw(reader.remaining)
+    case 2: self = .reply(sentAt: Instant(nanoseconds: try reader.readUInt64()))
+    case 3:
+      var report = Report()
+      (report.syncTime, report.schedulingDelay) = (try span(), try span())
+      (report.fastestRoundTrip, report.slowdown) = (try span(), try span() ?? .zero)
+      (report.leaderSlowdown, report.isAvoided) = (try span(), try reader.readBool())
+      report.link = LinkProblem(text: try reader.readText(limit: 32))
+      self = .report(report)
+    case let tag: throw .unknown("probe kind", value: UInt64(tag))
+    }
+  }
+}
+
+/// The kernel's counts of the data segments on a node's connections to one peer. They start again
+/// with each connection.
+package struct SegmentCounts: Hashable, Sendable {
+  package var sent: UInt64
+  /// The retransmissions that the receiver has not reported as duplicates.
+  package var lost: UInt64
+
+  package init(sent: UInt64 = 0, lost: UInt64 = 0) { (self.sent, self.lost) = (sent, lost) }
+}
