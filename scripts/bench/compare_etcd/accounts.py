@@ -14,8 +14,17 @@ _PASSWORD = secrets.token_hex(16)
 
 
 def enable(client: HTTPClient) -> None:
-    for name in (ROOT, USER):
-        _call(client, "user/add", name=name, password=_PASSWORD)
+    add_user(client)
+    _call(client, "user/add", name=ROOT, password=_PASSWORD)
+    _call(client, "user/grant", user=ROOT, role=ROOT)
+    _call(client, "enable")
+    status, _ = client.request("POST", "/v3/kv/range", '{"key":"AA=="}')
+    if status == 200:
+        raise RuntimeError("authentication was enabled, but an anonymous read succeeded")
+
+
+def add_user(client: HTTPClient) -> None:
+    _call(client, "user/add", name=USER, password=_PASSWORD)
     _call(client, "role/add", name=USER)
     for prefix in _PREFIXES:
         start, end = (
@@ -24,12 +33,7 @@ def enable(client: HTTPClient) -> None:
         )
         permission = {"permType": "READWRITE", "key": start, "range_end": end}
         _call(client, "role/grant", name=USER, perm=permission)
-    for name in (ROOT, USER):
-        _call(client, "user/grant", user=name, role=name)
-    _call(client, "enable")
-    status, _ = client.request("POST", "/v3/kv/range", '{"key":"AA=="}')
-    if status == 200:
-        raise RuntimeError("authentication was enabled, but an anonymous read succeeded")
+    _call(client, "user/grant", user=USER, role=USER)
 
 
 def log_in(client: HTTPClient, user: str) -> str:

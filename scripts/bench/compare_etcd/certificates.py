@@ -2,7 +2,10 @@
 
 import pathlib
 import subprocess
+from collections.abc import Sequence
 from dataclasses import dataclass
+
+from testbed.cluster import LOOPBACK, Cluster
 
 # The kind of key that Quoin's CA issues, so that handshakes cost both systems the same.
 _NEW_KEY = ("-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes")
@@ -22,12 +25,28 @@ def create_authority(directory: pathlib.Path) -> Identity:
     return Identity(certificate, certificate, key)
 
 
-def issue(authority: Identity, directory: pathlib.Path, name: str) -> Identity:
-    """For a server or a client on the loopback address."""
+def secure_etcd(cluster: Cluster, hosts: Sequence[str] = (LOOPBACK,)) -> list[str]:
+    """Issues certificates, and returns the flags for TLS, which is mutual between peers."""
+    authority = create_authority(cluster.directory)
+    cluster.use_tls(authority.certificate)
+    node = issue(authority, cluster.directory, "node", hosts)
+    return [
+        f"--cert-file={node.certificate}", f"--key-file={node.key}",
+        f"--peer-cert-file={node.certificate}", f"--peer-key-file={node.key}",
+        f"--peer-trusted-ca-file={node.authority}", "--peer-client-cert-auth",
+        # As long as Quoin's, so that no token expires during a load.
+        "--auth-token-ttl=43200",
+    ]  # fmt: skip
+
+
+def issue(
+    authority: Identity, directory: pathlib.Path, name: str, hosts: Sequence[str] = (LOOPBACK,)
+) -> Identity:
+    """For a server or a client at these IP addresses."""
     certificate, key = _request(
         directory, name, "-CA", str(authority.certificate), "-CAkey", str(authority.key),
         "-addext", "basicConstraints=critical,CA:FALSE",
-        "-addext", "subjectAltName=IP:127.0.0.1",
+        "-addext", "subjectAltName=" + ",".join(f"IP:{host}" for host in hosts),
         "-addext", "extendedKeyUsage=serverAuth,clientAuth",
     )  # fmt: skip
     return Identity(authority.certificate, certificate, key)

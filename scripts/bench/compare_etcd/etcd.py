@@ -21,22 +21,9 @@ class Etcd(Cluster, EtcdCluster):
         # Only a limit: by default etcd refuses writes from 2 GB of history on.
         quota = ["--quota-backend-bytes", str(8 << 30)]
         super().__init__(program, directory, size, ports, tls=tls, flags=quota)
-        security = self._secure() if tls else []
+        security = certificates.secure_etcd(self) if tls else []
         for node in self.nodes:
             node.command += security
-
-    def _secure(self) -> list[str]:
-        """Issues certificates, and returns the flags for TLS, which is mutual between peers."""
-        authority = certificates.create_authority(self.directory)
-        self.use_tls(authority.certificate)
-        node = certificates.issue(authority, self.directory, "node")
-        return [
-            f"--cert-file={node.certificate}", f"--key-file={node.key}",
-            f"--peer-cert-file={node.certificate}", f"--peer-key-file={node.key}",
-            f"--peer-trusted-ca-file={node.authority}", "--peer-client-cert-auth",
-            # As long as Quoin's, so that no token expires during a load.
-            "--auth-token-ttl=43200",
-        ]  # fmt: skip
 
     def term(self):
         return int(self.status(self.leader())["raftTerm"])

@@ -74,4 +74,7 @@ def write(path: pathlib.Path, results: Results) -> None:
             earlier.append(f"{caption}({old.name})")
     if earlier:
         current += [_EARLIER, *earlier]
-    path.write_text(_PAGE.format(figures="\n\n".join(current), **results.facts()))
+    # scripts/bench/degraded writes the last section.
+    _, heading, matrix = (path.read_text() if path.exists() else "").partition("\n## Sick nodes\n")
+    page = _PAGE.format(figures="\n\n".join(current), **results.facts())
+    path.write_text(page + heading + matrix)

@@ -332,26 +332,36 @@ class EtcdCluster(Cluster):
         tls: bool = False,
         names: Sequence[str] = (),
         flags: Sequence[str] = (),
+        machines: Sequence[str] = (),
+        prefix: Callable[[int], Command] = lambda _: (),
         environment: Mapping[str, str] | None = None,
     ) -> None:
+        """With `machines`, each node has one of these IP addresses, and all have the same ports."""
         super().__init__(directory, ports, environment)
-        self._origin = f"{'https' if tls else 'http'}://{LOOPBACK}"
+        self._scheme, self._machines = "https" if tls else "http", machines
         members = dict(enumerate(names or [f"n{n + 1}" for n in range(size)], start=1))
         peers = ",".join(f"{name}={self.peer_url(number)}" for number, name in members.items())
         for number, name in members.items():
-            port = self.client_port(number)
-            client, peer = f"{self._origin}:{port}", self.peer_url(number)
+            host, port = self._endpoint(number)
+            client, peer = f"{self._scheme}://{host}:{port}", self.peer_url(number)
             command: Command = [
+                *prefix(number),
                 program, "--name", name, "--data-dir", self.directory / f"n{number}",
                 "--listen-client-urls", client, "--advertise-client-urls", client,
                 "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
                 "--initial-cluster", peers, "--initial-cluster-state", "new",
                 "--log-level", "error", *flags,
             ]  # fmt: skip
-            self.nodes.append(Node(self, number, command, LOOPBACK, port))
+            self.nodes.append(Node(self, number, command, host, port))
+
+    def _endpoint(self, number: int) -> tuple[str, int]:
+        if self._machines:
+            return self._machines[number - 1], self._ports
+        return LOOPBACK, self.client_port(number)
 
     def peer_url(self, number: int) -> str:
-        return f"{self._origin}:{self.client_port(number) + _PEER_OFFSET}"
+        host, port = self._endpoint(number)
+        return f"{self._scheme}://{host}:{port + _PEER_OFFSET}"
 
     def _request_status(self, number: int) -> bytes:
         return self.send(number, "POST", "/v3/maintenance/status", "{}", _PROBE_SECONDS)

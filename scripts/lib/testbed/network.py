@@ -31,6 +31,10 @@ def add_bridge(name: str, address: str | None = None) -> None:
         _ip(f"link set {name} address 02:00:00:00:00:01", f"address add {address}/24 dev {name}")
 
 
+def plug(interface: str, bridge: str) -> None:
+    _ip(f"link set {interface} up master {bridge}")
+
+
 class Namespace:
     """A host on a bridge's /24 network. Its name is also that of its port on the bridge."""
 
