@@ -92,6 +92,14 @@ final class MaintenanceChecker {
       world.exempt(.laggingVoterPreventsDemotion)
       return false
     }
+    // With appends of one entry, a follower can fall behind the checker's own load.
+    if work == .move, world.parameters.appendBytes <= 100,
+      let inStep = leader.process?.replica.state.core.votersInStep,
+      inStep.allSatisfy({ $0 == leader.id || world.isWitness(world.node($0)) })
+    {
+      world.exempt(.noFitSuccessor)
+      return false
+    }
     throw SimulationViolation("maintenance: \(work) never moves the leadership")
   }
 

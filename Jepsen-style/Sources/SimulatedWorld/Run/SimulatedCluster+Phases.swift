@@ -199,12 +199,12 @@ extension SimulatedCluster {
   ) throws(SimulationViolation) -> Bool {
     var progress = startCatchUp(of: quorum)
     for _ in 0..<Self.attempts {
-      let (start, awaitsDisk) = (now, now < degradedSyncEnd)
+      let (start, awaitsDisk, wasLed) = (now, now < degradedSyncEnd, leader != nil)
       if try attempt(quorum, now + timeout) { return true }
       if keepsPace(quorum, &progress) { continue }
       if awaitsDisk {
         exempt(.degradedSyncAwaited)
-      } else if !awaitsStalledVote(since: start) {
+      } else if !awaitsStalledVote(since: start, wasLed: wasLed) {
         return false
       }
     }
@@ -212,8 +212,8 @@ extension SimulatedCluster {
   }
 
   /// Whether an election may still have been held back at `start` (decision 80). Counts that.
-  func awaitsStalledVote(since start: Instant) -> Bool {
-    guard leader == nil, start < stalledVoteWaitEnd else { return false }
+  func awaitsStalledVote(since start: Instant, wasLed: Bool = true) -> Bool {
+    guard leader == nil || !wasLed, start < stalledVoteWaitEnd else { return false }
     exempt(.stalledVoteAwaited)
     return true
   }
@@ -341,6 +341,9 @@ extension SimulatedCluster {
     node.stalledUntil = now
     if node.isUp, node.syncEnd > now + settings.electionMost {
       degradedSyncEnd = max(degradedSyncEnd, node.syncEnd)
+      // A vote that queues behind this sync counts as stalled too.
+      let abstention = min(node.syncEnd.since(now), .seconds(4))
+      stalledVoteWaitEnd = max(stalledVoteWaitEnd, node.syncEnd + abstention)
     }
     memoryRestored(node)
     if let snapshots = node.process?.snapshots {
