@@ -106,7 +106,7 @@ struct SlownessMonitor: Sendable {
     var report = PeerProbe.Report()
     (report.syncTime, report.schedulingDelay) = (host.syncTime, host.schedulingDelay)
     (report.fastestRoundTrip, report.slowdown) = (fastestRoundTrip, host.slowdown)
-    // Loss shows late on an idle link. Without this, each such peer would look like a better leader.
+    // Loss shows late on an idle link. Without this, such a peer would seem a better leader.
     let heard = probed.compactMap { links[$0] }.filter { $0.report != nil }
     if heard.count(where: { $0.problem?.kind == .loss }) > max(1, heard.count / 2) {
       report.slowdown = report.slowdown + Limits.lossSlowdown
