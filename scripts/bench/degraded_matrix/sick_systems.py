@@ -37,7 +37,9 @@ class System(ABC):
         # By thread and node. Handshakes would take more CPU time than the clusters do.
         self._connections: dict[tuple[int, int], HTTPClient] = {}
 
-    def connect(self, host: str, timeout: float = _TIMEOUT, user: str = accounts.USER) -> HTTPClient:
+    def connect(
+        self, host: str, timeout: float = _TIMEOUT, user: str = accounts.USER
+    ) -> HTTPClient:
         def authorization(renew: bool) -> str:
             if renew or user not in self._tokens:
                 with HTTPClient(host, port, timeout, self.cluster.tls) as client:
