@@ -159,13 +159,17 @@ let ioTargets: [Target] = [
   library(
     "Sources/API/HTTPAPI",
     base + [
-      "AddressDefinition", "NetworkTypes", "ClientProtocol", "ClientServices", "JSONText",
-      "LoopEnvironment",
+      "AddressDefinition", "NetworkTypes", "ClientConnections", "ClientProtocol", "ClientServices",
+      "JSONText", "LoopEnvironment",
     ],
     external: nio + ["CWebFiles"], exclude: ["Dashboard", "OpenAPI/schemas.json"]),
+  library("Sources/API/ClientConnections", ["ClientProtocol", "ClientServices"], external: nio),
   library(
     "Sources/API/EtcdAPI",
-    base + ["ClientProtocol", "ClientServices", "JSONText", "KeyValueStore", "LoopEnvironment"],
+    base + [
+      "ClientConnections", "ClientProtocol", "ClientServices", "JSONText", "KeyValueStore",
+      "LoopEnvironment",
+    ],
     external: nio + crypto + ["CNghttp2", "CZlib"]),
   library(
     "Sources/API/KeyValueClient",
@@ -196,6 +200,7 @@ let ioTargets: [Target] = [
   library(
     "Sources/Server/Credentials",
     [
+      "ClientConnections",
       "BinaryCodec", "ClientProtocol", "ClientServices", "JSONText", "KeyValueStore",
       "LoopEnvironment",
     ],
@@ -218,7 +223,7 @@ let ioTargets: [Target] = [
       "GuardProtocol", "HTTPAPI", "JSONText", "KeyValueClient", "KeyValueStore", "LinuxNetwork",
       "LoopEnvironment", "NetworkTypes", "NodeConfig", "NodeRuntime", "PeerProtocol", "PeerSockets",
       "PosixStorage", "RaftCore", "Replica", "VirtualIP", "WriteAheadLog", "AddressHosting",
-      "AddressRuntime", "DurableFiles", "HostProbes", "BlockingWork",
+      "AddressRuntime", "DurableFiles", "HostProbes", "BlockingWork", "ClientConnections",
     ], external: nio + tls + concurrency + log + ["CProcess"]),
   library("Sources/Admin/AdminSupport", base + ["ClientProtocol"], external: system),
   library(
@@ -391,12 +396,14 @@ let testTargets: [Target] = [
     "Tests/HTTPAPITests",
     base + [
       "ClientProtocol", "ClientServices", "JSONText", "KeyValueStore", "HTTPAPI", "LoopEnvironment",
+      "ClientConnections",
     ],
     external: http + embedded),
   tests(
     "Tests/EtcdAPITests",
     base + [
       "ClientProtocol", "ClientServices", "JSONText", "KeyValueStore", "EtcdAPI", "LoopEnvironment",
+      "ClientConnections",
     ], external: embedded + http2),
   library(
     "Tests/ServedStore", base + ["ClientProtocol", "KeyValueStore", "HTTPAPI"], external: nio),

@@ -41,6 +41,20 @@ struct ApplyPlanTests {
     #expect(try cluster.apply(file, prunes: true) == ["remove user bob"])
   }
 
+  @Test("a quota's preview shows each changed field, and a limit below the current use")
+  func quotas() throws {
+    var cluster = try StoredCluster("quotas: [{prefix: a/, size: 1GiB, keys: 5, warn_only: true}]")
+    #expect(try cluster.plan(cluster.dump).steps.isEmpty)
+    let plan = try cluster.plan("quotas: [{prefix: a/, size: 1, keys: 5}]")
+    #expect(
+      plan.steps.flatMap(\.lines)
+        == ["change quota 'a/'", "  - size: 1GiB", "  + size: 1 B", "  - warn_only: true"])
+    #expect(plan.notes == ["the new quota of 'a/' is used up already"])
+    #expect(cluster.errors("quotas: [{prefix: a/}]").contains("needs size, keys or both"))
+    #expect(try cluster.apply("quotas: []") == [])
+    #expect(try cluster.apply("quotas: []", prunes: true) == ["remove quota 'a/'"])
+  }
+
   @Test("grants precede revocations, except those that end the caller's login")
   func accessOrder() throws {
     var cluster = try StoredCluster(site)

@@ -47,6 +47,12 @@ struct StoredCluster {
     for step in steps { try scratch.apply(step) }
     let view = scratch.store.rights(for: nil)
     state.addresses = scratch.store.services.entries.values.map { .init($0.service) }
+    var quotas = state.quotas
+    for case .quota(let quota, _) in steps.map(\.operation) {
+      quotas.removeAll { $0.quota.prefix == quota.prefix }
+      if !quota.isUnlimited { quotas.append(QuotaUsage(quota, size: 100, keys: 1)) }
+    }
+    state.quotas = quotas
     (state.roles, state.users) = (view.roles, view.users.map { ($0.name, $0.roles) })
   }
 }

@@ -7,18 +7,25 @@ struct APITarget: CustomTestStringConvertible {
   let api: API
   let isSecure: Bool
   let isLeader: Bool
+  /// Whether requests other than gRPC calls use HTTP/2.
+  var usesHTTP2 = false
 
-  static let all = API.allCases.flatMap { api in
-    [false, true].flatMap { isSecure in
-      [true, false].map { APITarget(api: api, isSecure: isSecure, isLeader: $0) }
+  static let all =
+    API.allCases.flatMap { api in
+      [false, true].flatMap { isSecure in
+        [true, false].map { APITarget(api: api, isSecure: isSecure, isLeader: $0) }
+      }
     }
-  }
+    + [API.v1, .gateway].map {
+      APITarget(api: $0, isSecure: true, isLeader: false, usesHTTP2: true)
+    }
   static let v1 = all.filter { $0.api == .v1 }
   static let etcd = all.filter { $0.api != .v1 }
   static let secure = all.filter(\.isSecure)
 
   var testDescription: String {
     "\(api), \(isSecure ? "TLS" : "plain"), \(isLeader ? "leader" : "follower")"
+      + (usesHTTP2 ? ", HTTP/2" : "")
   }
 
   /// Runs a scenario, retrying it if an election interfered, and then checks for leaks.
@@ -52,8 +59,8 @@ struct APIScenario: Sendable {
   }
 
   var prefix: String { "app/\(name)/" }
-  var http: V1Client { cluster.client("app", on: node) }
-  var rootHTTP: V1Client { cluster.client("root", on: node) }
+  var http: V1Client { cluster.client("app", on: node).usingHTTP2(target.usesHTTP2) }
+  var rootHTTP: V1Client { cluster.client("root", on: node).usingHTTP2(target.usesHTTP2) }
   var client: any APIClient { adapter(http) }
   var root: any APIClient { adapter(rootHTTP) }
   var etcd: EtcdClient { etcdAdapter(http) }

@@ -59,6 +59,9 @@ struct ConformanceTests {
     try await target.run { try await $0.maintenance() }
   }
 
+  @Test("a quota rejects writes, and usage names the prefix and the user", arguments: APITarget.all)
+  func quotas(target: APITarget) async throws { try await target.run { try await $0.quotas() } }
+
   @Test("only root dismisses a recovery epoch", arguments: APITarget.v1)
   func epochs(target: APITarget) async throws { try await target.run { try await $0.epochs() } }
 

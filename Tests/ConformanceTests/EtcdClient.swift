@@ -59,9 +59,8 @@ struct EtcdClient: APIClient {
   }
 
   private static func decode(_ message: [UInt8], as form: ProtobufMessageSchema) throws -> JSON {
-    var writer = JSONWriter()
-    try form.write(message[...], to: &writer)
-    return JSON(writer.bytes)
+    var transcoder = ProtobufJSONTranscoder(ProtobufWriter(encoded: message), form)
+    return JSON(try transcoder.next(limit: .max))
   }
 
   /// - Parameter prefix: ends with a slash, whose successor is "0".

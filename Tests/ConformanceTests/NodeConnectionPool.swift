@@ -27,10 +27,14 @@ actor NodeConnectionPool {
   }
 
   func open(
-    _ method: String, _ target: String, body: [UInt8], headers: [String: String]
+    _ method: String, _ target: String, body: [UInt8], headers: [String: String],
+    usesHTTP2: Bool = false
   ) async throws -> ClientExchange {
     idle.removeAll { !$0.channel.isActive }
-    var exchange = if let reused = idle.popLast() { reused } else { try await connectHTTP1() }
+    var exchange =
+      if usesHTTP2 { try await openStream() } else if let reused = idle.popLast() { reused } else {
+        try await connectHTTP1()
+      }
     exchange.request = "\(method) \(target)"
     exchange.reply.withLockedValue { $0 = BufferedResponse() }
     let fields = [("host", endpoint), ("content-length", "\(body.count)")] + headers.map { $0 }
@@ -47,7 +51,7 @@ actor NodeConnectionPool {
   /// Returns a connection to the pool once its response is complete.
   func reuse(_ exchange: ClientExchange) {
     let closes = exchange.reply.withLockedValue { $0.headers["connection"] == "close" }
-    if closes { exchange.close() } else { idle.append(exchange) }
+    if closes || exchange.channel.parent != nil { exchange.close() } else { idle.append(exchange) }
   }
 
   func openGRPC(_ path: String, token: String?) async throws -> ClientExchange {
@@ -83,6 +87,18 @@ actor NodeConnectionPool {
     }.get()
     http2 = (channel, streams)
     return streams
+  }
+
+  private func openStream() async throws -> ClientExchange {
+    let (reply, isSecure) = (NIOLockedValueBox(BufferedResponse()), tls != nil)
+    let stream = try await multiplexer().createStreamChannel { stream in
+      stream.eventLoop.makeCompletedFuture {
+        try stream.pipeline.syncOperations.addHandlers(
+          HTTP2FramePayloadToHTTP1ClientCodec(httpProtocol: isSecure ? .https : .http),
+          HTTP1ResponseCollector(reply))
+      }
+    }.get()
+    return ClientExchange(channel: stream, reply: reply)
   }
 
   private func connectHTTP1() async throws -> ClientExchange {

@@ -4,6 +4,9 @@ import Testing
 struct V1Client: APIClient {
   let node: NodeConnectionPool
   var token: String?
+  var usesHTTP2 = false
+
+  func usingHTTP2(_ isOn: Bool) -> V1Client { V1Client(node: node, token: token, usesHTTP2: isOn) }
 
   func open(
     _ method: String, _ target: String, body: [UInt8] = [], headers: [String: String] = [:]
@@ -11,7 +14,7 @@ struct V1Client: APIClient {
     var headers = headers
     // etcd's clients send the bare token.
     headers["authorization"] = token.map { target.hasPrefix("/v3/") ? $0 : "Bearer \($0)" }
-    return try await node.open(method, target, body: body, headers: headers)
+    return try await node.open(method, target, body: body, headers: headers, usesHTTP2: usesHTTP2)
   }
 
   /// Throws a `ResponseError` for an error status.

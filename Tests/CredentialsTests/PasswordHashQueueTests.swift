@@ -21,12 +21,14 @@ final class PasswordHashQueueTests: Sendable {
   deinit { queue.stop() }
 
   /// Queues a hash from the next event loop. The future holds whether it was computed.
-  private func submit(_ name: String, isWanted: Bool = true) async throws -> EventLoopFuture<Bool> {
+  private func submit(_ name: String, isWanted: Bool = true, for user: String? = nil) async throws
+    -> EventLoopFuture<Bool>
+  {
     let loop = MultiThreadedEventLoopGroup.singleton.next()
     let promise = loop.makePromise(of: Bool.self)
     try await loop.submit { [queue, blocker] in
       queue.run(
-        Data(name.utf8), on: loop, isWanted: { isWanted },
+        Data(name.utf8), for: user, on: loop, isWanted: { isWanted },
         {
           blocker.wait()
           return nil
@@ -46,10 +48,21 @@ final class PasswordHashQueueTests: Sendable {
     #expect(queue.hashCount <= queue.threads + 1)
   }
 
+  @Test("a user who has filled the queue keeps no other user out")
+  func fairness() async throws {
+    for number in 0..<Credentials.Limits.queuedHashes.limit {
+      _ = try await submit("\(number)", for: "noisy")
+    }
+    #expect(try await submit("one more", for: "noisy").get() == false)
+    let other = try await submit("right", for: "ann")
+    blocker.leave()
+    #expect(try await other.get())
+  }
+
   @Test("the limit counts all loops' hashes, and stopping fails those that wait")
   func limit() async throws {
     defer { blocker.leave() }
-    for number in 0..<Credentials.Limits.maxQueuedHashes { _ = try await submit("\(number)") }
+    for number in 0..<Credentials.Limits.queuedHashes.limit { _ = try await submit("\(number)") }
     #expect(try await submit("one more").get() == false)
     let shared = try await submit("0")
     queue.stop()

@@ -59,8 +59,20 @@ struct GRPCDrainTests {
   func streams(method: String) throws {
     let id = grpc.openStream("/etcdserverpb.\(method)")
     _ = try grpc.receive()
-    _ = drain()
+    _ = drain(isOverdue: method == "Lease/LeaseKeepAlive")
     #expect(try grpc.receive()[id]?.grpcStatus == "14")
+  }
+
+  @Test("a renewal whose message crosses the drain is answered")
+  func singleRenewal() throws {
+    grpc.port.apply(.lease(.grant(id: LeaseID(7), timeToLive: 60_000)))
+    let id = grpc.openStream("/etcdserverpb.Lease/LeaseKeepAlive")
+    _ = try grpc.receive()
+    #expect(drain() == .waitingForClient)
+    var writer = ProtobufWriter()
+    writer.write(1, UInt64(7))
+    grpc.send(writer.bytes, on: id)
+    #expect(try grpc.receive()[id]?.grpcStatus == "0")
   }
 
   @Test(

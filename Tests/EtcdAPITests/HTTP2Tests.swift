@@ -1,3 +1,4 @@
+import ClientConnections
 import ClientProtocol
 import ClientServices
 import NIOCore
@@ -55,6 +56,15 @@ struct HTTP2Tests {
     #expect(try client.closeReason() != nil)
   }
 
+  @Test("a second :path, or a pseudo-header among the trailers, resets the stream")
+  func pseudoHeaders() throws {
+    // This byte decodes to ":path: /".
+    let (repeated, trailing) = (client.open(watch, moreFields: [0x84]), client.open(watch))
+    client.add(.headers, [0x84], flags: 5, on: trailing)
+    let resets = try client.exchange().filter { $0.type == .reset }
+    #expect(resets.map(\.stream) == [repeated, trailing])
+  }
+
   @Test("trailers that do not end the request reset the stream")
   func trailers() throws {
     let (valid, invalid) = (client.open("/grpc.health.v1.Health/Check"), client.open(watch))
@@ -91,9 +101,9 @@ struct HTTP2Tests {
   @Test("headers are limited by their decoded size")
   func headerSize() throws {
     // This byte decodes to a field that counts as 60 bytes.
-    _ = client.open(watch, moreFields: Array(repeating: 0x90, count: 260))
+    _ = client.open(watch, moreFields: Array(repeating: 0x90, count: 810))
     #expect(try client.closeReason() == nil)
-    _ = client.open(watch, moreFields: Array(repeating: 0x90, count: 280))
+    _ = client.open(watch, moreFields: Array(repeating: 0x90, count: 830))
     #expect(try client.closeReason() == "headers_too_large")
     #expect(client.server.services.openContexts == 0)
   }
@@ -146,7 +156,7 @@ struct HTTP2Tests {
     client.socket.isFull = false
     client.channel.flush()
     #expect(try client.exchange().count == 300)
-    let unsent = client.server.group.unsentBytes.load(ordering: .relaxed)
+    let unsent = client.server.group.unsentBytes.used
     #expect(unsent == 0)
   }
 

@@ -1,3 +1,4 @@
+import ClientConnections
 import NIOCore
 import NIOEmbedded
 
@@ -42,7 +43,9 @@ final class RawHTTP2Client {
     server = EtcdServer(on: loop, port: port)
     channel = EmbeddedChannel(handler: socket, loop: loop)
     try channel.connect(to: SocketAddress(unixDomainSocketPath: "/client")).wait()
-    _ = try isHealthOnly ? server.serveHealthChecks(channel, nil) : server.serve(channel)
+    let client = server.unknownClient
+    if isHealthOnly { client.leaveReserve = { _ in false } }
+    try server.serve(channel, client)
     add(.settings, [0, 4] + Self.bytes(streamWindow))
     try exchange()
     add(.settings, flags: 1)

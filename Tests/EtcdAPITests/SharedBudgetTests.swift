@@ -1,3 +1,5 @@
+import ClientConnections
+import ClientProtocol
 import NIOCore
 import NIOEmbedded
 import NIOPosix
@@ -28,6 +30,21 @@ struct SharedBudgetTests {
   }
 
   /// Every other job is canceled when its predecessor ends, which races with its wakeup.
+  @Test("a light user's job passes a heavy user's queue, within the reserve")
+  func reserve() {
+    let (semaphore, accounts) = (WeightedSemaphore(capacity: 640), ClientAccounts())
+    var started: [String] = []
+    let permits = (Array(repeating: "noisy", count: 100) + ["ann", "ann", "ann", "bob"]).map {
+      user in
+      let permit = WeightedSemaphore.Permit(weight: 10)
+      semaphore.acquire(permit, for: accounts[.user(user)]) { started.append(user) }
+      return permit
+    }
+    #expect(started == Array(repeating: "noisy", count: 64) + ["ann", "ann", "bob"])
+    for permit in permits { semaphore.release(permit) }
+    #expect(started.count == permits.count && accounts.usage.allSatisfy { $0.bufferedBytes == 0 })
+  }
+
   private func run(on loop: any EventLoop, _ capacity: SemaphoreCapacity) -> EventLoopFuture<Void> {
     let semaphore = WeightedSemaphore(sharing: capacity, on: loop)
     for number in 0..<1000 {

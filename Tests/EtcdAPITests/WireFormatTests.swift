@@ -47,8 +47,8 @@ struct WireFormatTests {
     let bytes = (0..<Int(random.next() % 40)).map { _ in UInt8(truncatingIfNeeded: random.next()) }
     _ = try? TxnRequest(bytes[...])
     _ = try? WatchRequest(bytes[...])
-    var json = JSONWriter()
-    try? ProtobufMessageSchema.txnRequest.write(bytes[...], to: &json)
+    var transcoder = ProtobufJSONTranscoder(ProtobufWriter(encoded: bytes), .txnRequest)
+    _ = try? transcoder.next(limit: .max)
     var decoder = GRPCMessageDecoder()
     decoder.add(bytes)
     _ = try? decoder.next()

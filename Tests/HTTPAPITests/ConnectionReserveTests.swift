@@ -1,3 +1,4 @@
+import ClientConnections
 import ClientServices
 import NIOCore
 import NIOEmbedded
@@ -62,12 +63,12 @@ struct ConnectionReserveTests {
     #expect([.regular, .reserve].map(http.server.group.count) == [1, 0])
   }
 
-  @Test("HTTP/2 gets the handlers for health checks, for a short time")
+  @Test("HTTP/2 is served for a short time")
   func http2() throws {
     final class Probes: DrainableConnection {
       func drain(isOverdue: Bool) -> DrainProgress { .finished }
     }
-    regular.server.serveHTTP2Probes = { _, _ in Probes() }
+    regular.server.serveHTTP2 = { _, _, _ in Probes() }
     let http = try regular.openAnother()
     try http.send("PRI * HTTP/2.0\r\n")
     #expect(http.listener.connections.values.first?.http2 is Probes)

@@ -1,4 +1,5 @@
 import BinaryCodec
+import ClientConnections
 import ClientProtocol
 import JSONText
 import NIOCore
@@ -85,7 +86,9 @@ final class EmbeddedHTTPConnection {
   {
     guard let connection = listener.connections.values.first else { return }
     connection.exchanges.append(
-      HTTPExchange(state: .responseReady(.stream(source)), delivery: delivery))
+      HTTPExchange(
+        state: .responseReady(.stream(source)), delivery: delivery,
+        buffered: BudgetCharge(server.group.bufferedBytes, connection.client.account)))
     connection.writeReadyResponses()
     loop.run()
   }

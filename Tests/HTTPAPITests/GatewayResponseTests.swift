@@ -1,4 +1,5 @@
 import BinaryCodec
+import ClientConnections
 import ClientProtocol
 import ClientServices
 import Testing
@@ -13,7 +14,9 @@ private final class FakeGateway: EtcdJSONGateway, EtcdGatewayResponseSource {
 
   init(_ chunks: [EtcdGatewayResponseChunk]) { self.chunks = chunks }
 
-  func respond(_: String, _: Bytes, _: Credential?) -> (any EtcdGatewayResponseSource)? { self }
+  func respond(_: String, _: Bytes, _: Credential?, from _: ConnectedClient) -> (
+    any EtcdGatewayResponseSource
+  )? { self }
   func describe(_: EtcdInfoEndpoint) -> (status: Int, document: Bytes) { (200, []) }
   func next(_ take: @escaping (EtcdGatewayResponseChunk) -> Void) { take(chunks.removeFirst()) }
   func stop() {}

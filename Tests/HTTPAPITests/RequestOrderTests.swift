@@ -1,4 +1,5 @@
 import BinaryCodec
+import ClientConnections
 import ClientProtocol
 import ClientServices
 import NIOCore
@@ -212,7 +213,9 @@ private final class ManualGateway: EtcdJSONGateway, EtcdGatewayResponseSource {
   let isStreaming = false
   let wasInterrupted = false
 
-  func respond(_: String, _: Bytes, _: Credential?) -> (any EtcdGatewayResponseSource)? { self }
+  func respond(_: String, _: Bytes, _: Credential?, from _: ConnectedClient) -> (
+    any EtcdGatewayResponseSource
+  )? { self }
   func describe(_: EtcdInfoEndpoint) -> (status: Int, document: Bytes) { (200, []) }
   func next(_ completion: @escaping (EtcdGatewayResponseChunk) -> Void) {
     self.completion = completion

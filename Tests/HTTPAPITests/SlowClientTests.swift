@@ -1,3 +1,4 @@
+import ClientConnections
 import ClientProtocol
 import NIOCore
 import NIOEmbedded
@@ -87,6 +88,7 @@ struct SlowClientTests {
     try http.request("GET", "/v1/kv/a?raw")
     let value = [UInt8](repeating: 1, count: limits.minProgressBytes)[...]
     for _ in 0..<3 {
+      http.advance(.milliseconds(1))
       http.advance(ticks: limits.stalledTicks - 1)
       try #require(http.isOpen)
       http.node.reply(.found([.example("a", value)]))
@@ -179,15 +181,15 @@ struct SlowClientTests {
     http.channel.isWritable = true
     http.channel.pipeline.fireChannelWritabilityChanged()
     #expect(http.server.metrics.unsentBytes == 0)
-    // Simulate another connection that uses most of the shared limit.
-    http.server.metrics.unsentBytes = 1900
+    // Simulate another connection that uses the shared limit and most of its reserve.
+    http.server.group.unsentBytes.add(2400, for: nil)
     try http.request("GET", "/v1/kv/a?raw")
     http.channel.isWritable = false
     http.channel.pipeline.fireChannelWritabilityChanged()
     http.node.reply(page)
     http.run()
     #expect(!http.isOpen)
-    #expect(http.server.metrics.unsentBytes == 1900)
+    #expect(http.server.metrics.unsentBytes == 2400)
   }
 
   @Test("large responses in one iteration are checked against the limit one by one")

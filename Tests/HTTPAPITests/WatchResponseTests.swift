@@ -1,4 +1,5 @@
 import BinaryCodec
+import ClientConnections
 import ClientProtocol
 import ClientServices
 import JSONText
@@ -27,7 +28,9 @@ struct WatchResponseTests {
   ) throws -> (http: EmbeddedHTTPConnection, subscription: FakeNode.FakeSubscription) {
     let http = try EmbeddedHTTPConnection()
     let target = try RequestTarget(Bytes("/v1/watch".utf8))
-    let request = try Request(.get, target, RequestHeaders(), http.server.limits)
+    let request = try Request(
+      .get, target, RequestHeaders(), http.server.limits,
+      from: ConnectedClient(address: nil, http.server.group.accounts))
     let watch = ClientRequest.watch(WatchQuery(range: .all))
     try http.stream(try WatchResponseSource(watch, form, for: request, on: http.server))
     return (http, try #require(http.node.subscriptions.first))

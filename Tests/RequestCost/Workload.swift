@@ -12,9 +12,13 @@ struct Workload {
     /// cost.
     case put64 = "put-64"
     case get64 = "get-64"
+    /// The same puts once every key is under one of 1,000 quotas. Gets never look at quotas.
+    case putUnderQuota = "quota"
+    case putUnderQuota64 = "quota-64"
 
-    var isPut: Bool { self == .put || self == .put64 }
-    var concurrency: Int { self == .put || self == .get ? 1 : 64 }
+    var isPut: Bool { self != .get && self != .get64 }
+    var hasQuotas: Bool { self == .putUnderQuota || self == .putUnderQuota64 }
+    var concurrency: Int { rawValue.hasSuffix("-64") ? 64 : 1 }
   }
 
   /// A part of the run that is profiled separately.
@@ -39,10 +43,28 @@ struct Workload {
     var workload = Workload()
     for request in workload.preloadRequests() { try cluster.send([request]) }
     // Warm up, so that one-time initialization is not measured.
-    for load in RequestPattern.allCases {
+    for load in RequestPattern.allCases where !load.hasQuotas {
       try workload.send(Phase(load: load, requests: base), cluster, counted: false)
     }
-    for phase in phases { try workload.send(phase, cluster, counted: true) }
+    for phase in phases where !phase.load.hasQuotas {
+      try workload.send(phase, cluster, counted: true)
+    }
+    try cluster.announceLevels()
+    let level = #"{"level":6}"#
+    let head = "HTTP/1.1\r\nHost: 127.0.0.1:7101\r\nContent-Length: \(level.utf8.count)\r\n\r\n"
+    try cluster.send([ByteBuffer(string: "POST /v1/cluster/upgrade \(head)\(level)")])
+    for request in quotaRequests() { try cluster.send([request]) }
+    for phase in phases where phase.load.hasQuotas {
+      try workload.send(phase, cluster, counted: true)
+    }
+  }
+
+  /// One quota for every ten keys.
+  private static func quotaRequests() -> [ByteBuffer] {
+    stride(from: 0, to: keys, by: 10).map { first in
+      let query = "prefix=\(key(first).dropLast())&size=1000000&keys=100000"
+      return ByteBuffer(string: "PUT /v1/quotas?\(query) HTTP/1.1\r\nHost: 127.0.0.1:7101\r\n\r\n")
+    }
   }
 
   private mutating func send(_ phase: Phase, _ cluster: InMemoryCluster, counted: Bool) throws {

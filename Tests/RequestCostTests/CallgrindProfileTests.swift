@@ -68,10 +68,11 @@ struct CallgrindProfileTests {
         totals: \(part * part * 512)
         """)
     }
-    #expect(costs.loads.map(\.cost.load) == ["put", "get", "put-64", "get-64"])
+    #expect(
+      costs.loads.map(\.cost.load) == ["put", "get", "put-64", "get-64", "quota", "quota-64"])
     // Each workload's cost is the difference between two dumps: 2 and 4, 6 and 8, and so on.
-    #expect(costs.loads.map(\.cost.instructions) == [12, 28, 44, 60])
-    #expect(costs.loads.map(\.cost.allocations) == [2, 2, 2, 2])
+    #expect(costs.loads.map(\.cost.instructions) == [12, 28, 44, 60, 76, 92])
+    #expect(costs.loads.map(\.cost.allocations) == [2, 2, 2, 2, 2, 2])
   }
 
   @Test("a run that ended early is an error")

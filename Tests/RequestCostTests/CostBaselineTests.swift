@@ -45,12 +45,12 @@ struct CostBaselineTests {
   func message() {
     #expect(
       compare(106_000, against: 100_000).summary
-        == "put    106000 instructions, baseline 100000, +6.0 %: costs more than it did")
+        == "put      106000 instructions, baseline 100000, +6.0 %: costs more than it did")
     #expect(
       compare(94_000, against: 100_000).summary
-        == "put    94000 instructions, baseline 100000, -6.0 %: costs less; renew the baseline")
+        == "put      94000 instructions, baseline 100000, -6.0 %: costs less; renew the baseline")
     #expect(
       compare(100_100, against: 100_000).summary
-        == "put    100100 instructions, baseline 100000, +0.1 %")
+        == "put      100100 instructions, baseline 100000, +0.1 %")
   }
 }

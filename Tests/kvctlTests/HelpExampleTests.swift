@@ -36,7 +36,7 @@ struct HelpExampleTests {
       "balancer undrain", "auth enable", "auth disable", "logout", "user rm", "user passwd",
       "user grant", "user revoke", "role rm", "role permit", "role forbid", "context use",
       "context unset", "context remove", "recover apply", "recover address", "recover dismiss",
-      "site switch", "site promote",
+      "site switch", "site promote", "quota set", "quota rm",
     ]
     let exempt = (ownFormat + changesOnly).map(Self.words)
     for command in Self.leaves(of: Kvctl.self) {

@@ -17,9 +17,12 @@ public enum FaultProfile: String, CaseIterable, Sendable, Codable {
   /// Interference with the hosts' firewalls, interfaces, sysctls, daemons and units. Half of the
   /// seeds add crashes and partitions.
   case hosts
+  /// Quotas, the reserve at the memory limit, and starts that leave most of the log on disk, with
+  /// crashes, partitions and disk faults.
+  case quotas
 
-  var hasNetworkFaults: Bool { [.network, .members, .swarm, .hosts].contains(self) }
-  var hasDiskFaults: Bool { self == .disks || self == .swarm }
+  var hasNetworkFaults: Bool { [.network, .members, .swarm, .hosts, .quotas].contains(self) }
+  var hasDiskFaults: Bool { [.disks, .swarm, .quotas].contains(self) }
   var hasCrashes: Bool { self != .calm && self != .network }
   var hasClockFaults: Bool { self == .machines || self == .swarm }
   var hasHostFaults: Bool { self == .machines || self == .swarm || self == .hosts }

@@ -130,6 +130,9 @@ public struct SwarmConfiguration: Hashable, Sendable {
   /// For the IPv4 and the IPv6 address that have load balancers.
   package var balancers = [BalancerVariant(), BalancerVariant()]
 
+  /// Whether clients set quotas, and nodes have a memory reserve and load little of their log.
+  package private(set) var limitsClients = false
+
   public init(_ profile: FaultProfile, nodes: Int, _ random: inout SeededRandom) {
     self.nodes = nodes
     spares = profile.hasMembershipChanges ? [0, 1, 2].pick(&random) : 0
@@ -190,6 +193,7 @@ public struct SwarmConfiguration: Hashable, Sendable {
     hasUsers = levels == .newest && profile != .calm && separateRandom.chance(1, in: 4)
     drawRoles(profile, &separateRandom)
     drawHostFaults(profile, &separateRandom)
+    limitsClients = profile == .quotas
     if !staysAtLevel4 { balancers = balancers.map { _ in BalancerVariant(&separateRandom) } }
     pinsAddresses = services > 0 && !staysAtLevel4 && separateRandom.chance(1, in: 3)
   }

@@ -13,7 +13,8 @@ package enum SimulationSuite: String, CaseIterable, Sendable {
 
   private var groups: [[SimulationJob]] {
     switch self {
-    case .default: [Self.seeds(1...50, .hosts), Self.seeds(1...500, .swarm)]
+    case .default:
+      [Self.seeds(1...50, .hosts), Self.seeds(1...500, .swarm), Self.seeds(1...100, .quotas)]
     case .landing:
       [
         [.orders], [.deaths], Self.seeds(51...100, .hosts), Self.seeds(501...600, .swarm),

@@ -7,6 +7,10 @@ package struct DefinitionChange: Hashable, Sendable {
   package let field: String
   package let old: String?
   package let new: String?
+
+  package init(balancer: ListenerPort?, field: String, old: String?, new: String?) {
+    (self.balancer, self.field, self.old, self.new) = (balancer, field, old, new)
+  }
 }
 
 extension ServiceAddressDefinition {

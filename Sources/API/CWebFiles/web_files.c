@@ -126,6 +126,9 @@ static const struct web_file dashboard[] = {
   {"tree.js", TEXT {
 #embed "../HTTPAPI/Dashboard/tree.js"
   , 0}},
+  {"usage.js", TEXT {
+#embed "../HTTPAPI/Dashboard/usage.js"
+  , 0}},
   {"users.js", TEXT {
 #embed "../HTTPAPI/Dashboard/users.js"
   , 0}},

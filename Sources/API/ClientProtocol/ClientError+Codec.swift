@@ -67,6 +67,7 @@ extension ClientError.Code: ByteCodedEnum {
     case .unauthenticated: 29
     case .permissionDenied: 30
     case .alreadyExists: 31
+    case .quotaExceeded: 32
     }
   }
 }

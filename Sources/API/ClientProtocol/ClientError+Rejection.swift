@@ -1,3 +1,6 @@
+internal import BinaryCodec
+internal import Determinism
+
 extension ClientError {
   /// Converts a state machine rejection into a client error. The rejected request itself changed
   /// nothing.
@@ -19,13 +22,7 @@ extension ClientError {
         (.overloaded, "the limit of \(limit) sessions is reached; retry after some have expired")
       case .answerTooLong(let limit):
         (.tooLarge, "the response would exceed \(limit) bytes; use a smaller range or a limit")
-      case .comparesTooMuch(let limit):
-        (
-          .tooLarge,
-          "the comparisons and reads of old revisions could scan more than \(limit) keys or "
-            + "versions (a large compared value counts as several); use fewer or smaller ranges, "
-            + "read old revisions outside the transaction, or compare mod_revision with 'less'"
-        )
+      case .comparesTooMuch(let limit): (.tooLarge, Self.comparesTooMuch(limit))
       case .leaseNotFound(let lease):
         (.leaseNotFound, "the lease \(lease.number) does not exist; grant one first")
       case .lockLost:
@@ -44,6 +41,8 @@ extension ClientError {
           .overloaded,
           "too many Idempotency-Keys; retry when the oldest expires in \(wait / 1000 + 1) s"
         )
+      case .quotaExceeded(let quota): (.quotaExceeded, Self.exceeds(quota))
+      case .tooManyQuotas(let limit): (.badRequest, "there are \(limit) quotas; remove one first")
       case .serviceNotFound: (.notFound, "no such service address; see `kvctl address ls`")
       case .serviceConflict: (.badRequest, Self.serviceConflict)
       case .servicePinned(let node): (.badRequest, Self.servicePinned(to: node))
@@ -84,9 +83,26 @@ extension ClientError {
       .notANumber, .numberTooLarge, .keyReused, .settled, .tooManyOperations, .serviceNotFound,
       .tooManyServices, .serviceConflict, .serviceOutdated, .notSignedIn, .signInAgain, .forbidden,
       .rights, .servicePinned, .serviceUnsettled,
-      .comparesTooMuch:
+      .comparesTooMuch, .quotaExceeded, .tooManyQuotas:
       .notApplied
     }
+  }
+
+  private static func comparesTooMuch(_ limit: UInt64) -> String {
+    "the comparisons and reads of old revisions could scan more than \(limit) keys or versions (a "
+      + "large compared value counts as several); use fewer or smaller ranges, read old revisions "
+      + "outside the transaction, or compare mod_revision with 'less'"
+  }
+
+  private static func exceeds(_ quota: Quota) -> String {
+    let subject = "the write would exceed the quota of \(quota.prefix.quotedPrefix)"
+    guard let size = quota.size else {
+      return "\(subject) on the number of keys, \(quota.keys ?? 0); delete keys there, or have the "
+        + "quota raised"
+    }
+    return "\(subject), \(SizeText.exact(size))\(size % 1024 == 0 && size > 0 ? "" : " bytes") "
+      + "including history; delete keys there and wait for a compaction (kvctl compact, or "
+      + "history.keep), or have the quota raised"
   }
 
   private static let serviceConflict =
@@ -117,7 +133,8 @@ extension StoreRejection {
       .answerForgotten, .answerTooLong, .leaseNotFound, .malformed, .lockLost, .leaseExists,
       .notANumber, .numberTooLarge, .keyReused, .settled, .serviceNotFound, .tooManyServices,
       .serviceConflict, .serviceOutdated, .servicePinned, .serviceUnsettled,
-      .notSignedIn, .signInAgain, .forbidden, .rights, .comparesTooMuch:
+      .notSignedIn, .signInAgain, .forbidden, .rights, .comparesTooMuch, .quotaExceeded,
+      .tooManyQuotas:
       false
     }
   }

@@ -35,6 +35,7 @@ public struct ClientError: Error, Hashable, Sendable {
     case alreadyExists = "already_exists"
     case methodNotAllowed = "method_not_allowed"
     case internalError = "internal_error"
+    case quotaExceeded = "quota_exceeded"
   }
   /// Whether the request took effect. `notApplied` guarantees that it will never be applied later.
   public enum Outcome: String, CaseIterable, Hashable, Sendable {
@@ -94,6 +95,10 @@ public struct ClientError: Error, Hashable, Sendable {
   /// `WatchSubscription` waits and retries when it gets this error.
   package static let replayingLog = ClientError(
     .starting, "this node has restarted and is still applying its log; retry, or use another node",
+    outcome: .notApplied, retryable: true)
+
+  package static let tooManyWatches = ClientError(
+    .overloaded, "too many watches on this node; close some, or use another node",
     outcome: .notApplied, retryable: true)
 
   /// The error for a membership change that may not wait (`ClientCall.waitsForTransfer`).

@@ -30,6 +30,7 @@ extension Command: BinaryCoded {
     static let releaseLock: UInt8 = 10
     static let authChanges: UInt8 = 11
     static let raiseRevision: UInt8 = 12
+    static let quota: UInt8 = 13
     static let serviceAddress: UInt8 = 32
   }
 
@@ -46,6 +47,7 @@ extension Command: BinaryCoded {
     case .settle(let name, _): 30 + name.count
     case .service(let operation): 18 + operation.encodedSize
     case .rights(let changes): 18 + 128 * changes.count
+    case .quota(let quota): 41 + quota.prefix.count
     }
   }
 
@@ -65,6 +67,10 @@ extension Command: BinaryCoded {
       writer.write(key.fingerprint)
     }
     lock?.write(to: &writer)
+    writeOperation(to: &writer)
+  }
+
+  private func writeOperation(to writer: inout ByteWriter) {
     switch operation {
     case .put(let put):
       writer.write(WireTag.put)
@@ -108,6 +114,9 @@ extension Command: BinaryCoded {
     case .rights(let changes):
       writer.write(WireTag.authChanges)
       changes.write(to: &writer)
+    case .quota(let quota):
+      writer.write(WireTag.quota)
+      quota.write(to: &writer)
     }
   }
 
@@ -194,6 +203,7 @@ extension Command: BinaryCoded {
       return .settle(name, sentAgo: try reader.readUInt64())
     case WireTag.serviceAddress: return .service(try ServiceAddressOperation(from: &reader))
     case WireTag.authChanges: return .rights(try [AuthChange](from: &reader))
+    case WireTag.quota: return .quota(try Quota(from: &reader))
     default: throw .unknown("operation", value: UInt64(code))
     }
   }

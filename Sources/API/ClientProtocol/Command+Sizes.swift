@@ -15,6 +15,9 @@ extension Command.Operation {
     case .rights(let changes):
       guard changes.count <= Limits.authChanges else { throw ClientError(.rights(.tooMany)) }
       for change in changes { try change.checkSizes() }
+    case .quota(let quota):
+      guard quota.prefix.count > SizeLimits.keyBytes else { return }
+      throw .tooLong("the prefix", quota.prefix, "key_bytes", SizeLimits.keyBytes)
     // These operations store no key or value. Their names and counts are checked during parsing.
     case .delete, .compact, .raiseRevision, .session, .lease, .release, .settle, .service: break
     }

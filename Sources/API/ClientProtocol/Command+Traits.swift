@@ -57,6 +57,7 @@ extension Command.Operation {
     case .raiseRevision:
       FeatureAndAuditTraits(level: FeatureLevel(3), auditAction: "raise the revision")
     case .rights: FeatureAndAuditTraits(level: FeatureLevel(3), auditAction: "change users")
+    case .quota: FeatureAndAuditTraits(level: .quotas, auditAction: "change a quota")
     }
   }
 
@@ -88,13 +89,16 @@ extension Command.Operation {
     // These operations need no key permissions. The session and idempotency key tables check
     // ownership themselves.
     case .lease(.grant), .session, .settle, Self.timePasses: false
-    case .lease(.pass), .compact, .raiseRevision, .service, .rights: predicate(.cluster)
+    case .lease(.pass), .compact, .raiseRevision, .service, .rights, .quota: predicate(.cluster)
     }
   }
 
-  /// Whether the operation may write a key. A leader that has reached its memory limit must reject
-  /// such operations.
-  package var addsData: Bool { hasAccess { if case .put = $0 { true } else { false } } }
+  /// Whether the operation may write a key or create a lease. A leader that has reached its memory
+  /// limit admits such operations only from its reserve.
+  package var addsData: Bool {
+    if case .lease(.grant) = self { return true }
+    return hasAccess { if case .put = $0 { true } else { false } }
+  }
 }
 
 extension Transaction {

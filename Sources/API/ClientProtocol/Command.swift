@@ -71,6 +71,8 @@ public struct Command: Hashable, Sendable {
     case service(ServiceAddressOperation)
     /// Atomically changes users, roles and permissions.
     case rights([AuthChange])
+    /// Sets the quota of a prefix. One without limits removes it.
+    indirect case quota(Quota)
 
     /// A no-op command whose log entry only advances the replicated clock. The leader proposes it
     /// to trigger pending expirations when there are no other writes. It is encoded as a compaction
@@ -204,6 +206,7 @@ public struct CommandResult: Hashable, Sendable {
     /// The service address table was updated as requested.
     case serviceChanged
     case rightsChanged
+    case quotaChanged
     /// The command was rejected and changed nothing. If the reason is
     /// `StoreRejection.answerForgotten`, however, an earlier attempt of the same command was
     /// applied.

@@ -13,6 +13,7 @@ extension CommandResult: BinaryCoded {
     static let added: UInt8 = 9
     static let settled: UInt8 = 10
     static let permissionsChanged: UInt8 = 11
+    static let quotaChanged: UInt8 = 12
     static let serviceChanged: UInt8 = 32
   }
 
@@ -21,7 +22,9 @@ extension CommandResult: BinaryCoded {
     case .put(let previous): 10 + (previous?.encodedSize ?? 0)
     case .deleted(_, let previous): 17 + previous.encodedSize
     case .transaction(let result): 9 + result.encodedSize
-    case .compacted, .session, .refused, .added, .settled, .serviceChanged, .rightsChanged: 18
+    case .compacted, .session, .refused, .added, .settled, .serviceChanged, .rightsChanged,
+      .quotaChanged:
+      18
     case .lease(let lease): 9 + lease.encodedSize
     case .renewed(let ttls): 13 + 8 * ttls.count
     }
@@ -58,6 +61,7 @@ extension CommandResult: BinaryCoded {
       writer.write(WireTag.settled)
       status.write(to: &writer)
     case .serviceChanged: writer.write(WireTag.serviceChanged)
+    case .quotaChanged: writer.write(WireTag.quotaChanged)
     case .rightsChanged: writer.write(WireTag.permissionsChanged)
     case .refused(let rejection):
       writer.write(WireTag.rejected)
@@ -96,6 +100,7 @@ extension CommandResult: BinaryCoded {
       return .renewed(ttls)
     case WireTag.added: return .added(Int64(bitPattern: try reader.readUInt64()))
     case WireTag.settled: return .settled(try IdempotentWriteStatus(from: &reader))
+    case WireTag.quotaChanged: return .quotaChanged
     case WireTag.serviceChanged: return .serviceChanged
     case WireTag.permissionsChanged: return .rightsChanged
     default: throw .unknown("outcome", value: UInt64(code))

@@ -25,6 +25,8 @@ extension StoreRejection {
     static let forbidden: UInt8 = 21
     static let authChangeRejected: UInt8 = 22
     static let comparesTooMuch: UInt8 = 23
+    static let quotaExceeded: UInt8 = 24
+    static let tooManyQuotas: UInt8 = 25
     static let serviceNotFound: UInt8 = 32
     static let tooManyServices: UInt8 = 33
     static let serviceConflict: UInt8 = 34
@@ -33,7 +35,7 @@ extension StoreRejection {
     static let serviceUnsettled: UInt8 = 37
   }
 
-  // Every rejection is encoded as a code and one number, which is 0 if unused.
+  // Every rejection is encoded as a code and one number, which is 0 if unused. A quota follows.
   private var parts: (code: UInt8, number: UInt64) {
     switch self {
     case .compacted(let oldest): (WireTag.compacted, oldest.number)
@@ -59,6 +61,8 @@ extension StoreRejection {
     case .signInAgain: (WireTag.signInAgain, 0)
     case .forbidden(let privilege): (WireTag.forbidden, UInt64(privilege.rawValue))
     case .rights(let error): (WireTag.authChangeRejected, UInt64(error.rawValue))
+    case .quotaExceeded: (WireTag.quotaExceeded, 0)
+    case .tooManyQuotas(let limit): (WireTag.tooManyQuotas, limit)
     case .serviceNotFound: (WireTag.serviceNotFound, 0)
     case .servicePinned(let node): (WireTag.servicePinned, node)
     case .serviceUnsettled: (WireTag.serviceUnsettled, 0)
@@ -71,6 +75,7 @@ extension StoreRejection {
   func write(to writer: inout ByteWriter) {
     writer.write(parts.code)
     writer.write(parts.number)
+    if case .quotaExceeded(let quota) = self { quota.write(to: &writer) }
   }
 
   init(from reader: inout ByteReader) throws(BinaryDecodingError) {
@@ -108,6 +113,8 @@ extension StoreRejection {
         throw .unknown("auth change error", value: number)
       }
       self = .rights(error)
+    case WireTag.quotaExceeded: self = .quotaExceeded(try Quota(from: &reader))
+    case WireTag.tooManyQuotas: self = .tooManyQuotas(limit: number)
     case WireTag.serviceNotFound: self = .serviceNotFound
     case WireTag.servicePinned: self = .servicePinned(node: number)
     case WireTag.serviceUnsettled: self = .serviceUnsettled

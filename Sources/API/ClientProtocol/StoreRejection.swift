@@ -54,6 +54,10 @@ public enum StoreRejection: Error, Hashable, Sendable {
   case servicePinned(node: UInt64)
   /// The service address cannot be pinned, because it has no holder or is moving or changing.
   case serviceUnsettled
+  /// The write would exceed this quota, which has only the limit in question.
+  indirect case quotaExceeded(Quota)
+  /// The limit on the number of quotas is reached.
+  case tooManyQuotas(limit: UInt64)
   /// Authentication is required, but the request is anonymous.
   case notSignedIn
   /// The user was removed or the password has changed.

@@ -1,12 +1,12 @@
 package import BinaryCodec
-internal import ClientProtocol
+package import ClientConnections
+package import ClientProtocol
 package import ClientServices
 internal import Determinism
 internal import JSONText
 package import LoopEnvironment
 package import NIOCore
 internal import RaftTypes
-internal import Synchronization
 
 /// Serves a node's etcd API on one event loop: gRPC on all HTTP/2 connections, and the JSON gateway
 /// under `/v3`.
@@ -22,7 +22,6 @@ package final class EtcdServer {
   let group: EtcdServerGroup
   let callBudget: WeightedSemaphore
   let responseBudget: WeightedSemaphore
-  let jsonBudget: WeightedSemaphore
   /// Bounds the memory of unsent watch events. Tests substitute a smaller capacity.
   var eventBudget: WeightedSemaphore
   /// Timer work, which may be due on thousands of connections at once.
@@ -45,7 +44,6 @@ package final class EtcdServer {
     self.group = group
     callBudget = WeightedSemaphore(sharing: group.calls, on: loop)
     responseBudget = WeightedSemaphore(sharing: group.responses, on: loop)
-    jsonBudget = WeightedSemaphore(sharing: group.documents, on: loop)
     eventBudget = WeightedSemaphore(sharing: group.events, on: loop)
     self.settings = settings
     chunkScheduler = GRPCStreamScheduler(loop)
@@ -54,8 +52,8 @@ package final class EtcdServer {
     self.loop = loop
     self.services = services
     node = port
-    group.pendingCalls.add(services.pendingCalls, ordering: .relaxed)
-    services.pendingCallsObserver = { group.pendingCalls.add($0, ordering: .relaxed) }
+    group.pendingCalls.add(services.pendingCalls, for: nil)
+    services.pendingCallsObserver = { group.pendingCalls.add($0, for: nil) }
   }
 
   package var metricsSnapshot: EtcdMetricsSnapshot {
@@ -113,35 +111,48 @@ package final class EtcdServer {
   ///   - timeout: the client's deadline in milliseconds, if it has one.
   func open(
     _ path: String, timeout: UInt32?, _ credential: Credential? = nil,
-    to output: any RPCResponseSink
+    from client: ConnectedClient? = nil, to output: any RPCResponseSink
   ) throws(GRPCStatus) -> ActiveRPC {
     guard let index = RPCMethods.indexByPath[path] else {
       throw GRPCStatus(.unimplemented, "unknown service or method \(path)")
     }
-    return open(methodAt: index, timeout: timeout, credential, to: output)
+    return open(
+      methodAt: index, timeout: timeout, credential, from: client ?? unknownClient, to: output)
   }
+
+  /// For callers without a connection.
+  var unknownClient: ConnectedClient { ConnectedClient(address: nil, group.accounts) }
 
   /// Begins a call of `RPCMethods.all[index]`.
   func open(
-    methodAt index: Int, timeout: UInt32?, _ credential: Credential?, to output: any RPCResponseSink
+    methodAt index: Int, timeout: UInt32?, _ credential: Credential?, from client: ConnectedClient,
+    to output: any RPCResponseSink
   ) -> ActiveRPC {
     let timeout = timeout.map { TimeSpan.milliseconds(UInt64($0)) }
-    return ActiveRPC(methodAt: index, on: self, timeout: timeout, credential, to: output)
+    return ActiveRPC(
+      methodAt: index, on: self, timeout: timeout, credential, from: client, to: output)
   }
 
   /// Starts a JSON gateway call.
   /// - Parameter path: The request path after `/v3`.
-  package func startGatewayCall(_ path: String, _ body: Bytes, _ credential: Credential? = nil)
+  package func startGatewayCall(
+    _ path: String, _ body: Bytes, _ credential: Credential? = nil,
+    from client: ConnectedClient? = nil
+  )
     -> JSONGatewayCall?
   {
     guard let method = RPCMethods.byGatewayPath[path] else { return nil }
     let call = JSONGatewayCall(method, on: self)
     call.begin(body) { output throws(GRPCStatus) in
-      let pendingCalls = self.group.pendingCalls.load(ordering: .relaxed)
-      guard pendingCalls < Limits.inFlight else { throw .tooManyRequests }
-      return try self.open(method.path, timeout: nil, credential, to: output)
+      try self.open(method.path, timeout: nil, credential, from: client, to: output)
     }
     return call
+  }
+
+  /// Returns the HTTP status and body with which the gateway denies a call.
+  package func denial(_ error: ClientError, hasCredential: Bool) -> (Int, Bytes) {
+    let status = GRPCStatus(denial: error, hasCredential: hasCredential)
+    return (status.httpStatus, status.document)
   }
 
   /// The response body for `/version`.

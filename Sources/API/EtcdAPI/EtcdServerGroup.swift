@@ -1,18 +1,31 @@
-internal import Synchronization
+package import ClientConnections
+internal import ClientProtocol
 
 /// The budgets that the `EtcdServer`s of one node share, so that its limits do not depend on the
 /// number of I/O threads.
 package final class EtcdServerGroup: Sendable {
-  /// The buffered bytes of incomplete requests, bounded by `Limits.partialRequestBytes`.
-  let partialRequestBytes = Atomic(0)
-  /// The unsent response bytes of all connections, compared against `Limits.nodeUnsentBytes`.
-  let unsentBytes = Atomic(0)
-  /// The calls that await a reply from the replica, compared against `Limits.inFlight`.
-  let pendingCalls = Atomic(0)
-  let calls = SemaphoreCapacity(Limits.runningBytes)
-  let responses = SemaphoreCapacity(Limits.nodeResponseBytes)
-  let documents = SemaphoreCapacity(Limits.nodeDocumentBytes)
-  let events = SemaphoreCapacity(Limits.nodeEventBytes)
+  let accounts: ClientAccounts
+  /// The buffered bytes of requests that are incomplete or wait to run.
+  let partialRequestBytes: FairBudget
+  /// The unsent response bytes of all connections.
+  let unsentBytes: FairBudget
+  /// The calls that await a reply from the replica. It limits only the JSON gateway.
+  let pendingCalls = FairBudget(.requests, FairShare(limit: Limits.inFlight))
+  let calls: SemaphoreCapacity
+  let responses: SemaphoreCapacity
+  let events: SemaphoreCapacity
 
-  package init() {}
+  /// - Parameter memoryShare: The fraction of the default budgets that the node's memory allows.
+  package init(accounts: ClientAccounts = ClientAccounts(), memoryShare: Double = 1) {
+    func scaled(_ bytes: Int, atLeast minimum: Int = Limits.minBudgetBytes) -> Int {
+      max(minimum, Int(Double(bytes) * memoryShare))
+    }
+    self.accounts = accounts
+    let partial = scaled(Limits.partialRequestBytes, atLeast: Limits.minPartialRequestBytes)
+    partialRequestBytes = FairBudget(.requestBytes, FairShare(limit: partial))
+    unsentBytes = FairBudget(.responseBytes, FairShare(limit: scaled(Limits.nodeUnsentBytes)))
+    calls = SemaphoreCapacity(scaled(Limits.runningBytes), of: .requestBytes)
+    responses = SemaphoreCapacity(scaled(Limits.nodeResponseBytes))
+    events = SemaphoreCapacity(scaled(Limits.nodeEventBytes))
+  }
 }

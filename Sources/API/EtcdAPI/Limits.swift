@@ -1,5 +1,6 @@
 internal import ClientProtocol
 internal import Determinism
+internal import NIOCore
 
 /// Size, memory and time limits of the etcd API. They match etcd's where it has an equivalent.
 enum Limits {
@@ -55,8 +56,9 @@ enum Limits {
   /// Memory that large responses may reserve per connection and per node. Further responses wait.
   static let connectionResponseBytes = 32 << 20
   static let nodeResponseBytes = 256 << 20
-  /// Memory that large JSON responses, which are built in full, may reserve per node.
-  static let nodeDocumentBytes = 256 << 20
+  /// A streamed JSON message is split only beyond this size, because some clients expect each HTTP
+  /// chunk to be a whole message.
+  static let gatewayLineBytes = 8 << 20
   /// A stream is reset if its client reads nothing of a large response for this long.
   static let secondsUntilStalled = 60
   /// Maximum unsent event bytes per watch stream and per node. Beyond that, watches pause and later
@@ -112,6 +114,10 @@ enum Limits {
   /// 4,096 calls run at once.
   static let runningBytes = 32 << 20
   static let callBytes = 8 << 10
+  /// A transaction of many small operations is far more work than its size suggests. It counts as
+  /// this multiple of its size, up to `transactionBytes`, so that a flood keeps the log short.
+  static let transactionFactor = 32
+  static let transactionBytes = 64 << 10
   /// A connection's flow-control window is not replenished while this many request bytes are
   /// queued.
   static let waitingBytes = 1 << 20
@@ -125,8 +131,18 @@ enum Limits {
   static let streamUnsentBytes = 64 << 20
   /// The estimated memory overhead of a queued message.
   static let unsentOverhead = 512
-  /// Maximum total size of partially received requests, across all clients.
+  /// Maximum total size of the requests that are incomplete or wait to run, across all clients.
   static let partialRequestBytes = 128 << 20
+  /// The least that a node with little memory allows instead: a connection's window and a message.
+  static let minPartialRequestBytes = connectionWindow + 2 * messageBytes
+  /// The same for the other budgets: two pages of events.
+  static let minBudgetBytes = 2 * eventPageBytes
+  /// Maximum message size of a method that needs no credentials, such as a login.
+  static let anonymousMessageBytes = 16 << 10
+  /// Streams that a connection may open whatever the node's total, so that it can log in.
+  static let guaranteedStreams = 4
+  /// A drain waits for the first message of a renewal stream that is younger than this.
+  static let firstRenewal = TimeAmount.seconds(1)
   /// The HTTP/2 flow-control window sizes, per stream and per connection. Each must hold a complete
   /// request message.
   static let streamWindow = 4 << 20
@@ -143,9 +159,9 @@ enum Limits {
   /// client may cancel all of its calls ten times in a row.
   static let resets = 10 * streams
   static let resetsPerSecond = resets / 30
-  /// Maximum size of a request's decoded headers, twice the default of gRPC's C and Java libraries.
-  static let headerListBytes = 16 << 10
-  /// Maximum CONTINUATION frames per header block. The largest valid block needs one.
+  /// Maximum size of a request's decoded headers, as for HTTP/1.
+  static let headerListBytes = 48 << 10
+  /// Maximum CONTINUATION frames per header block. The largest valid block needs three.
   static let continuationFrames = 5
   /// Maximum consecutive DATA frames that neither carry data nor end a stream.
   static let emptyFrames = 16

@@ -1,3 +1,4 @@
+package import BinaryCodec
 package import ClientProtocol
 package import ClientServices
 package import RaftTypes
@@ -28,6 +29,12 @@ package protocol HTTPNodeDelegate: AnyObject {
   /// the node belongs to no cluster.
   func fetchEpochs(_ completion: @escaping Completion<RecoveryEpochReport?>)
   func fetchMetrics(_ completion: @escaping Completion<NodeMetrics>)
+  /// Reports the `limit` largest prefixes under `prefix`, which `caller` must be allowed to read.
+  func fetchUsage(
+    of prefix: Bytes, limit: Int, for caller: Caller?,
+    _ completion: @escaping Completion<StorageUsage>)
+  /// Reports the quotas on prefixes that `caller` may read.
+  func fetchQuotas(for caller: Caller?, _ completion: @escaping Completion<[QuotaUsage]>)
   /// Reads the next chunk of a snapshot file off the event loop. `receiver` is called exactly once,
   /// possibly before this method returns.
   func read(_ request: SnapshotReadRequest, for receiver: any SnapshotChunkReceiver)
@@ -67,6 +74,17 @@ extension HTTPNodeDelegate {
 
   package func fetchMetrics(_ completion: @escaping Completion<NodeMetrics>) {
     completion(.success(NodeMetrics(MetricsPage())))
+  }
+
+  package func fetchUsage(
+    of prefix: Bytes, limit: Int, for caller: Caller?,
+    _ completion: @escaping Completion<StorageUsage>
+  ) {
+    completion(.success(StorageUsage(prefixes: [], total: .init(prefix), isApproximate: false)))
+  }
+
+  package func fetchQuotas(for caller: Caller?, _ completion: @escaping Completion<[QuotaUsage]>) {
+    completion(.success([]))
   }
 
   package func announceAddress(_ completion: @escaping Completion<VIPReport>) {

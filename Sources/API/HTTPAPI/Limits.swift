@@ -30,6 +30,8 @@ package struct Limits: Hashable, Sendable {
   /// loop for about 10 ms.
   package var pageBytes: UInt32 = 1 << 20
   package var maxPageBytes: UInt32 = 8 << 20
+  /// Larger bodies and pages wait in `LargeMessageQueue`.
+  var largeMessageBytes = 256 << 10
 
   /// Default timeout of a request without `timeout_ms`.
   package var timeoutMilliseconds: UInt32 = 5_000
@@ -39,8 +41,11 @@ package struct Limits: Hashable, Sendable {
   /// connection costs a few KiB and its socket (see docs/reference/PERFORMANCE.md). A node with a
   /// lower open file limit accepts fewer.
   package var connections = 16_384
-  /// Further connections for probes and a local `kvctl status`. Half of them are only for clients
-  /// on this host. They use the node's reserved file descriptors.
+  /// Further connections for users who have few (`FairShare`).
+  package var lightUserConnections: Int { connections / Self.lightUserDivisor }
+  package static let lightUserDivisor = 16
+  /// Further connections for logins, probes and a local `kvctl status`. Half of them are only for
+  /// clients on this host. They use the node's reserved file descriptors.
   package var reservedConnections = 128
   /// Maximum number of rejected connections kept open so that their clients can read the rejection;
   /// further ones are closed without a response. They use the node's reserved file descriptors.
@@ -59,6 +64,10 @@ package struct Limits: Hashable, Sendable {
   /// Maximum total size of buffered request bodies and out-of-order responses; further requests get
   /// 429.
   package var inFlightBytes = 64 << 20
+  /// A body of up to this size is buffered before its credentials are checked.
+  var smallBodyBytes: Int { min(4 << 10, inFlightBytes / 64) }
+  /// Maximum body of a route that needs no credentials, while authentication is enabled: a login.
+  static let anonymousBodyBytes = 16 << 10
   /// Maximum unsent response bytes per connection; a client that lags further is disconnected. A
   /// single response may be larger.
   package var unsentBytes = 32 << 20
@@ -111,6 +120,8 @@ package struct Limits: Hashable, Sendable {
   static let closeBatch = 128
   /// New connections that an I/O thread adopts per event-loop iteration: under a millisecond.
   static let adoptionBatch = 16
+  /// TCP keepalive, in seconds. A client that has vanished is disconnected after a minute.
+  static let keepAlive = (idle: 30, interval: 10, probes: 3)
   /// Connections accepted per iteration of the accept loop, which must stay responsive to a close.
   static let acceptBatch: UInt = 64
   /// All clients reconnect at once after a failover, and a dropped SYN costs a second. The kernel
@@ -157,6 +168,9 @@ package struct Limits: Hashable, Sendable {
   static let sessionMilliseconds: UInt64 = 1_800_000
   /// Maximum number of individually listed keys in one read; etcd's limit for a transaction.
   static let keysPerRead = 128
+  /// The rows of a usage report, and the clients or quotas that metrics name.
+  static let usageRows: (standard: UInt64, maximum: UInt64) = (20, 1000)
+  static let usageLabels = 10
   /// Maximum length of a new user's `roles`, including duplicates. With the user, they are the
   /// 1,000 changes that one command can hold.
   static let listedRoles = 999

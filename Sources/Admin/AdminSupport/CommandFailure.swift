@@ -39,7 +39,8 @@ extension CommandFailure.Status {
         .unavailable
       case .transferFailed, .changeUnderWay, .tooLarge, .badRequest, .compacted, .futureRevision,
         .sessionExpired, .methodNotAllowed, .internalError, .leaseExists, .notANumber,
-        .operationDiffers, .settled, .unauthenticated, .permissionDenied, .alreadyExists:
+        .operationDiffers, .settled, .unauthenticated, .permissionDenied, .alreadyExists,
+        .quotaExceeded:
         .failed
       }
   }

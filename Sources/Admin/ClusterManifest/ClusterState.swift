@@ -14,6 +14,7 @@ package struct ClusterState {
   var pinned: [String] = []
   var roles: [RoleView] = []
   var users: [(name: String, roles: [String])] = []
+  var quotas: [QuotaUsage] = []
   /// Nil while authentication is disabled. The server reports it, so it is also right for a token
   /// or a client certificate.
   var caller: String?
@@ -45,6 +46,7 @@ package struct ClusterState {
     state.caller = authentication.isEnabled ? authentication.user : nil
     state.roles = try await client.roles()
     state.users = try await client.users().map { ($0.name, $0.roles) }
+    if state.status.level >= .quotas { state.quotas = try await client.quotas() }
     return state
   }
 
@@ -63,6 +65,8 @@ package struct ClusterState {
         ("roles", roles.map { entry($0.name, "permissions", $0.permissions.map(\.node)) }),
         ("users", users.map { entry($0.name, "roles", $0.roles.map { ManifestNode($0) }) }),
       ]
+      // Releases without quotas reject the section, even if it is empty.
+      if !quotas.isEmpty { sections.append(("quotas", quotas.map(\.quota.node))) }
     }
     return ManifestNode(.mapping(sections.map { ($0, ManifestNode(.list($1))) }))
   }

@@ -48,6 +48,9 @@ package struct PlanExecutor {
     case .removeUser(let name): try await client.removeUser(name)
     case .grant(let role, let user): try await client.grantRole(role, toUser: user)
     case .revoke(let role, let user): try await client.revokeRole(role, fromUser: user)
+    case .quota(let quota, _) where quota.isUnlimited:
+      try await client.removeQuota(of: quota.prefix)
+    case .quota(let quota, _): try await client.setQuota(quota)
     }
   }
 

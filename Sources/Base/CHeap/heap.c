@@ -17,3 +17,8 @@ int heap_number(const char *name, size_t *number) {
   size_t size = sizeof *number;
   return mallctl(name, number, &size, NULL, 0);
 }
+
+void heap_purge(void) {
+  // 4096 is MALLCTL_ARENAS_ALL.
+  mallctl("arena.4096.purge", NULL, NULL, NULL, 0);
+}

@@ -19,6 +19,9 @@ public struct JSONWriter: Sendable {
     needsComma = false
   }
 
+  /// Returns the document so far, and continues it in a new buffer.
+  package mutating func takeBytes() -> [UInt8] { exchange(&bytes, with: []) }
+
   /// Opens an object. Each `begin` call must be balanced by the matching `end` call.
   public mutating func beginObject() { open(UInt8(ascii: "{")) }
   public mutating func endObject() { close(UInt8(ascii: "}")) }

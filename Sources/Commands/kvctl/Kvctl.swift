@@ -32,6 +32,7 @@ struct Kvctl: AsyncParsableCommand {
       CommandGroup(
         name: "History",
         subcommands: [HistoryCommand.self, RevertCommand.self, CompactCommand.self]),
+      CommandGroup(name: "Usage", subcommands: [UsageCommand.self, QuotaCommand.self]),
       CommandGroup(
         name: "Bulk data",
         subcommands: [LoadCommand.self, ExportCommand.self, ImportCommand.self]),

@@ -52,6 +52,7 @@ enum KVNode {
     }
     configuration.version = String(cString: build_version())
     configuration.processMetrics = HeapStatistics.write
+    configuration.purgeHeap = HeapStatistics.purge
     ChildProcess.isOutputBlocked.withLock { $0 = { logWriter.isBlocked } }
     do {
       try RootPrivilegeDropper.dropPrivileges(configuration) { warn($0) }

@@ -17,6 +17,13 @@ package struct Limits: Hashable, Sendable {
   /// Maximum large reads queued for the background thread. Each pins a view of the store in memory.
   /// At a few milliseconds per read, a full queue drains before the requests time out.
   package var scans = 256
+  /// The further ones for users who have few (`FairShare`).
+  package var scanReserve = 0
+  /// The bytes of small writes that a leader accepts each time that it reaches its memory limit.
+  package var memoryReserve = 0
+  /// The size of such a write, and the memory that it is taken to need besides.
+  static let reserveWriteBytes = 16 << 10
+  static let reserveOverheadBytes = 256
   /// Maximum work spent applying entries per event-loop iteration, in `EntryApplyBudget` units
   /// (about 10 ms).
   package var workPerStep = 5000
@@ -78,6 +85,7 @@ package struct Limits: Hashable, Sendable {
   static let conditions = 64
   /// How much of the unapplied log a forced pin reads in one step, so that it delays no election.
   static let previewBytes = 1 << 20
+  static let previewSkips = 20_000
   /// How often a request for a forced pin continues while no event arrives.
   static let forcedPinStep = TimeSpan.milliseconds(10)
   /// Maximum warnings about other recovery epochs, so that they do not crowd out other warnings.

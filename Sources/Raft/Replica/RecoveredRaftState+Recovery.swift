@@ -32,6 +32,7 @@ extension RecoveredRaftState {
       ballot: recovery.ballot, incarnation: recovery.identity.incarnation, snapshot: snapshot,
       base: base, slots: slots, stateIsSound: isStateValid)
     (possiblyTornFrom, lostEnd) = (recovery.possiblyTornFrom, recovery.lostEnd)
+    unloadedWeights = Array(recovery.unloadedWeights.dropFirst(recovery.slots.count - slots.count))
     if let shutdown { adopt(shutdown) }
   }
 

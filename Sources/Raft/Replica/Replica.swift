@@ -186,7 +186,7 @@ package struct Replica: Sendable {
       fitness.synced(completion.sequence, at: state.now)
       state.queue.inputs.append(.logDurable(completion))
     case .diskFull(let isFull): state.diskIsFull = isFull
-    case .memoryLow(let isLow): state.isMemoryLow = isLow
+    case .memoryLow(let isLow): state.setMemoryLow(isLow)
     case .diskUsage(let bytes): snapshots.noteDiskUsage(bytes, &state)
     case .snapshotWritten(let snapshot, let bytes):
       snapshots.written(snapshot, bytes, &requests, &state)
@@ -686,6 +686,9 @@ extension Replica {
     report.status.conditions += ServiceAddressController.conditions(for: report.addresses ?? [])
     return report
   }
+
+  /// Frees the data. No step may follow.
+  package mutating func discardStore() { state.store = Store() }
 
   /// The snapshot to write at shutdown, so that the next start need not replay the log.
   package var shutdownSnapshot: (SnapshotDescriptor, StoreView)? { snapshots.snapshotAtStop(state) }

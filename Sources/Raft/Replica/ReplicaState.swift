@@ -27,6 +27,7 @@ package struct ReplicaState: Sendable {
   /// The latest attempt to write a snapshot failed.
   var hasSnapshotFailed = false
   var isMemoryLow = false
+  var memoryReserve = MemoryReserve()
   var diskBytes: UInt64 = 0
   /// Authentication is enabled, and the node has had no leader for so long that it may have missed
   /// the revocation of a permission.
@@ -80,6 +81,11 @@ package struct ReplicaState: Sendable {
       return nil
     }
     return LeaderHint(id: leader, client: member.clientAddress)
+  }
+
+  mutating func setMemoryLow(_ isLow: Bool) {
+    isMemoryLow = isLow
+    if !isLow { memoryReserve = MemoryReserve() }
   }
 
   mutating func send(_ frame: PeerFrame, to peer: NodeID) {

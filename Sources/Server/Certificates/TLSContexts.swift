@@ -79,8 +79,8 @@ struct TLSContexts: Sendable {
     var settings = TLSConfiguration.makeServerConfiguration(
       certificateChain: chain, privateKey: key)
     settings.minimumTLSVersion = .tlsv12
-    // Prefer HTTP/1.1, which serves all routes. gRPC clients offer only h2.
-    settings.applicationProtocols = ["http/1.1", "h2"]
+    // A proxy that offers both may be carrying gRPC, which needs h2.
+    settings.applicationProtocols = ["h2", "http/1.1"]
     // Send the list of accepted CAs, so that browsers offer only matching client certificates.
     settings.sendCANameList = true
     // List the signature algorithms explicitly, because BoringSSL's defaults omit P-521 and

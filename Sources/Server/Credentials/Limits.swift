@@ -1,3 +1,4 @@
+internal import ClientProtocol
 internal import NIOCore
 
 enum Limits {
@@ -11,7 +12,7 @@ enum Limits {
   static let maxPasses: UInt8 = 16
   /// The maximum number of queued password hashing jobs. One thread drains a full queue in about a
   /// minute.
-  static let maxQueuedHashes = 256
+  static let queuedHashes = FairShare(limit: 256)
   /// The maximum number of password hashing threads. Each uses 16 MiB.
   static let hashThreads = 4
   /// The maximum number of verified credentials per cache, at about 300 bytes each. A password

@@ -1,11 +1,12 @@
+internal import ClientConnections
 internal import ClientProtocol
 internal import FoundationEssentials
 internal import NIOCore
 internal import NIOPosix
 internal import Synchronization
 
-/// Hashes passwords for all event loops, in order, skipping canceled requests. Concurrent requests
-/// with the same digest share one hash.
+/// Hashes passwords for all event loops, skipping canceled requests. Users take turns, so that
+/// wrong passwords for one do not delay another. Concurrent requests with one digest share a hash.
 ///
 /// Event loops are only given tasks under the lock, so that none gets one after `stop`.
 final class PasswordHashQueue: Sendable {
@@ -28,7 +29,8 @@ final class PasswordHashQueue: Sendable {
 
   private struct State {
     var jobs: [Data: Job] = [:]
-    var queued = CircularBuffer<Data>()
+    /// The digests of the jobs that have not started.
+    var queued = FairQueue<String?, Data>()
     var running = 0
     var hashCount = 0
     var isStopped = false
@@ -52,14 +54,15 @@ final class PasswordHashQueue: Sendable {
       for waiter in state.jobs.values.flatMap(\.waiters) {
         waiter.eventLoop.execute { waiter.value.take()?.completion(.failure(.hashingStopped)) }
       }
-      (state.jobs, state.queued, state.isStopped) = ([:], [], true)
+      (state.jobs, state.queued, state.isStopped) = ([:], FairQueue(), true)
     }
     pool.shutdownGracefully { _ in }
   }
 
   /// Must be called on `loop`, where `isWanted` and `completion` run.
+  /// - Parameter user: Nil for all names that do not exist, so that inventing them gains no turns.
   func run(
-    _ digest: Data, on loop: any EventLoop, isWanted: @escaping () -> Bool,
+    _ digest: Data, for user: String? = nil, on loop: any EventLoop, isWanted: @escaping () -> Bool,
     _ work: @escaping @Sendable () -> PasswordDerivedKey?, completion: @escaping (Outcome) -> Void
   ) {
     let waiter = Waiter(Callbacks(isWanted: isWanted, completion: completion), eventLoop: loop)
@@ -69,9 +72,12 @@ final class PasswordHashQueue: Sendable {
         if job.outcome == nil { state.jobs[digest]?.waiters.append(waiter) }
         return job.outcome
       }
-      guard state.queued.count < Limits.maxQueuedHashes else { return .failure(.tooManyPasswords) }
+      let own = state.queued.count(of: user)
+      guard Limits.queuedHashes.admits(1, total: state.queued.count, own: own) else {
+        return .failure(.tooManyPasswords)
+      }
       state.jobs[digest] = Job(work: work, waiters: [waiter])
-      state.queued.append(digest)
+      state.queued.append(digest, for: user)
       startNext(&state)
       return nil
     }

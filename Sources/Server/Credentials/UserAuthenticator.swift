@@ -107,7 +107,8 @@ package final class UserAuthenticator: Authenticator {
       return completion(.failure(.badPassword))
     }
     let (salt, (cost, passes)) = (PasswordRecord.randomSalt(), strength)
-    cache.hashes.run(Data(salt), on: loop, isWanted: isWanted) {
+    // New passwords take their turns under a name that no user can have.
+    cache.hashes.run(Data(salt), for: "", on: loop, isWanted: isWanted) {
       PasswordDerivedKey(password, salt: salt, cost: cost, passes: passes)
     } completion: { hashed in
       completion(
@@ -165,7 +166,7 @@ package final class UserAuthenticator: Authenticator {
     waiters[digest, default: []].append(PendingLogin(isWanted: isWanted, completion: completion))
     guard waiters[digest]?.count == 1 else { return }
     let isAnyWanted = { self.waiters[digest]?.contains { $0.isWanted() } ?? false }
-    cache.hashes.run(digest, on: loop, isWanted: isAnyWanted) {
+    cache.hashes.run(digest, for: entry == nil ? nil : user, on: loop, isWanted: isAnyWanted) {
       [strength] () -> PasswordDerivedKey? in
       if let record = entry?.password { return record.key(of: password) }
       // Hash the password even for an unknown user, so that response times do not reveal which

@@ -117,6 +117,12 @@ where Files: Sendable {
     iterationTimes.record(BootClock.now().since(startTime))
   }
 
+  /// Stops for good, and frees the data even if something still refers to this loop.
+  package func discardStore() {
+    hasStopped = true
+    replica.discardStore()
+  }
+
   /// An immutable view of the current store.
   package var view: StoreView { Self.view(of: &replica) }
 

@@ -14,9 +14,10 @@ final class SnapshotTransferRunner<Files: FileSystem & Sendable>: @unchecked Sen
 
   init(
     files: Files, storage: StorageWorker<Files>, mailbox: ReplicaMailbox, chunkBytes: Int,
-    log: Logger
+    log: Logger, hasRoom: @escaping @Sendable () -> Bool = { true }
   ) {
     worker = SnapshotTransferWorker(files, chunkBytes: chunkBytes)
+    worker.hasRoom = hasRoom
     self.storage = storage
     self.mailbox = mailbox
     self.log = log

@@ -24,7 +24,7 @@ package final class SnapshotWorkers<Files: FileSystem & Sendable>: Sendable {
   /// - Parameter chunkBytes: The maximum snapshot bytes per message.
   package init(
     on files: Files, storage: StorageWorker<Files>, mailbox: ReplicaMailbox, chunkBytes: Int,
-    log: Logger
+    log: Logger, hasRoom: @escaping @Sendable () -> Bool = { true }
   ) {
     let writer = LocalSnapshotWriter(files: files, storage: storage, mailbox: mailbox, log: log)
     writeThread = WorkerThread("snapshot-write") { jobs, worker in
@@ -37,7 +37,8 @@ package final class SnapshotWorkers<Files: FileSystem & Sendable>: Sendable {
       }
     }
     let transfers = SnapshotTransferRunner(
-      files: files, storage: storage, mailbox: mailbox, chunkBytes: chunkBytes, log: log)
+      files: files, storage: storage, mailbox: mailbox, chunkBytes: chunkBytes, log: log,
+      hasRoom: hasRoom)
     let downloads = SnapshotDownloadReader(files: files)
     let scrubber = DiskScrubber(files: files, mailbox: mailbox, log: log)
     scrubThread = WorkerThread("scrub") { _, worker in scrubber.run { worker.isStopping } }

@@ -106,6 +106,12 @@ enum Limits {
   /// The maximum service addresses and drained nodes per cluster. See docs/guides/ADDRESSES.md.
   static let services = 256
   static let drainedNodes = 256
+  /// The maximum number of quotas. A change to one, and a range deletion, visits them all.
+  static let quotas = 4096
+  /// The key versions that one step of a `UsageScan` visits, in a few milliseconds.
+  static let usageVersionsPerStep = 10_000
+  /// The number of prefixes whose usage a scan tracks.
+  static let usagePrefixes = 2000
   /// The maximum users and roles. Below feature level 5, every auth change rehashes them all.
   static let users = 10_000
   static let roles = 1000

@@ -180,7 +180,11 @@ public struct Store: Sendable {
     let next = contents.revision.next
     switch operation {
     case .put(let put):
-      if let rejection = contents.rejection(of: put) { return result(.refused(rejection)) }
+      if let rejection = contents.rejection(of: put)
+        ?? contents.quotaRejection(put.key, valueBytes: put.value.count)
+      {
+        return result(.refused(rejection))
+      }
       let previous = write(put, at: next)
       contents.revision = next
       return result(.put(previous: previous))
@@ -197,6 +201,9 @@ public struct Store: Sendable {
       guard contents.admits(put.origin) else {
         return result(.refused(.futureRevision(current: contents.revision)))
       }
+      if let rejection = contents.quotaRejection(put.key, valueBytes: put.value.count) {
+        return result(.refused(rejection))
+      }
       let isImplicit = level >= FeatureLevel(4)
       let granted = grant(
         isImplicit ? put.lease : nil, timeToLive: timeToLive, for: user, isImplicit: isImplicit)
@@ -211,6 +218,7 @@ public struct Store: Sendable {
           operation, at: contents.appliedIndex, time: contents.appliedTime))
     case .rights(let changes):
       return result(contents.auth.apply(changes, uniqueID: contents.uniqueID))
+    case .quota(let quota): return execute(quota)
     case .settle(let name, let sentAgo): return resolve(name, sentAgo: sentAgo, for: user)
     }
   }

@@ -27,6 +27,7 @@ public struct StoreView: Sendable {
   var timestamps = RevisionTimeTable()
   var services = ServiceAddressTable()
   var auth = AuthTable()
+  var quotas = QuotaTable()
   var legacyCompaction: LegacyCompactionTable?
   /// The history of claims, acquisitions and releases of the virtual IP.
   public internal(set) var addresses = VIPClaimHistory()

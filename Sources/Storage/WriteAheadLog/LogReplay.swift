@@ -1,4 +1,18 @@
+package import BinaryCodec
 internal import RaftTypes
+
+/// Bounds the memory for the log at startup, which can be as large as the store. Commands beyond it
+/// are read from disk again when they are applied.
+package struct LogLoadLimit {
+  /// The size of the newest entries, which are loaded.
+  let bytes: Int
+  /// Whether a command must be loaded however old it is.
+  let isNeeded: (Bytes) -> Bool
+
+  package init(bytes: Int, isNeeded: @escaping (Bytes) -> Bool) {
+    (self.bytes, self.isNeeded) = (bytes, isNeeded)
+  }
+}
 
 /// Rebuilds the in-memory log by applying records in order.
 struct LogReplay: Equatable {
@@ -7,6 +21,10 @@ struct LogReplay: Equatable {
   private(set) var base: LogPosition
   private(set) var slots: [LogSlot]
 
+  /// For each of the first slots, the weight of a command that was emptied, or zero.
+  private(set) var unloadedWeights: [UInt32] = []
+  /// The weight of the slots after those.
+  private var loadedWeight = 0
   private var lastSkipped: LogIndex
 
   /// - Parameter lastSkipped: the index of the last entry that replay passed over without loading
@@ -56,6 +74,20 @@ struct LogReplay: Equatable {
     return true
   }
 
+  /// Empties the oldest commands until the limit is met. The last entry always stays.
+  mutating func unload(to limit: LogLoadLimit) {
+    while loadedWeight > limit.bytes, unloadedWeights.count < slots.count - 1 {
+      unloadedWeights.append(0)
+      let offset = unloadedWeights.count - 1
+      guard case .entry(let entry) = slots[offset] else { continue }
+      loadedWeight -= entry.weight
+      guard case .command(let command) = entry.payload, !limit.isNeeded(command) else { continue }
+      unloadedWeights[offset] = UInt32(entry.weight)
+      slots[offset] = .entry(
+        Entry(position: entry.position, logTime: entry.logTime, payload: .command([])))
+    }
+  }
+
   /// Whether the entry at `index` was skipped during replay instead of being loaded into memory.
   func hasSkipped(_ index: LogIndex) -> Bool { index <= lastSkipped }
 
@@ -64,13 +96,18 @@ struct LogReplay: Equatable {
   ) {
     let start = slots.first?.position.index ?? base.index.next
     if first.index <= start {
-      slots = []
+      (slots, unloadedWeights, loadedWeight) = ([], [], 0)
       base = LogPosition(term: base.term, index: first.index.previous)
     } else {
-      slots.removeLast(last.index.next.distance(from: first.index))
+      let kept = first.index.distance(from: start)
+      unloadedWeights.removeLast(max(0, unloadedWeights.count - kept))
+      for case .entry(let entry) in slots[kept...] { loadedWeight -= entry.weight }
+      loadedWeight = kept == unloadedWeights.count ? 0 : loadedWeight
+      slots.removeLast(slots.count - kept)
     }
     if let entries {
       slots.append(contentsOf: entries.map(LogSlot.entry))
+      for entry in entries { loadedWeight += entry.weight }
     } else {
       for index in first.index.number...end.number {
         slots.append(.faulty(LogPosition(term: first.term, index: LogIndex(index))))
@@ -84,6 +121,7 @@ struct LogReplay: Equatable {
         let first = slots.first?.position.index
       else { continue }
       slots[entry.index.distance(from: first)] = .entry(entry)
+      if entry.index.distance(from: first) >= unloadedWeights.count { loadedWeight += entry.weight }
     }
   }
 }

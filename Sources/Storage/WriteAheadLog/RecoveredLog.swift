@@ -8,6 +8,7 @@ struct RecoveredLog<Files: FileSystem> {
   let file: Files.File
   private(set) var batch: RecordBatch
   private(set) var replay: LogReplay
+  private let limit: LogLoadLimit?
   // The location of the first record to load into memory. Earlier records in the same segment are
   // only verified, and earlier segments are not read.
   private let replayStart: RecordLocation
@@ -53,13 +54,13 @@ struct RecoveredLog<Files: FileSystem> {
   /// - Parameter tail: how many bytes to load from segments that the snapshot fully covers.
   static func read(
     _ files: Files, _ identity: DiskIdentity, covered: LogIndex, tail: Int,
-    _ notes: inout [LogRecoveryDiagnostic]
+    limit: LogLoadLimit? = nil, _ notes: inout [LogRecoveryDiagnostic]
   ) throws(LogError) -> RecoveredLog {
     var attemptNotes = notes
-    var log = try RecoveredLog(files, identity, covered: covered, tail: tail, &attemptNotes)
+    var log = try RecoveredLog(files, identity, covered: covered, tail: tail, limit, &attemptNotes)
     if log.needsFullReplay {
       attemptNotes = notes
-      log = try RecoveredLog(files, identity, covered: .zero, tail: 0, &attemptNotes)
+      log = try RecoveredLog(files, identity, covered: .zero, tail: 0, limit, &attemptNotes)
     }
     notes = attemptNotes
     return log
@@ -67,8 +68,9 @@ struct RecoveredLog<Files: FileSystem> {
 
   private init(
     _ files: Files, _ identity: DiskIdentity, covered: LogIndex, tail: Int,
-    _ notes: inout [LogRecoveryDiagnostic]
+    _ limit: LogLoadLimit?, _ notes: inout [LogRecoveryDiagnostic]
   ) throws(LogError) {
+    self.limit = limit
     let headers = try Self.headers(files, identity)
     let start = headers.lastIndex { $0.isReset } ?? 0
     obsoleteSegments = headers[..<start].map {
@@ -180,6 +182,7 @@ struct RecoveredLog<Files: FileSystem> {
       needsFullReplay = !replay.skip(header)
     } else {
       try replayRecord(record, path)
+      if let limit { replay.unload(to: limit) }
     }
     if record.body == nil {
       notes.append(

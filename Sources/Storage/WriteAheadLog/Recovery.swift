@@ -21,6 +21,8 @@ public struct Recovery: Equatable, Sendable {
   package var possiblyTornFrom: LogIndex?
   /// Where the log ended at a clean stop, if the disk has since lost entries up to there.
   package var lostEnd: LogPosition?
+  /// For each of the first slots, the weight of a command that `LogLoadLimit` left empty, or zero.
+  package var unloadedWeights: [UInt32] = []
 
   /// The snapshot to restore the state machine from. Nil if the log is replayed from entry 1, or if
   /// the required snapshot is corrupt.

@@ -14,7 +14,8 @@ public struct SnapshotReader<Files: FileSystem> {
   private let header: [UInt8]
   private let bodyOffset: Int
   private let seed: UInt32
-  private var offset: Int
+  /// How far `next` has read the file.
+  package private(set) var offset: Int
   private var checksum: UInt32
   private var totals = SnapshotTrailerTotals()
   private var isFinished = false

@@ -25,6 +25,15 @@ extension WriteAheadLog {
     _ files: Files, _ options: LogOptions = LogOptions(), renewal: DiskIncarnation,
     restoring restore: (inout SnapshotReader<Files>) throws(LogError) -> Void = { _ in }
   ) throws(LogError) -> LogOpenResult<Files> {
+    try open(files, options, renewal: renewal, loading: nil, restoring: restore)
+  }
+
+  /// - Parameter limit: If set, `Recovery.unloadedWeights` names the commands that are left empty.
+  package static func open(
+    _ files: Files, _ options: LogOptions = LogOptions(), renewal: DiskIncarnation,
+    loading limit: LogLoadLimit?,
+    restoring restore: (inout SnapshotReader<Files>) throws(LogError) -> Void
+  ) throws(LogError) -> LogOpenResult<Files> {
     var notes: [LogRecoveryDiagnostic] = []
     guard var identity = try IdentityFile.read(files, repairing: true, &notes) else {
       try rejectDataWithoutIdentity(files)
@@ -35,7 +44,7 @@ extension WriteAheadLog {
       files, identity.cluster, &notes, restoring: restore)
     let opened = try RecoveredLog.read(
       files, identity, covered: snapshotDirectory.usable.first?.descriptor.position.index ?? .zero,
-      tail: options.readTail, &notes)
+      tail: options.readTail, limit: limit, &notes)
     let (state, continuity) = try reconcile(snapshotDirectory, opened.replay, &notes)
     let hardStateFile: HardStateFile<Files>
     if let found = try HardStateFile.open(files, identity, &notes) {
@@ -64,7 +73,8 @@ extension WriteAheadLog {
         damaged: snapshotDirectory.damaged.filter(\.isRepairable).map(\.position),
         slots: continuity == .contiguous ? opened.replay.slots : [], notes: notes,
         possiblyTornFrom: log.possiblyTornFrom,
-        lostEnd: log.last < log.syncedEnd ? log.syncedEnd : nil))
+        lostEnd: log.last < log.syncedEnd ? log.syncedEnd : nil,
+        unloadedWeights: continuity == .contiguous ? opened.replay.unloadedWeights : []))
   }
 
   /// Durably deletes the hard state but keeps the log. The next `open` then gives the disk a new

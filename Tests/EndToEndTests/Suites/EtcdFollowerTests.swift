@@ -68,9 +68,9 @@ extension EndToEnd {
           + #""sort_order":"DESCEND","limit":1}}"#
         let body = #"{"success":[\#(last),{"request_delete_range":{"key":"cC81"}},\#(last)]}"#
         try connection.send(
-          "POST /v3/kv/txn HTTP/1.1\r\nHost: localhost\r\n"
+          "POST /v3/kv/txn HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n"
             + "Content-Length: \(body.utf8.count)\r\n\r\n\(body)")
-        let tokens = try #require(try connection.reply()).text.utf8.split(separator: 0x22)
+        let tokens = try connection.readText { _ in false }.utf8.split(separator: 0x22)
         let keys = tokens.filter { $0.starts(with: "cC8".utf8) }
         #expect(keys.map { String(decoding: $0, as: UTF8.self) } == ["cC81", "cC80"])
       }

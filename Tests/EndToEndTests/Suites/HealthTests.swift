@@ -37,7 +37,9 @@ extension EndToEnd {
 
     private func disagreements(in site: SecureSite, _ state: BadState) async throws -> [String] {
       let client = "\(site.user) --endpoints \(site.urls) --timeout 3s"
-      async let isWritten = site.succeeds("kvctl put app/a 1 \(client)")
+      // At the memory limit, a reserve still admits a few smaller writes.
+      let value = String(repeating: "1", count: state.cause == "memory_full" ? 17 << 10 : 1)
+      async let isWritten = site.succeeds("kvctl put app/a \(value) \(client)")
       async let isRead = site.succeeds("kvctl get app/first \(client)")
       let status = try await site.sh("kvctl status -o json")
       let cluster = JSONFields(status.output)
@@ -51,7 +53,8 @@ extension EndToEnd {
       let leader = site.cluster.endpoint(cluster["leader"].flatMap { Int($0) } ?? 2)
       let curl = "curl -sf -m 3 --cacert \(site.ca) -u ann:\(SecureSite.password)"
       async let isWrittenByGRPC = site.succeeds(
-        "etcdctl put app/b 1 \(site.user) --endpoints https://\(leader) --command-timeout 3s")
+        "etcdctl put app/b \(value) \(site.user) --endpoints https://\(leader) --command-timeout 3s"
+      )
       async let isVIPServed = site.succeeds("\(curl) https://\(site.cluster.vip)/v1/status")
       async let isAddressDown = site.succeeds(
         "kvctl address ls --timeout 1s >list; grep -q 10.77.0.50 list; ! ip a | grep 10.77.0.50")

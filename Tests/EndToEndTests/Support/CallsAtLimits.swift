@@ -26,6 +26,8 @@ struct CallsAtLimits {
     try etcd()
     try usersAndRoles()
     try addresses()
+    let prefix = String(repeating: "%FE", count: SizeLimits.keyBytes)
+    try call("PUT /v1/quotas", query: "?prefix=\(prefix)&size=\(UInt64.max)&keys=\(UInt64.max)")
   }
 
   private mutating func keys() throws {

@@ -3,7 +3,7 @@ import ClientProtocol
 /// Every kind of command. Exhaustive switches here and in `MaxSizeCommandGenerator` make a new
 /// command fail to compile until the tests generate it.
 enum CommandKind: CaseIterable {
-  case put, putFor, add, delete, transaction, compact, raiseRevision, release, settle
+  case put, putFor, add, delete, transaction, compact, raiseRevision, release, settle, quota
   case openSession, renewSession, closeSession
   case grantLease, renewLeases, revokeLease, expireLeases
   case defineService, removeService, moveService, drainNode, revokeService, assignService
@@ -22,6 +22,7 @@ enum CommandKind: CaseIterable {
     case .raiseRevision: [.raiseRevision]
     case .release: [.release]
     case .settle: [.settle]
+    case .quota: [.quota]
     case .session(.open): [.openSession]
     case .session(.renew): [.renewSession]
     case .session(.close): [.closeSession]

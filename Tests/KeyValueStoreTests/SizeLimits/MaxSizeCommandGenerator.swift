@@ -103,9 +103,8 @@ struct MaxSizeCommandGenerator {
     let assignment = store.services.entries[address]?.hold?.number
     let user = Self.name(pick(["ann", "bob"]))
     let role = Self.name(pick(["web", "ops"]))
-    let addUserAndRole: [Command.Operation] = [
-      .rights([.addUser(user, password: nil)]), .rights([.addRole(role)]),
-    ]
+    let addUser = Command.Operation.rights([.addUser(user, password: nil)])
+    let addUserAndRole = [addUser, .rights([.addRole(role)])]
     let permission = Permission(pick(Permission.Access.allCases), on: range())
     let permit = Command.Operation.rights([.permit(role: role, permission)])
     let grantRole = Command.Operation.rights([.grant(role: role, to: user)])
@@ -124,6 +123,7 @@ struct MaxSizeCommandGenerator {
       let lock = LockGuard(name: Self.lock, token: store.revision.next)
       return [.put(Put(key: Self.lock + bytes("/1"), value: value())), .release(lock)]
     case .settle: return [.settle(operationName(), sentAgo: 0)]
+    case .quota: return [.quota(Quota(prefix: pick(keys), size: .max, keys: pick([nil, .max])))]
     case .openSession: return [.session(.open(timeToLive: .max))]
     case .renewSession: return [.session(.renew(session))]
     case .closeSession: return [.session(.open(timeToLive: .max)), .session(.close(session))]

@@ -60,11 +60,13 @@ struct RoundTripTests {
     }
     try pair.apply(.command(Command(.rights(administrators)).encoded()[...]))
     let later: [CommandKind] =
-      level < .newest ? [.redefineService, .confirmService, .pinService, .resumeService] : []
+      level < .newest
+      ? [.redefineService, .confirmService, .pinService, .resumeService, .quota] : []
     let available = CommandKind.allCases.filter { !later.contains($0) }
     var (kinds, tables) = (Set(available), Set(SnapshotTableTag.allCases))
     // Only a store that was compacted at level 1 has this table; `fullTable` covers it.
     tables.remove(.legacyCompaction)
+    if later.contains(.quota) { tables.remove(.quotas) }
     for kind in (0..<3).flatMap({ _ in random.shuffled(available) }) {
       for command in random.commands(kind, on: pair.original) {
         try command.operation.checkSizes()
@@ -81,6 +83,8 @@ struct RoundTripTests {
       for (table, hash) in zip(pair.copy.view().tables, empty) where table.stateHash != hash {
         tables.remove(type(of: table).name)
       }
+      // An empty store has no such table to compare with.
+      if !pair.copy.quotas.isEmpty { tables.remove(.quotas) }
     }
     #expect(kinds.isEmpty, "never applied")
     #expect(tables.isEmpty, "never in a snapshot")

@@ -45,6 +45,13 @@ extension Store {
       for second in 1...5000 as ClosedRange<UInt64> {
         apply(.put(Put(key: [1], value: [])), time: second * 1000)
       }
+    case .quotas:
+      // Only the last is long, because each change rehashes the whole table.
+      for number in 0...Limits.quotas {
+        let padding = Bytes(repeating: 1, count: number < Limits.quotas - 1 ? 0 : 4000)
+        apply(.quota(Quota(prefix: bytes("\(number)") + padding, size: .max, keys: .max)))
+      }
+      #expect(quotas.count == Limits.quotas)
     case .rights: fillPermissions()
     case .services:
       for number in 0...UInt8.max { apply(.service(.define(Self.plainService(number)))) }

@@ -23,7 +23,7 @@ struct BaselineComparison {
     let advice =
       isWithinTolerance
       ? "" : permille > 0 ? ": costs more than it did" : ": costs less; renew the baseline"
-    return "\(cost.load.padded(to: 6, left: false)) \(cost.instructions) instructions, "
+    return "\(cost.load.padded(to: 8, left: false)) \(cost.instructions) instructions, "
       + "baseline \(baseline.instructions), \(percent)\(advice)"
   }
 }

@@ -39,12 +39,12 @@ struct CostBaseline: Equatable {
       # runtime and of the allocator are recorded only. After a change that means it:
       # scripts/instructions --renew
       compiler: \(compiler)
-      #load instructions   retains  releases allocations
+      #load    instructions   retains  releases allocations
 
       """
     return costs.reduce(into: head) { text, cost in
       let fields = [cost.instructions, cost.retains, cost.releases, cost.allocations]
-      text += cost.load.padded(to: 6, left: false)
+      text += cost.load.padded(to: 8, left: false)
       for (field, width) in zip(fields, [12, 10, 10, 12]) { text += "\(field)".padded(to: width) }
       text += "\n"
     }

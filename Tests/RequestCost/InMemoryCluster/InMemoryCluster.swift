@@ -3,6 +3,7 @@ import HTTPAPI
 import NIOCore
 import NIOEmbedded
 import RaftTypes
+import Replica
 
 /// Three nodes and their clients on one thread in virtual time, so that the same input always
 /// executes the same instructions.
@@ -51,6 +52,14 @@ final class InMemoryCluster {
       channel.connect(to: try SocketAddress(ipAddress: "127.0.0.1", port: 1), promise: nil)
       connections.append(channel)
     }
+  }
+
+  /// Does what the handshakes of real nodes do, so that the cluster can leave feature level 1.
+  func announceLevels() throws {
+    for node in nodes {
+      for peer in nodes where peer !== node { node.offer(.peerLevel(peer.id, .newest)) }
+    }
+    try runUntilIdle()
   }
 
   /// Sends the requests concurrently, one per connection, and requires status 200 for each.

@@ -18,7 +18,7 @@ package enum ClientErrorClassifier {
     switch error.code {
     case .badRequest, .methodNotAllowed, .tooLarge, .futureRevision, .compacted, .leaseNotFound,
       .sessionExpired, .leaseExists, .locked, .lockLost, .notANumber, .operationDiffers, .settled,
-      .unauthenticated, .permissionDenied, .alreadyExists:
+      .unauthenticated, .permissionDenied, .alreadyExists, .quotaExceeded:
       true
     case .notLeader, .noQuorum, .timeout, .overloaded, .diskFull, .memoryFull, .starting, .stopping,
       .transferring, .transferFailed, .connectionLost, .notFound, .compareFailed, .internalError,

@@ -123,7 +123,8 @@ private enum RequiredPermission {
     // lease is the holder's entry in the lock's wait queue. Write permission on the queue's key
     // range is therefore enough.
     case .release(let guarded): return lock + [.write(guarded.places)]
-    case .lease(.pass), .compact, .raiseRevision, .service, .rights: return lock + [.everything]
+    case .lease(.pass), .compact, .raiseRevision, .service, .rights, .quota:
+      return lock + [.everything]
     }
   }
 

@@ -12,6 +12,7 @@ extension ReferenceStore {
     guard let key = command.key else { return applyIfLockHeld(command, index) }
     guard let known = operations[Array(key.name)] else {
       let result = applyIfLockHeld(command, index)
+      if case .refused(.quotaExceeded) = result.outcome { return result }
       operations[Array(key.name)] = IdempotentWrite(fingerprint: key.fingerprint, response: result)
       return result
     }

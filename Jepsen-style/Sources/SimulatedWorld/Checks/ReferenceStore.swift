@@ -52,6 +52,8 @@ struct ReferenceStore {
   private var time: UInt64 = 0
   private(set) var permissions = AuthReferenceModel()
 
+  private var quotas: [String: Quota] = [:]
+
   var leases: [UInt64: Lease] = [:]
   var leaseClock: UInt64 = 0
   /// Leases that have expired since this list was last cleared.
@@ -104,6 +106,7 @@ struct ReferenceStore {
     switch operation {
     case .put(let put):
       if let unknown = unknownLease(put) { return rejected(.leaseNotFound(unknown)) }
+      if let rejection = quotaRejection(of: [put]) { return rejected(rejection) }
       let previous = write(put, next)
       revision = next
       return result(.put(previous: previous))
@@ -136,7 +139,29 @@ struct ReferenceStore {
     // Simulated clients never send this operation.
     case .service: return rejected(.malformed)
     case .rights(let changes): return result(permissions.apply(changes))
+    case .quota(let quota):
+      quotas[Self.text(quota.prefix)] = quota.isUnlimited ? nil : quota
+      return result(.quotaChanged)
     }
+  }
+
+  /// Names the first put's innermost quota that is exceeded. Only puts and transactions write
+  /// under the simulated quotas.
+  private func quotaRejection(of puts: [Put]) -> StoreRejection? {
+    guard !quotas.isEmpty else { return nil }
+    var counts = quotas.mapValues { items(.prefix($0.prefix), at: .max).count }
+    for put in puts {
+      let isNew = items(.key(put.key), at: .max).isEmpty
+      for (name, quota) in quotas.sorted(by: { $0.key.count > $1.key.count })
+      where put.key.starts(with: quota.prefix) && !quota.warnsOnly {
+        if isNew { counts[name, default: 0] += 1 }
+        if isNew, let limit = quota.keys, counts[name, default: 0] > limit {
+          return .quotaExceeded(Quota(prefix: quota.prefix, keys: limit))
+        }
+        if quota.size == 0 { return .quotaExceeded(Quota(prefix: quota.prefix, size: 0)) }
+      }
+    }
+    return nil
   }
 
   /// The ID of a lease or session created by the entry at `index`.
@@ -172,6 +197,8 @@ struct ReferenceStore {
     for case .put(let put) in branch {
       if let unknown = unknownLease(put) { return rejected(.leaseNotFound(unknown)) }
     }
+    let puts = branch.compactMap { if case .put(let put) = $0 { put } else { nil } }
+    if let rejection = quotaRejection(of: puts) { return rejected(rejection) }
     for step in branch {
       switch step {
       case .put(let put):

@@ -168,7 +168,7 @@ struct SafetyOracle {
         if case .put(let put) = step { number(put.value.suffix(8)) } else { nil }
       }
     case .delete, .compact, .session, .lease, .add, .settle, .release, .service, .rights,
-      .raiseRevision:
+      .raiseRevision, .quota:
       return []
     }
   }

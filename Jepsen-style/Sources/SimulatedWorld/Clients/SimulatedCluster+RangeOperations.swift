@@ -11,6 +11,9 @@ extension SimulatedCluster {
     if let session = clients[index].session, clientRandom.chance(1, in: 12) {
       return .edit(.session(.renew(session)), value: nil)
     }
+    if parameters.limitsClients, clientRandom.chance(1, in: 10) {
+      return .edit(.quota(quota()), value: nil)
+    }
     if parameters.manyKeys > 0, clientRandom.chance(1, in: 4) { return nextLargeOperation(index) }
     switch clientRandom.below(12) {
     case 0...3: return .rangeRead(query(index))
@@ -56,6 +59,17 @@ extension SimulatedCluster {
       query.range = all
       return .rangeRead(query)
     }
+  }
+
+  /// The reference model does not know when history is freed, so a size admits either no write or
+  /// all. Replicas compare their sizes in the state hash.
+  private func quota() -> Quota {
+    let prefix = ["x", "x1", "m", "m1"][Int(clientRandom.below(4))]
+    let most = prefix.hasPrefix("x") ? Self.keyCount : 300
+    return Quota(
+      prefix: Array(prefix.utf8)[...], size: [nil, nil, 1 << 40, 0][Int(clientRandom.below(4))],
+      keys: clientRandom.chance(1, in: 4) ? nil : clientRandom.below(most),
+      warnsOnly: clientRandom.chance(1, in: 6))
   }
 
   private static var keyCount: UInt64 { 6 }

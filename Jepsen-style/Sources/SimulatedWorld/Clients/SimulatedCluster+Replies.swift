@@ -114,11 +114,12 @@ extension SimulatedCluster {
       clients[index].session = id
       try completeOperation(index, .ok, nil)
     case .refused(let rejection):
+      if case .quotaExceeded = rejection { reach(.quotaRejected) }
       if case .sessionExpired = rejection { clients[index].session = nil }
       // The command was committed but rejected. An earlier attempt may still have taken effect.
       try completeOperation(index, operation.isUncertain ? .unknown : .failed, nil, inLog: true)
     case .deleted, .compacted, .lease, .renewed, .added, .settled, .serviceChanged,
-      .rightsChanged:
+      .rightsChanged, .quotaChanged:
       try oracle.recordResponse(stamp)
       try completeOperation(index, .ok, nil)
     }

@@ -11,6 +11,7 @@ package enum Situation: String, CaseIterable, Sendable {
   case unknownOutcome, leaseRead, staleReadAfterStart, staleReadWithoutLeader
   case writeWithoutResponse, writeResent, barrier, leaseExpired, lockGranted, serviceLockGranted
   case sessionUsed, revisionWatched, watchResumed, leaderObserved, leaderBatchObserved
+  case quotaRejected, memoryReserveUsed, logLeftOnDisk
 
   // Liveness checks that ran to their end.
   case stableLeaderConverged, faultToleranceTried, servedBesideDegradedNodes, hungLeaderReplaced
@@ -31,6 +32,7 @@ package enum Situation: String, CaseIterable, Sendable {
       switch profile {
       case .swarm: runsPerThousand.swarm
       case .hosts: runsPerThousand.hosts
+      case .quotas: [.quotaRejected: 50, .memoryReserveUsed: 80, .logLeftOnDisk: 420][self] ?? 0
       // These profiles repeat parts of `swarm`, to narrow down a failure.
       case .calm, .network, .disks, .machines, .members: 0
       }
@@ -47,7 +49,7 @@ package enum Situation: String, CaseIterable, Sendable {
     case .snapshotInstalled: (225, 245)
     case .entryReadForFollower: (285, 290)
     case .entryReadForRepair: (30, 0)
-    case .entryReadToApply: (0, 0)
+    case .entryReadToApply, .quotaRejected, .memoryReserveUsed, .logLeftOnDisk: (0, 0)
     case .emptyLogRead: (11, 0)
     case .tornWriteDiscarded: (0, 0)
     case .startWithoutState: (0, 0)
@@ -142,6 +144,9 @@ package enum Situation: String, CaseIterable, Sendable {
     case .equallySlowNodes: "All nodes become equally slow, and the leader stays."
     case .slowFailover: "A quorum with slow disks replaces its leader."
     case .plannedHandover: "A planned move or restart under load fails no request."
+    case .quotaRejected: "A write is rejected because of a quota."
+    case .memoryReserveUsed: "A node at its memory limit accepts a write from the reserve."
+    case .logLeftOnDisk: "A node starts without loading all of its log."
     case .lastLeasesExpired: "The leases that are no longer renewed expire on time."
     case .vipClaimed: "A node claims the VIP."
     case .serviceAddressClaimed: "A host claims a service address."

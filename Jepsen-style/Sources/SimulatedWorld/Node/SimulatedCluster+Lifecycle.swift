@@ -60,9 +60,11 @@ extension SimulatedCluster {
   ) throws(SimulationViolation) -> (WriteAheadLog<SimulatedDisk>, Recovery, Store)? {
     let openResult: LogOpenResult<SimulatedDisk>
     var state: Result<Store, SnapshotError>?
+    let limit = LogLoadLimit(bytes: 256, isNeeded: AddressTablePreview.dependsOn)
     do throws(LogError) {
       openResult = try WriteAheadLog.open(
-        node.disk, logOptions, renewal: newIncarnation()
+        node.disk, logOptions, renewal: newIncarnation(),
+        loading: parameters.limitsClients ? limit : nil
       ) { reader throws(LogError) in
         state = try SnapshotLoader.read(&reader)
       }
@@ -79,6 +81,7 @@ extension SimulatedCluster {
     }
     node.incarnation = recovery.identity.incarnation
     try checkRecovery(node, log, recovery)
+    if recovery.unloadedWeights.contains(where: { $0 > 0 }) { reach(.logLeftOnDisk) }
     guard let snapshot = recovery.snapshot else { return (log, recovery, Store()) }
     guard case .success(let store)? = state else {
       throw SimulationViolation(
@@ -130,6 +133,7 @@ extension SimulatedCluster {
     settings.limits.minIdleBytes = 1 << 10
     settings.limits.minShutdownSnapshotBytes = 1 << 10
     settings.limits.minSnapshotEntries = parameters.markEntries
+    if parameters.limitsClients { settings.limits.memoryReserve = MemoryLimitChecker.reserve }
     settings.limits.chunkBytes = parameters.chunkBytes
     // In some simulations, let the replica do very little work per event-loop iteration. This
     // forces it to postpone applying entries and to evaluate transactions off the event loop.

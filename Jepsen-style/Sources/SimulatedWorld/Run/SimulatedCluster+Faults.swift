@@ -106,6 +106,10 @@ extension SimulatedCluster {
           exempt(.putAcceptedBelowMemoryLimit)
           continue
         }
+        if parameters.limitsClients, node.process?.memoryChecker.spendReserve(on: bytes) == true {
+          reach(.memoryReserveUsed)
+          continue
+        }
         throw SimulationViolation(
           "memory: \(node.id) appends \(entry.position), a put that it received at its limit")
       }

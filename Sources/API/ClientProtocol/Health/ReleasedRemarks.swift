@@ -54,7 +54,7 @@ package enum ReleasedRemarks {
   package static func remarks(for conditions: [NodeCondition]) -> [String] {
     let later: [HealthCode] = [
       .logCorrupt, .stateCorrupt, .tlsReloadFailed, .diskError, .clientsClosed, .auditFailing,
-      .logBlocked,
+      .logBlocked, .budgetExhausted,
     ]
     return conditions.filter { !later.contains($0.code) }.map(\.message)
   }

@@ -40,6 +40,11 @@ struct AuditedAction {
   ) {
     (action, isChange) = ("\(operation.traits.auditAction)", operation.traits.isAudited)
     detail = operation.auditDetail
+    if case .quota(let quota) = operation {
+      keys.append(quota.prefix)
+      detail =
+        "size \(quota.size?.description ?? "none"), keys \(quota.keys?.description ?? "none")"
+    }
     if case .rights(let changes) = operation {
       action = changes.map(\.auditAction).joined(separator: ", ")
       for change in changes { collectPermission(of: change) }

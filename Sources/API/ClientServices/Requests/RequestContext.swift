@@ -19,6 +19,8 @@ package final class RequestContext {
   package var minIndex: LogIndex?
   /// The consistency of read-only transactions.
   package var transactionConsistency = Consistency.linearizable
+  /// The budget for the request's watches. Nil for the node's own requests.
+  package var watchAdmission: (any WatchAdmission)?
   package private(set) var isEnded = false
   /// Nil unless the client's connection is being drained.
   package private(set) var interruption: Interruption?
@@ -87,7 +89,7 @@ package final class RequestContext {
   /// up after a canceled request.
   func detached() -> RequestContext {
     let context = RequestContext(services, caller: caller, timeout: timeout)
-    context.minIndex = minIndex
+    (context.minIndex, context.watchAdmission) = (minIndex, watchAdmission)
     return context
   }
 

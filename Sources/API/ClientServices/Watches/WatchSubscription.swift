@@ -2,6 +2,13 @@ package import ClientProtocol
 package import Determinism
 package import RaftTypes
 
+/// One user's share of a node's watches.
+package protocol WatchAdmission: AnyObject {
+  /// Counts a watch, unless the budget is exhausted.
+  func admitWatch() -> Bool
+  func releaseWatch()
+}
+
 /// A subscription to a watch or to a single change. The consumer pulls each event, so nothing is
 /// buffered for a slow consumer; missed events are read from the store's history.
 package final class WatchSubscription: SubscriptionConsumer {
@@ -39,6 +46,7 @@ package final class WatchSubscription: SubscriptionConsumer {
   /// waiting.
   private var pendingEnd: WatchUpdate?
   private var isOpened = false
+  private var isAdmitted = false
   /// Whether an access denial ends the watch instead of being retried. Set after the first reply,
   /// or once this node has caught up with the leader's permissions.
   private var isDenialFinal = false
@@ -58,6 +66,7 @@ package final class WatchSubscription: SubscriptionConsumer {
     rejectsFutureRevision = options.rejectsFutureRevision
     outlastsOverload = options.outlastsOverload
     context.onEnd {
+      if self.isAdmitted { self.context.watchAdmission?.releaseWatch() }
       self.subscription?.cancel()
       (self.subscription, self.consumer) = (nil, nil)
     }
@@ -103,6 +112,8 @@ package final class WatchSubscription: SubscriptionConsumer {
   }
 
   private func subscribe() {
+    isAdmitted = isAdmitted || context.watchAdmission?.admitWatch() ?? true
+    guard isAdmitted else { return finish(.tooManyWatches) }
     let subscription = context.services.port.subscribe(call, for: self)
     self.subscription = subscription
     if isProgressPending { subscription.requestProgress() }

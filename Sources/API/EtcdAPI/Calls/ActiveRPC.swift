@@ -1,4 +1,5 @@
 internal import BinaryCodec
+internal import ClientConnections
 internal import ClientProtocol
 internal import ClientServices
 internal import Determinism
@@ -8,7 +9,13 @@ internal import NIOCore
 /// authenticates the client and passes its messages to the method's handler. It ends the
 /// `RequestContext` when the client or the server ends the RPC.
 final class ActiveRPC: RPCResponseSink {
-  private let method: RPCMethod
+  let method: RPCMethod
+  private let client: ConnectedClient
+  /// What the call counts against: its user, or until that is known the client's address.
+  private(set) var account: ClientAccount
+  /// Whether the call counts as a request in flight.
+  private var isCounted = false
+  private var hasMessage = false
   private var output: (any RPCResponseSink)?
   private var context: RequestContext?
   private var handler: (any RPCMessageHandler)?
@@ -23,8 +30,9 @@ final class ActiveRPC: RPCResponseSink {
   /// - Parameter timeout: the client's deadline, if it has one.
   init(
     methodAt index: Int, on server: EtcdServer, timeout: TimeSpan?, _ credential: Credential?,
-    to output: any RPCResponseSink
+    from client: ConnectedClient, to output: any RPCResponseSink
   ) {
+    (self.client, account) = (client, client.anonymous)
     (method, methodIndex) = (RPCMethods.all[index], index)
     self.output = output
     self.server = server
@@ -50,7 +58,8 @@ final class ActiveRPC: RPCResponseSink {
       guard self.output != nil else { return }
       switch result {
       case .success(let caller): self.begin(on: server, as: caller, timeout: timeout)
-      case .failure(let error): self.end(credential == nil ? .noUserName : GRPCStatus(error))
+      case .failure(let error):
+        self.end(GRPCStatus(denial: error, hasCredential: credential != nil))
       }
     }
   }
@@ -62,10 +71,22 @@ final class ActiveRPC: RPCResponseSink {
   var buffersInput: Bool { handler == nil || handler is UnaryCall }
 
   private func begin(on server: EtcdServer, as caller: Caller?, timeout: TimeSpan?) {
+    account = client.identify(caller)
+    account.countRequest()
+    if method.access != .anonymous, client.leaveReserve?(account) == false {
+      recordRejection(ClientError.connectionLimit.message)
+      return end(GRPCStatus(.unavailable, ClientError.connectionLimit.message))
+    }
+    if !isLongLived {
+      guard output?.admits(self) == true else { return end(.tooManyRequests) }
+      isCounted = true
+      account.add(1, to: .requests)
+    }
     let context = RequestContext(
       server.services, caller: caller,
       timeout: isLongLived ? Limits.timeout : min(timeout ?? Limits.timeout, Limits.maxTimeout))
     if let timeout, !isLongLived { context.limitDuration(to: timeout) }
+    context.watchAdmission = account
     self.context = context
     handler = method.makeHandler(
       EtcdCallContext(server: server, request: context, output: self), self)
@@ -77,6 +98,7 @@ final class ActiveRPC: RPCResponseSink {
 
   func receive(_ message: Bytes) {
     guard output != nil else { return }
+    hasMessage = true
     if let handler { handler.receive(message) } else { backlog.append(message) }
   }
 
@@ -93,14 +115,24 @@ final class ActiveRPC: RPCResponseSink {
   }
 
   /// Makes a stream or a wait end soon. Called repeatedly while the connection is drained.
-  func interrupt() {
+  func interrupt(isOverdue: Bool = false) {
     // A lease renewal in flight is completed, because its client may have no time for another.
     let isRenewing = (handler as? KeepAliveStream)?.isRenewing == true
-    if isLongLived, !method.isUnary, !isRenewing {
+    if isLongLived, !method.isUnary, !isRenewing, isOverdue || !awaitsFirstRenewal {
       end(.stopped)
     } else {
       context?.interrupt(.retry)
     }
+  }
+
+  /// Some clients open a stream for each renewal, and never repeat one that fails.
+  var awaitsFirstRenewal: Bool {
+    (!hasMessage || handler == nil) && method.path.hasSuffix("/LeaseKeepAlive")
+      && .now() - startTime < Limits.firstRenewal
+  }
+
+  func recordRejection(_ reason: String) {
+    client.recordRejection(of: method.path, for: account, reason: reason)
   }
 
   /// Ends the call because the client canceled it or disconnected.
@@ -108,7 +140,10 @@ final class ActiveRPC: RPCResponseSink {
 
   private func close(_ code: GRPCStatus.Code) {
     if output != nil {
-      server.statistics[methodIndex].finish(code, after: method.isUnary ? .now() - startTime : nil)
+      let duration = method.isUnary ? NIODeadline.now() - startTime : nil
+      server.statistics[methodIndex].finish(code, after: duration)
+      if isCounted { account.add(-1, to: .requests) }
+      if isCounted, let duration { client.recordDuration(duration, of: method.path, for: account) }
     }
     (output, handler, backlog) = (nil, nil, [])
     context.take()?.end()
@@ -128,6 +163,7 @@ final class ActiveRPC: RPCResponseSink {
 
   func end(_ status: GRPCStatus) {
     let output = output
+    if output != nil, status.isRejection { recordRejection(status.message) }
     close(status.code)
     output?.end(status)
   }
@@ -148,6 +184,8 @@ protocol RPCMessageHandler: AnyObject {
 
 /// The destination of a call's responses: a gRPC stream or the JSON gateway.
 protocol RPCResponseSink: AnyObject {
+  /// Called once a call that is not long-lived has been authenticated. Returns whether it may run.
+  func admits(_ call: ActiveRPC) -> Bool
   /// - Parameter onSent: Called when the client is ready for more.
   func send(_ message: [UInt8], onSent: (() -> Void)?)
   /// Sends a message whose large contents may be held by reference
@@ -170,6 +208,8 @@ protocol RPCResponseSink: AnyObject {
 }
 
 extension RPCResponseSink {
+  func admits(_ call: ActiveRPC) -> Bool { true }
+
   // A transport that receives the whole request before the call begins has nothing to withhold.
   func pauseInput() {}
   func resumeInput() {}

@@ -1,4 +1,5 @@
 internal import BinaryCodec
+internal import ClientConnections
 internal import ClientProtocol
 internal import ClientServices
 internal import KeyValueStore
@@ -8,8 +9,9 @@ internal import RaftTypes
 struct EtcdCallContext {
   let server: EtcdServer
   let request: RequestContext
-  let output: any RPCResponseSink
+  let output: ActiveRPC
 
+  var account: ClientAccount { output.account }
   var node: any EtcdNodeDelegate { server.node }
 
   func submit(

@@ -32,6 +32,9 @@ struct RPCMethod: Sendable {
     return method
   }
 
+  /// Whether the method may use the reserve of a budget that its own user has exhausted.
+  var isUrgent: Bool { access == .root || (kind != .unary && path.hasSuffix("/LeaseKeepAlive")) }
+
   var isUnary: Bool { kind == .unary }
 
   /// Creates a unary method.

@@ -1,3 +1,5 @@
+internal import ClientConnections
+internal import ClientProtocol
 internal import Synchronization
 
 /// The capacity of a `WeightedSemaphore`, which semaphores on several event loops may share.
@@ -13,13 +15,18 @@ final class SemaphoreCapacity: Sendable {
     let wake: @Sendable () -> Void
   }
 
-  private let limit: Int
+  let resource: ClientResource
+  private let share: FairShare
   private let taken = Atomic(0)
+  /// Counted apart from `taken`, so that light users neither wait for the queue nor starve it.
+  private let takenFromReserve = Atomic(0)
   private let isContended = Atomic(false)
   /// In order of arrival, at most one per semaphore.
   private let waiters = Mutex<[Waiter]>([])
 
-  init(_ limit: Int) { self.limit = limit }
+  init(_ limit: Int, of resource: ClientResource = .responseBytes) {
+    (share, self.resource) = (FairShare(limit: limit), resource)
+  }
 
   var used: Int { taken.load(ordering: .sequentiallyConsistent) }
   var hasWaiters: Bool { isContended.load(ordering: .sequentiallyConsistent) }
@@ -32,6 +39,19 @@ final class SemaphoreCapacity: Sendable {
     if hasWaiters { updateWaiters { _ in } }
   }
 
+  /// Takes `weight` from the reserve, if a user who holds `own` may. As below the limit, one job
+  /// may be heavier than all that is allowed.
+  func tryTakeReserve(_ weight: Int, own: Int, isUrgent: Bool) -> Bool {
+    let allowed = share.reserve(forUserWith: own, isUrgent: isUrgent)
+    guard allowed > 0, weight <= share.limit else { return false }
+    let (before, after) = takenFromReserve.add(weight, ordering: .relaxed)
+    if before == 0 || after <= allowed { return true }
+    releaseReserve(weight)
+    return false
+  }
+
+  func releaseReserve(_ weight: Int) { takenFromReserve.subtract(weight, ordering: .relaxed) }
+
   func enqueue(_ waiter: Waiter) { updateWaiters { $0.append(waiter) } }
 
   /// Removes a waiter. If its weight has already been taken, it is still woken.
@@ -39,7 +59,7 @@ final class SemaphoreCapacity: Sendable {
 
   private func takeIfFree(_ weight: Int) -> Bool {
     var current = used
-    while current == 0 || current + weight <= limit {
+    while current == 0 || current + weight <= share.limit {
       let result = taken.compareExchange(
         expected: current, desired: current + weight, ordering: .sequentiallyConsistent)
       if result.exchanged { return true }

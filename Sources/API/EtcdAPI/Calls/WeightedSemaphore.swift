@@ -1,7 +1,9 @@
+internal import ClientConnections
 internal import NIOCore
 
 /// A FIFO semaphore that limits the total weight of running jobs to a fixed capacity. A job that is
-/// heavier than the whole capacity starts when no other job is running.
+/// heavier than the whole capacity starts when no other job is running. The jobs of light
+/// users bypass the queue, within a reserve (`FairShare`).
 ///
 /// A semaphore is confined to one event loop. Semaphores that share a capacity are served
 /// round-robin, because each queues only its oldest job there.
@@ -13,6 +15,10 @@ final class WeightedSemaphore {
     fileprivate var isGranted = false
     /// Whether the permit is queued in a shared capacity, or its wakeup is in flight.
     fileprivate var awaitsWakeup = false
+
+    /// Charged from the request for the permit until its release.
+    fileprivate var account: ClientAccount?
+    fileprivate var isFromReserve = false
 
     init(weight: Int) { self.weight = weight }
   }
@@ -38,21 +44,42 @@ final class WeightedSemaphore {
 
   /// Grants `permit` and runs `start` once enough capacity is free, possibly before this method
   /// returns.
-  func acquire(_ permit: Permit, _ start: @escaping () -> Void) {
-    if !isStarting, tryAcquire(permit) { return start() }
+  func acquire(
+    _ permit: Permit, for account: ClientAccount? = nil, isUrgent: Bool = false,
+    _ start: @escaping () -> Void
+  ) {
+    if !isStarting, tryAcquire(permit, for: account, isUrgent: isUrgent) { return start() }
+    charge(permit, to: account)
     permit.start = start
     queue.append(permit)
     startWaiting()
   }
 
   /// Grants `permit` if that needs no waiting.
-  func tryAcquire(_ permit: Permit) -> Bool {
+  func tryAcquire(_ permit: Permit, for account: ClientAccount? = nil, isUrgent: Bool = false)
+    -> Bool
+  {
     permit.isGranted = queue.count == canceledCount && capacity.tryTake(permit.weight)
-    return permit.isGranted
+    if !permit.isGranted, let own = account?[capacity.resource] {
+      permit.isFromReserve = capacity.tryTakeReserve(permit.weight, own: own, isUrgent: isUrgent)
+    }
+    guard permit.isGranted || permit.isFromReserve else { return false }
+    charge(permit, to: account)
+    return true
+  }
+
+  private func charge(_ permit: Permit, to account: ClientAccount?) {
+    permit.account = account
+    account?.add(permit.weight, to: capacity.resource)
   }
 
   /// Releases a granted permit, or cancels a pending one.
   func release(_ permit: Permit) {
+    permit.account.take()?.add(-permit.weight, to: capacity.resource)
+    guard !permit.isFromReserve else {
+      permit.isFromReserve = false
+      return capacity.releaseReserve(permit.weight)
+    }
     if permit.start.take() != nil { canceledCount += 1 }
     if permit.isGranted {
       permit.isGranted = false

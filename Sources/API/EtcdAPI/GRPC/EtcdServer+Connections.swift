@@ -1,26 +1,16 @@
+package import ClientConnections
 package import ClientServices
 package import NIOCore
 
 extension EtcdServer {
-  /// Installs the gRPC handler on a connection whose next bytes are the HTTP/2 preface.
-  /// - Parameter credential: The name in the client's certificate, if any.
+  /// Installs the HTTP/2 handler on a connection whose next bytes are the preface.
+  /// - Parameter routes: Serves the requests that are not gRPC calls.
   @discardableResult
-  package func serve(_ channel: any Channel, _ credential: Credential? = nil) throws
-    -> any DrainableConnection
-  {
-    try install(GRPCConnection(self, credential, isHealthOnly: false), on: channel)
-  }
-
-  /// Like `serve`, for a connection beyond the node's limit, which may only call `grpc.health.v1`.
-  package func serveHealthChecks(_ channel: any Channel, _ credential: Credential?) throws
-    -> any DrainableConnection
-  {
-    try install(GRPCConnection(self, credential, isHealthOnly: true), on: channel)
-  }
-
-  private func install(_ connection: GRPCConnection, on channel: any Channel) throws
-    -> GRPCConnection
-  {
+  package func serve(
+    _ channel: any Channel, _ client: ConnectedClient? = nil,
+    routes: (any HTTP2RequestServer)? = nil
+  ) throws -> any DrainableConnection {
+    let connection = try GRPCConnection(self, client ?? unknownClient, routes)
     startTimer()
     try channel.pipeline.syncOperations.addHandler(connection)
     return connection

@@ -1,3 +1,4 @@
+internal import ClientConnections
 internal import ClientServices
 
 /// The graceful shutdown of RFC 9113, section 6.8.
@@ -20,10 +21,12 @@ extension GRPCConnection: DrainableConnection {
       ping(entering: .announced)
     }
     if drainStage == .announced, isOverdue { refuseNewStreams() }
-    let progress = Array(streams.values).map { $0.drain() }.max() ?? .waitingForClient
+    let calls = Array(streams.values).map { $0.drain(isOverdue: isOverdue) }
+    let requests = Array(routeHandlers.values).map { $0.drain(isOverdue: isOverdue) }
+    let progress = (calls + requests).max() ?? .waitingForClient
     flush()
     // The ping would overtake any frames that are still queued.
-    if drainStage == .finishingCalls, streams.isEmpty, !session.hasOutput {
+    if drainStage == .finishingCalls, streams.isEmpty, routeHandlers.isEmpty, !session.hasOutput {
       ping(entering: .confirming)
     }
     flush()

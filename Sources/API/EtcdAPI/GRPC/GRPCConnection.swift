@@ -1,10 +1,11 @@
+internal import ClientConnections
 internal import ClientProtocol
 internal import ClientServices
 internal import LoopEnvironment
 internal import NIOCore
-internal import Synchronization
 
-/// The channel handler for one client's gRPC calls. Runs on the server's event loop.
+/// The channel handler for one HTTP/2 connection. It serves gRPC calls, and passes other requests
+/// to the HTTP API. Runs on the server's event loop.
 final class GRPCConnection: ChannelInboundHandler, HTTP2SessionDelegate {
   typealias InboundIn = ByteBuffer
   typealias OutboundOut = ByteBuffer
@@ -17,6 +18,11 @@ final class GRPCConnection: ChannelInboundHandler, HTTP2SessionDelegate {
   private var context: ChannelHandlerContext?
   private var head = GRPCRequestHead()
   private(set) var streams: [HTTP2Session.StreamID: GRPCStream] = [:]
+  /// The fields of the latest request, until its path turns out to be a gRPC method.
+  private var fields = HTTP2Fields()
+  private var routes: (any HTTP2RequestServer)?
+  private(set) var routeHandlers: [HTTP2Session.StreamID: any HTTP2RequestHandler] = [:]
+  private var openStreams: BudgetCharge
   private var isFlushScheduled = false
   /// Whether the socket has yet to accept the last output. Further frames wait in the session.
   private var isWriting = false
@@ -38,21 +44,18 @@ final class GRPCConnection: ChannelInboundHandler, HTTP2SessionDelegate {
     didSet { if waitingBytes < oldValue { openWindow() } }
   }
   /// The size of unsent responses, excluding those that long-lived streams have queued.
-  var unsentBytes = 0 {
-    didSet { server.group.unsentBytes.add(unsentBytes - oldValue, ordering: .relaxed) }
-  }
+  var unsent: BudgetCharge
   /// Seconds since the last frame from the client.
   private var idleSeconds = 0
 
-  /// The identity in the client's TLS certificate, if any.
-  private let credential: Credential?
-  private let isHealthOnly: Bool
+  let client: ConnectedClient
 
-  init(_ server: EtcdServer, _ credential: Credential?, isHealthOnly: Bool) throws {
+  init(_ server: EtcdServer, _ client: ConnectedClient, _ routes: (any HTTP2RequestServer)?) throws
+  {
     session = try HTTP2Session()
-    self.isHealthOnly = isHealthOnly
-    self.server = server
-    self.credential = credential
+    (self.server, self.client, self.routes) = (server, client, routes)
+    openStreams = BudgetCharge(server.group.accounts.streams, client.account)
+    unsent = BudgetCharge(server.group.unsentBytes, client.account)
   }
 
   func handlerAdded(context: ChannelHandlerContext) {
@@ -72,9 +75,10 @@ final class GRPCConnection: ChannelInboundHandler, HTTP2SessionDelegate {
     context = nil
     session.stop()
     server.connections[ObjectIdentifier(self)] = nil
-    let open = streams.values
-    streams = [:]
+    let (open, handlers) = (streams.values, routeHandlers.values)
+    (streams, routeHandlers, routes, openStreams.amount) = ([:], [:], nil, 0)
     for stream in open { stream.remove() }
+    for handler in handlers { handler.stop() }
   }
 
   /// Ends the calls at once, because closing TLS waits for the client.
@@ -95,48 +99,92 @@ final class GRPCConnection: ChannelInboundHandler, HTTP2SessionDelegate {
     continueOrClose()
   }
 
-  func requestBegan() { head.reset() }
+  func requestBegan() {
+    head.reset()
+    fields.removeAll()
+  }
 
   func receivedHeader(name: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer) {
     head.add(name: name, value: value)
+    if head.methodIndex == nil { fields.append(name: name, value: value) }
   }
 
   func headersEnded(on id: HTTP2Session.StreamID, isLast: Bool) {
     guard acceptsStreams else { return reset(id, .refusedStream) }
     lastStream = max(lastStream, id)
+    guard head.pathCount <= 1 else { return reset(id, .protocolError) }
+    if !head.isGRPC || !head.isPost, head.methodIndex == nil, let routes {
+      return route(id, to: routes, isLast)
+    }
     guard head.isPost else { return reject(id, status: "405") }
     guard head.isGRPC else { return reject(id, status: "415") }
     let stream = GRPCStream(id, on: self, head)
+    let isAdmitted = admitsStream(
+      isUrgent: head.methodIndex.map { RPCMethods.all[$0].isUrgent } == true)
     streams[id] = stream
+    defer { countStreams() }
     do throws(GRPCStatus) {
       if let encoding = head.encoding, encoding != "gzip" {
         throw GRPCStatus(
           .unimplemented, "grpc: Decompressor is not installed for grpc-encoding \"\(encoding)\"")
       }
       let method = try head.method()
-      if isHealthOnly, !RPCMethods.all[method].path.hasPrefix("/grpc.health.v1.") {
-        throw GRPCStatus(
-          .unavailable, "this node is at its connection limit; reconnect later or use another node")
-      }
+      guard isAdmitted else { throw .tooManyRequests }
+      if let denial = client.denial { throw GRPCStatus(.permissionDenied, denial.message) }
+      // The node belongs to no cluster. Clients repeat this error at their next endpoint.
+      if server.node.cluster == nil { throw .interrupted }
       if head.needsLeader, server.node.leader == nil { throw .noLeader }
       stream.begin(
         server.open(
-          methodAt: method, timeout: try head.timeout(), head.credential ?? credential, to: stream))
+          methodAt: method, timeout: try head.timeout(), head.credential ?? client.certificate,
+          from: client, to: stream))
     } catch {
       return stream.end(error)
     }
     if isLast { stream.frameEnded(isLast: true) }
   }
 
+  private func route(_ id: HTTP2Session.StreamID, to routes: any HTTP2RequestServer, _ isLast: Bool)
+  {
+    guard let handler = routes.makeHandler(fields, HTTP2RouteStream(id, on: self)) else {
+      return reset(id, .protocolError)
+    }
+    guard admitsStream(isUrgent: handler.isUrgent) else { return reset(id, .refusedStream) }
+    routeHandlers[id] = handler
+    handler.start()
+    if isLast { routeHandlers[id]?.inputEnded() }
+    countStreams()
+  }
+
+  private func admitsStream(isUrgent: @autoclosure () -> Bool) -> Bool {
+    guard openStreams.amount >= Limits.guaranteedStreams, !openStreams.admitsAnother(1),
+      !openStreams.admitsAnother(1, isUrgent: isUrgent())
+    else { return true }
+    client.recordRejection(of: "a stream", for: client.account, reason: "too many are open")
+    return false
+  }
+
+  private func countStreams() {
+    openStreams.transfer(to: client.account)
+    unsent.transfer(to: client.account)
+    openStreams.amount = streams.count + routeHandlers.count
+  }
+
   func receivedData(_ bytes: UnsafeRawBufferPointer, on id: HTTP2Session.StreamID) {
     received += bytes.count
-    server.receivedBytes += UInt64(bytes.count)
-    streams[id]?.receive(bytes)
+    if let stream = streams[id] {
+      server.receivedBytes += UInt64(bytes.count)
+      stream.receive(bytes)
+    } else if let handler = routeHandlers[id] {
+      consume(bytes.count, on: id)
+      handler.receive(bytes)
+    }
     openWindow()
   }
 
   func frameEnded(on id: HTTP2Session.StreamID, isLast: Bool) {
-    streams[id]?.frameEnded(isLast: isLast)
+    if let stream = streams[id] { return stream.frameEnded(isLast: isLast) }
+    if isLast { routeHandlers[id]?.inputEnded() }
   }
 
   func requestIsMalformed(on id: HTTP2Session.StreamID) { reset(id, .protocolError) }
@@ -152,7 +200,12 @@ final class GRPCConnection: ChannelInboundHandler, HTTP2SessionDelegate {
   }
 
   func streamClosed(_ id: HTTP2Session.StreamID) {
-    streams.removeValue(forKey: id)?.remove()
+    if let stream = streams.removeValue(forKey: id) {
+      stream.remove()
+    } else {
+      routeHandlers.removeValue(forKey: id)?.stop()
+    }
+    openStreams.amount = streams.count + routeHandlers.count
     startBlocked()
   }
 
@@ -174,9 +227,8 @@ final class GRPCConnection: ChannelInboundHandler, HTTP2SessionDelegate {
   }
 
   private var isBackedUp: Bool {
-    let isUnderPressure =
-      server.group.unsentBytes.load(ordering: .relaxed) >= Limits.nodeUnsentBytes
-    return unsentBytes >= (isUnderPressure ? Limits.unsentBytesUnderPressure : Limits.unsentBytes)
+    unsent.amount >= Limits.unsentBytesUnderPressure
+      && (unsent.amount >= Limits.unsentBytes || !unsent.admitsAnother(1))
   }
 
   private func openWindow() {
@@ -260,11 +312,11 @@ final class GRPCConnection: ChannelInboundHandler, HTTP2SessionDelegate {
     let (count, callbacks) = (output.bytes.readableBytes, output.callbacks)
     isWriting = true
     bandwidthSample += count
-    unsentBytes += count
+    unsent.amount += count
     let written = context.writeAndFlush(wrapOutboundOut(output.bytes))
     written.assumeIsolated().whenComplete { [self] result in
       isWriting = false
-      unsentBytes -= count
+      unsent.amount -= count
       guard case .success = result else { return close() }
       for callback in callbacks { callback() }
       startBlocked()
@@ -282,7 +334,7 @@ final class GRPCConnection: ChannelInboundHandler, HTTP2SessionDelegate {
   }
 
   // Coalesces all writes of an event-loop iteration into one flush.
-  private func scheduleFlush() {
+  func scheduleFlush() {
     guard !isFlushScheduled, !isWriting, let context else { return }
     isFlushScheduled = true
     context.eventLoop.assumeIsolated().execute {
@@ -298,6 +350,7 @@ final class GRPCConnection: ChannelInboundHandler, HTTP2SessionDelegate {
     idleSeconds += 1
     session.tick()
     for stream in Array(streams.values) where stream.isStalled() { reset(stream.id, .cancel) }
+    for id in Array(routeHandlers.keys) { routeHandlers[id]?.tick() }
     startBlocked()
     if idleSeconds == Limits.secondsUntilPing { session.ping(0) }
     continueOrClose()

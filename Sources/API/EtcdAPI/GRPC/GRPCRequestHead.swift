@@ -11,7 +11,8 @@ struct GRPCRequestHead {
   private(set) var isClientV3 = false
   /// The `grpc-encoding` of the messages, or nil if they are uncompressed.
   private(set) var encoding: String?
-  private var methodIndex: Int?
+  private(set) var methodIndex: Int?
+  private(set) var pathCount = 0
   private var unknownPath = ""
   private var hasTimeout = false
   private var milliseconds: UInt32?
@@ -30,6 +31,7 @@ struct GRPCRequestHead {
   mutating func add(name: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer) {
     switch name.count {
     case 5 where name.equals(":path"):
+      pathCount += 1
       // The most frequent methods come first.
       methodIndex = Self.paths.firstIndex { value.equals(bytes: $0) }
       if methodIndex == nil { unknownPath = String(decoding: value, as: UTF8.self) }

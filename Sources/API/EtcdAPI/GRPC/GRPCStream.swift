@@ -1,6 +1,6 @@
 internal import BinaryCodec
+internal import ClientConnections
 internal import ClientServices
-internal import Synchronization
 
 /// The HTTP/2 stream that carries one gRPC call.
 final class GRPCStream: RPCResponseSink {
@@ -21,14 +21,8 @@ final class GRPCStream: RPCResponseSink {
   private var received = 0
   /// The total size of the decoded request messages that are buffered until the call starts.
   private var requestBytes = 0
-  /// The buffered bytes of an incomplete request.
-  private var partialRequestBytes = 0 {
-    didSet {
-      guard partialRequestBytes != oldValue else { return }
-      connection.server.group.partialRequestBytes.add(
-        partialRequestBytes - oldValue, ordering: .relaxed)
-    }
-  }
+  /// The buffered bytes of a request that is incomplete or waits to run.
+  private var input: BudgetCharge
   /// The size of a complete request that is queued and has not started.
   private var waitingBytes = 0 {
     didSet { connection.waitingBytes += waitingBytes - oldValue }
@@ -45,6 +39,7 @@ final class GRPCStream: RPCResponseSink {
   init(_ id: HTTP2Session.StreamID, on connection: GRPCConnection, _ head: GRPCRequestHead) {
     self.id = id
     self.connection = connection
+    input = BudgetCharge(connection.server.group.partialRequestBytes, connection.client.anonymous)
     needsLeader = head.needsLeader
     isClientV3 = head.isClientV3
     decoder = GRPCMessageDecoder()
@@ -54,6 +49,7 @@ final class GRPCStream: RPCResponseSink {
 
   func begin(_ call: ActiveRPC) {
     isLongLived = call.isLongLived
+    if call.method.access == .anonymous { decoder.limit = Limits.anonymousMessageBytes }
     if !isFinished { self.call = call }
   }
 
@@ -115,22 +111,21 @@ final class GRPCStream: RPCResponseSink {
   /// - Returns: False if the limit is exceeded, in which case the call has been ended with an
   ///   error.
   private func accountForInput(_ bytes: Int) -> Bool {
-    partialRequestBytes = bytes
-    guard bytes > 0,
-      connection.server.group.partialRequestBytes.load(ordering: .relaxed)
-        > Limits.partialRequestBytes
-    else {
-      return true
+    if bytes > input.amount, let call {
+      input.transfer(to: call.account)
+      guard input.admits(bytes - input.amount, isUrgent: call.method.isUrgent) else {
+        fail(.tooManyRequests)
+        return false
+      }
     }
-    fail(.tooManyRequests)
-    return false
+    input.amount = bytes
+    return true
   }
 
   private func didDecode() {
-    // A complete, uncompressed request is already bounded by HTTP/2 flow control, so it is not
-    // charged to the node's limit on buffered input.
-    let isBounded = hasInputEnded && !decoder.isCompressed && !isInputPaused
-    guard !isFinished, accountForInput(isBounded ? 0 : requestBytes + decoder.count) else { return }
+    // A complete request usually starts at once, and then counts as a running call instead.
+    let isReady = hasInputEnded && !decoder.isCompressed && !isInputPaused
+    guard !isFinished, accountForInput(isReady ? 0 : requestBytes + decoder.count) else { return }
     guard !isInputPaused, !hasDeliveredEnd else { return }
     hasDeliveredEnd = hasInputEnded
     if hasInputEnded, decoder.count > 0 { return fail(.truncatedMessage) }
@@ -139,6 +134,7 @@ final class GRPCStream: RPCResponseSink {
     } else if hasInputEnded {
       waitingBytes = requestBytes
       connection.start(self)
+      if waitingBytes > 0 { _ = accountForInput(waitingBytes) }
     } else if received > Limits.streamWindow / 8 {
       connection.consume(received, on: id)
       received = 0
@@ -149,10 +145,14 @@ final class GRPCStream: RPCResponseSink {
   /// `callBudget`, which limits the total request size of the node's running calls.
   func start() {
     guard !isFinished else { return }
-    let permit = WeightedSemaphore.Permit(weight: max(requestBytes, Limits.callBytes))
+    var weight = max(requestBytes, Limits.callBytes)
+    let work = min(requestBytes * Limits.transactionFactor, Limits.transactionBytes)
+    if work > weight, call?.method.path == "/etcdserverpb.KV/Txn" { weight = work }
+    let permit = WeightedSemaphore.Permit(weight: weight)
     callPermit = permit
-    connection.server.callBudget.acquire(permit) { [self] in
-      waitingBytes = 0
+    let isUrgent = call?.method.isUrgent == true
+    connection.server.callBudget.acquire(permit, for: call?.account, isUrgent: isUrgent) { [self] in
+      (waitingBytes, input.amount) = (0, 0)
       call?.inputEnded()
     }
   }
@@ -187,7 +187,7 @@ final class GRPCStream: RPCResponseSink {
   private func trackUnsent(_ bytes: Int) -> (() -> Void)? {
     unsentBytes += bytes
     guard !isLongLived else { return { self.unsentBytes -= bytes } }
-    connection.unsentBytes += bytes
+    connection.unsent.amount += bytes
     return nil
   }
 
@@ -202,8 +202,9 @@ final class GRPCStream: RPCResponseSink {
     // depends only on how fast clients read responses, and slow readers must not keep other calls
     // from starting.
     releaseCallPermit()
-    connection.responseBudget.acquire(connectionPermit) { [server = connection.server] in
-      server.responseBudget.acquire(nodePermit, body)
+    let (server, account) = (connection.server, call?.account)
+    connection.responseBudget.acquire(connectionPermit) {
+      server.responseBudget.acquire(nodePermit, for: account, body)
     }
   }
 
@@ -234,9 +235,9 @@ final class GRPCStream: RPCResponseSink {
   }
 
   /// Interrupts a stream or a wait, so that the client resumes it on another node.
-  func drain() -> DrainProgress {
-    call?.interrupt()
-    guard let call else { return .waitingForClient }
+  func drain(isOverdue: Bool) -> DrainProgress {
+    call?.interrupt(isOverdue: isOverdue)
+    guard let call, !call.awaitsFirstRenewal else { return .waitingForClient }
     let isRunning =
       isLongLived ? hasInputEnded || !call.buffersInput : callPermit != nil && !hasResponded
     return isRunning ? .waitingForNode : .waitingForClient
@@ -253,14 +254,14 @@ final class GRPCStream: RPCResponseSink {
     call?.stop()
     queue.take()?.cancel()
     releaseResponsePermits()
-    if !isLongLived { connection.unsentBytes -= unsentBytes }
+    if !isLongLived { connection.unsent.amount -= unsentBytes }
   }
 
   private func close() {
     isFinished = true
     call = nil
     decoder = GRPCMessageDecoder()
-    if partialRequestBytes > 0 { partialRequestBytes = 0 }
+    input.amount = 0
     if waitingBytes > 0 { waitingBytes = 0 }
     releaseCallPermit()
   }

@@ -1,4 +1,5 @@
 package import BinaryCodec
+internal import ClientConnections
 internal import JSONText
 internal import NIOCore
 
@@ -9,7 +10,7 @@ package final class JSONGatewayCall {
   package enum ResponsePart {
     /// An entire non-streamed response, with its HTTP status.
     case complete(status: Int, Bytes)
-    /// One line of a streamed response.
+    /// One line of a streamed response, or a part of a large document.
     case line(Bytes)
     case end(Bytes)
   }
@@ -23,16 +24,18 @@ package final class JSONGatewayCall {
   private var onWritten: (() -> Void)?
   private var consumer: ((ResponsePart) -> Void)?
   private var hasResponded = false
+  /// Whether a response was sent in parts, so that even a unary call must end with `.end`.
+  private var isChunked = false
   private var isFinished = false
   /// Whether `interrupt` has ended the call, which the client can safely repeat.
   package private(set) var wasInterrupted = false
 
   private let server: EtcdServer
   private var responsePermit: WeightedSemaphore.Permit?
-  private var documentPermit: WeightedSemaphore.Permit?
-  /// Output deferred while a large message is converted to JSON on another thread. Nil if no
-  /// conversion is running.
-  private var deferred: [() -> Void]?
+  /// The large message that is being converted to JSON, a chunk at a time.
+  private var large: (transcoder: ProtobufJSONTranscoder, onSent: (() -> Void)?)?
+  /// Output that waits for `large`.
+  private var deferred = CircularBuffer<() -> Void>()
 
   init(_ method: RPCMethod, on server: EtcdServer) {
     self.method = method
@@ -92,10 +95,9 @@ package final class JSONGatewayCall {
     consumer = nil
     isFinished = true
     call?.stop()
-    (call, onWritten, deferred) = (nil, nil, nil)
+    (call, onWritten, large, deferred) = (nil, nil, nil, [])
     chunks.removeAll(keepingCapacity: true)
     if let permit = responsePermit.take() { server.responseBudget.release(permit) }
-    if let permit = documentPermit.take() { server.jsonBudget.release(permit) }
   }
 
   private func deliverNextChunk() {
@@ -119,28 +121,46 @@ extension JSONGatewayCall: RPCResponseSink {
 
   func send(_ message: ProtobufWriter, onSent: (() -> Void)?) {
     guard !isFinished else { return }
-    guard deferred == nil else {
-      return deferred?.append { self.send(message, onSent: onSent) } ?? ()
+    guard large == nil else { return deferred.append { self.send(message, onSent: onSent) } }
+    var transcoder = ProtobufJSONTranscoder(message, method.response, isLine: !method.isUnary)
+    guard message.size <= Limits.chunkBytes else {
+      large = (transcoder, onSent)
+      return scheduleChunk()
     }
-    guard message.size > Limits.chunkBytes else {
-      return add(Self.document(message, of: method), onSent: onSent)
+    do throws(GRPCStatus) {
+      let bytes = try transcoder.next(limit: .max)
+      hasResponded = true
+      add(method.isUnary ? .complete(status: 200, bytes) : .line(bytes), onSent: onSent)
+    } catch {
+      end(error)
     }
-    deferred = []
-    let convert = { [self, method] in
-      server.node.offload {
-        Self.document(message, of: method)
-      } _: { [self] document in
-        guard let pending = deferred.take() else { return }
-        add(document, onSent: onSent)
-        for step in pending { step() }
+  }
+
+  private func scheduleChunk() { server.chunkScheduler.add(convertChunk) }
+
+  /// - Returns: The number of bytes produced.
+  private func convertChunk() -> Int {
+    guard var current = large.take() else { return 0 }
+    do throws(GRPCStatus) {
+      let bytes = try current.transcoder.next(
+        limit: method.isUnary ? Limits.chunkBytes : Limits.gatewayLineBytes)
+      (hasResponded, isChunked) = (true, true)
+      if current.transcoder.isFinished {
+        add(.line(bytes), onSent: current.onSent)
+        while large == nil, let step = deferred.popFirst() { step() }
+      } else {
+        large = current
+        add(.line(bytes), onSent: scheduleChunk)
       }
+      return bytes.count
+    } catch {
+      end(error)
+      return 0
     }
-    // Only unary calls reserve memory for the JSON conversion. A streaming call converts one
-    // message at a time, and could hold a reservation indefinitely.
-    guard method.isUnary else { return convert() }
-    let permit = WeightedSemaphore.Permit(weight: 3 * message.size)
-    documentPermit = permit
-    server.jsonBudget.acquire(permit, convert)
+  }
+
+  func admits(_ call: ActiveRPC) -> Bool {
+    server.group.pendingCalls.admits(1, for: call.account, isUrgent: call.method.isUrgent)
   }
 
   func reserve(_ bytes: Int, _ body: @escaping () -> Void) {
@@ -148,48 +168,21 @@ extension JSONGatewayCall: RPCResponseSink {
     guard responsePermit == nil else { return body() }
     let permit = WeightedSemaphore.Permit(weight: bytes)
     responsePermit = permit
-    server.responseBudget.acquire(permit, body)
-  }
-
-  private func add(_ document: Result<Bytes, GRPCStatus>, onSent: (() -> Void)?) {
-    switch document {
-    case .failure(let status): end(status)
-    case .success(let bytes):
-      hasResponded = true
-      add(method.isUnary ? .complete(status: 200, bytes) : .line(bytes), onSent: onSent)
-    }
-  }
-
-  private static func document(_ message: ProtobufWriter, of method: RPCMethod) -> Result<
-    Bytes, GRPCStatus
-  > {
-    Result { () throws(GRPCStatus) in
-      let bytes = ChunkedProtobufEncoder.bytes(of: message)[...]
-      var json = JSONWriter(capacity: bytes.count + bytes.count / 2 + 256)
-      guard !method.isUnary else {
-        try method.response.write(bytes, to: &json)
-        return json.bytes[...]
-      }
-      json.beginObject()
-      json.name("result")
-      try method.response.write(bytes, to: &json)
-      json.endObject()
-      return json.bytes[...] + "\n".utf8
-    }
+    server.responseBudget.acquire(permit, for: call?.account, body)
   }
 
   func abort() {
-    (chunks, deferred) = ([], nil)
+    (chunks, large, deferred) = ([], nil, [])
     end(GRPCStatus(.unavailable, "the client is not reading responses fast enough"))
   }
 
   func end(_ status: GRPCStatus) {
     guard !isFinished else { return }
-    guard deferred == nil else { return deferred?.append { self.end(status) } ?? () }
+    guard large == nil else { return deferred.append { self.end(status) } }
     isFinished = true
     call = nil
     wasInterrupted = status == .interrupted || (status == .stopped && !method.isUnary)
-    if method.isUnary, hasResponded { return }
+    if method.isUnary, hasResponded, !isChunked { return }
     guard status != .ok else { return add(.end([])) }
     guard hasResponded else { return add(.complete(status: status.httpStatus, status.document)) }
     var json = JSONWriter()

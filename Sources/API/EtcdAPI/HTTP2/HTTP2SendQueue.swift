@@ -19,6 +19,8 @@ struct HTTP2SendQueue {
   private(set) var count = 0
   /// The headers that end the stream after the data.
   var trailers: HTTP2Headers?
+  /// Whether the data itself ends the stream.
+  var endsStream = false
 
   /// - Returns: Whether the queue was empty.
   mutating func append(_ segment: Segment) -> Bool {

@@ -27,6 +27,7 @@ final class HTTP2Session {
   private var queues: [StreamID: HTTP2SendQueue] = [:]
   private(set) var queuedBytes = 0
   private var output = Output()
+  private var hasMalformedTrailer = false
   private var headerListBytes = 0
   private var isStopped = false
   /// Why the session has stopped itself. The connection must then be closed.
@@ -46,8 +47,8 @@ final class HTTP2Session {
     nghttp2_option_set_no_auto_window_update(options, 1)
     nghttp2_option_set_no_auto_ping_ack(options, 1)
     nghttp2_option_set_no_closed_streams(options, 1)
-    // Header and content-length validation protects proxies that translate to HTTP/1.1. This
-    // server only compares a few headers, and gRPC messages carry their own lengths.
+    // gRPC calls need no validation: only a few headers are compared, and messages carry their own
+    // lengths. The HTTP API validates the other requests.
     nghttp2_option_set_no_http_messaging(options, 1)
     // The defaults of 1,000 each would disconnect a busy client. `limiter` applies instead.
     nghttp2_option_set_max_outbound_ack(options, .max)
@@ -135,7 +136,7 @@ final class HTTP2Session {
   }
 
   private func beginHeaders(_ frame: nghttp2_headers) {
-    headerListBytes = 0
+    (headerListBytes, hasMalformedTrailer) = (0, false)
     guard frame.cat == NGHTTP2_HCAT_REQUEST else { return }
     // Incremental streams share the connection equally. By default, the oldest would starve others.
     var priority = nghttp2_extpri(urgency: UInt32(NGHTTP2_EXTPRI_DEFAULT_URGENCY), inc: 1)
@@ -149,7 +150,12 @@ final class HTTP2Session {
     // RFC 9113, section 6.5.2.
     headerListBytes += name.count + value.count + 32
     guard headerListBytes <= Limits.headerListBytes else { return fail(.headersTooLarge) }
-    if isRequest { delegate?.receivedHeader(name: name, value: value) }
+    guard !isRequest else { return delegate?.receivedHeader(name: name, value: value) ?? () }
+    // Trailers are otherwise ignored. A pseudo-header fails the first check (sections 8.1, 8.2.1).
+    let isValid =
+      !name.isEmpty && name.allSatisfy { 0x21..<0x7f ~= $0 && $0 != 0x3a && !(0x41...0x5a ~= $0) }
+      && !value.contains { $0 == 0 || $0 == 0x0a || $0 == 0x0d }
+    hasMalformedTrailer = hasMalformedTrailer || !isValid
   }
 
   private func endFrame(_ frame: UnsafePointer<nghttp2_frame>) {
@@ -158,7 +164,8 @@ final class HTTP2Session {
     switch nghttp2_frame_type(UInt32(header.type)) {
     case NGHTTP2_HEADERS where frame.pointee.headers.cat == NGHTTP2_HCAT_REQUEST:
       delegate?.headersEnded(on: header.stream_id, isLast: isLast)
-    case NGHTTP2_HEADERS where !isLast: delegate?.requestIsMalformed(on: header.stream_id)
+    case NGHTTP2_HEADERS where !isLast || hasMalformedTrailer:
+      delegate?.requestIsMalformed(on: header.stream_id)
     case NGHTTP2_HEADERS, NGHTTP2_DATA: delegate?.frameEnded(on: header.stream_id, isLast: isLast)
     case NGHTTP2_PING:
       let payload = withUnsafeBytes(of: frame.pointee.ping.opaque_data) {
@@ -190,23 +197,29 @@ final class HTTP2Session {
   }
 
   /// Queues data for a stream that has not been reported as closed.
-  func send(_ segment: HTTP2SendQueue.Segment, on stream: StreamID) {
+  func send(_ segment: HTTP2SendQueue.Segment, on stream: StreamID, isLast: Bool = false) {
     guard !isStopped else { return }
     queuedBytes += segment.count
     // grpc-go may send a bandwidth-estimation ping for each frame that it receives.
     limiter.allowPings(1 + segment.count >> 14)
-    guard queues[stream, default: HTTP2SendQueue()].append(segment) else { return }
+    let wasEmpty = queues[stream, default: HTTP2SendQueue()].append(segment)
+    if isLast { queues[stream]?.endsStream = true }
+    guard wasEmpty else { return }
     // The item ends whenever the queue is empty. A deferred item would need an open window just to
     // report its end, and so hold back the trailers.
     var provider = nghttp2_data_provider()
     provider.read_callback = { _, stream, _, limit, flags, _, owner in
-      var count = 0
-      let result = HTTP2Session.dispatch(owner) { count = $0.queues[stream]?.count ?? 0 }
+      var (count, isLast) = (0, false)
+      let result = HTTP2Session.dispatch(owner) {
+        (count, isLast) = $0.queues[stream].map { ($0.count, $0.endsStream) } ?? (0, false)
+      }
       flags?.pointee |= NGHTTP2_DATA_FLAG_NO_COPY.rawValue
+      if !isLast { flags?.pointee |= NGHTTP2_DATA_FLAG_NO_END_STREAM.rawValue }
       if count <= limit { flags?.pointee |= NGHTTP2_DATA_FLAG_EOF.rawValue }
       return result == 0 ? min(count, limit) : Int(result)
     }
-    let result = nghttp2_submit_data(handle, 0, stream, &provider)
+    let result = nghttp2_submit_data(
+      handle, UInt8(NGHTTP2_FLAG_END_STREAM.rawValue), stream, &provider)
     if result != 0 { discardQueue(of: stream) }
     check(result)
   }

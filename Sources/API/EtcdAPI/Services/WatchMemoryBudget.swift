@@ -1,3 +1,4 @@
+internal import ClientConnections
 internal import ClientServices
 internal import Determinism
 
@@ -22,6 +23,7 @@ final class WatchMemoryBudget {
   /// A small amount of memory that this stream may use without counting against the node-wide
   /// limit, so that ordinary events never wait for other clients to free memory.
   private let allowance = WeightedSemaphore(capacity: Limits.streamEventAllowance)
+  private let account: ClientAccount
   private let request: RequestContext
   private let output: any RPCResponseSink
   private var reservations: [ObjectIdentifier: Reservation] = [:]
@@ -30,6 +32,7 @@ final class WatchMemoryBudget {
 
   init(_ context: EtcdCallContext, _ output: any RPCResponseSink) {
     (node, request, self.output) = (context.server.eventBudget, context.request, output)
+    account = context.account
     request.onEnd {
       for reservation in Array(self.reservations.values) { self.release(reservation) }
     }
@@ -42,7 +45,8 @@ final class WatchMemoryBudget {
       reservation.isAllowance = true
       return reservation
     }
-    guard stream.tryAcquire(reservation.stream), node.tryAcquire(reservation.node) else {
+    guard stream.tryAcquire(reservation.stream), node.tryAcquire(reservation.node, for: account)
+    else {
       stream.release(reservation.stream)
       return nil
     }
@@ -54,8 +58,8 @@ final class WatchMemoryBudget {
   /// method returns.
   func wait(for reservation: Reservation, _ start: @escaping () -> Void) {
     track(reservation)
-    stream.acquire(reservation.stream) { [node, request] in
-      if !request.isEnded { node.acquire(reservation.node, start) }
+    stream.acquire(reservation.stream) { [node, request, account] in
+      if !request.isEnded { node.acquire(reservation.node, for: account, start) }
     }
   }
 

@@ -119,6 +119,7 @@ final class Watcher {
     }
     guard error.code != .compacted else { return endAsCompacted(on: stream) }
     let reason = GRPCStatus(error).cancelReason
+    if error.code == .overloaded { stream.context.output.recordRejection(error.message) }
     guard isCreated else {
       stream.reject(reason)
       return stream.removeWatcher(id)

@@ -87,6 +87,16 @@ extension GRPCStatus {
         + "not be repeated, but the keys for its response could not be read: \(cause.summary)")
   }
 
+  init(denial error: ClientError, hasCredential: Bool) {
+    self = hasCredential ? GRPCStatus(error) : .noUserName
+  }
+
+  /// Whether the call was rejected by a limit or for its credentials.
+  var isRejection: Bool {
+    code == .resourceExhausted || code == .unauthenticated
+      || (code == .invalidArgument && (self == .noUserName || self == .wrongPassword))
+  }
+
   /// The message without the `etcdserver:` prefix, for embedding in another error. Some clients
   /// match etcd's messages by substring and would misclassify the outer error.
   private var summary: Substring { message.trimmingPrefix("etcdserver: ") }
@@ -108,6 +118,7 @@ extension GRPCStatus {
     case .timeout: self = .timedOut
     case .overloaded: self = .tooManyRequests
     case .diskFull, .memoryFull: self = .noSpace
+    case .quotaExceeded: self = GRPCStatus(.resourceExhausted, error.message)
     case .stopping where error.isSuperseded: self = GRPCStatus(.unavailable, error.message)
     case .stopping where error == .interrupted: self = .interrupted
     case .starting, .stopping: self = .stopped
@@ -141,7 +152,8 @@ extension GRPCStatus {
       .tooManySessions, .leaseNotFound, .lockLost, .leaseExists,
       .notANumber, .numberTooLarge, .keyReused, .settled, .tooManyOperations,
       .serviceNotFound, .tooManyServices, .serviceConflict, .serviceOutdated, .notSignedIn,
-      .signInAgain, .forbidden, .servicePinned, .serviceUnsettled, .comparesTooMuch:
+      .signInAgain, .forbidden, .servicePinned, .serviceUnsettled, .comparesTooMuch, .quotaExceeded,
+      .tooManyQuotas:
       self.init(ClientError(rejection))
     case .rights(let error): self.init(error)
     case .malformed:

@@ -41,6 +41,20 @@ struct ProtobufReader {
     return Field(number: Int(tag >> 3), value: value)
   }
 
+  /// Describes the first field of `input`, whose payload need not be there yet.
+  /// - Returns: Its number, its size up to a length-delimited payload, and the size of that.
+  static func header(of input: Bytes) throws(GRPCStatus) -> (
+    number: Int, bytes: Int, payloadBytes: Int
+  ) {
+    var reader = ProtobufReader(input)
+    let tag = try reader.readVarint()
+    guard tag & 7 == 0 || tag & 7 == 2 else { throw .malformed("wire type \(tag & 7)") }
+    let number = try reader.readVarint()
+    return (
+      Int(tag >> 3), input.count - reader.rest.count, tag & 7 == 2 ? Int(clamping: number) : 0
+    )
+  }
+
   private mutating func readBytes(_ count: UInt64) throws(GRPCStatus) -> Bytes {
     guard count <= UInt64(rest.count) else { throw .malformed("unexpected end") }
     let bytes = rest.prefix(Int(count))

@@ -1,37 +1,36 @@
+internal import ClientConnections
 internal import ClientProtocol
 internal import ClientServices
 internal import NIOCore
 
-// While a request is being authenticated, later requests on the same connection wait.
+// While an HTTP/1 request is being authenticated, later input on the same connection waits.
 extension ClientConnection {
-  func authenticate(_ request: Request) {
-    request.credential = request.fields.credential ?? certificate
+  /// Authenticates the newest request, and then calls `next` unless it is denied or gone.
+  func authenticate(
+    _ request: Request, as role: RequiredRole?, isDelayed: Bool = false, next: @escaping () -> Void
+  ) {
     isAuthenticating = true
     var isAsynchronous = false
     let isStillNeeded = { self.context != nil }
-    server.services.authenticate(
-      request.credential, as: request.route.access, action: request.route.name,
-      isStillNeeded: isStillNeeded
-    ) { result in
+    checkCredential(
+      of: request, as: role, isDelayed: isDelayed, isStillNeeded: isStillNeeded
+    ) { denial in
       self.isAuthenticating = false
       // Continue only if the request is still pending. During authentication the client may have
       // disconnected, or the request may have been rejected.
       if self.context != nil, case .receiving? = self.exchanges.last?.state {
-        self.proceed(with: request, result)
+        self.newestExchange.buffered.transfer(to: request.account)
+        if let denial { self.deny(denial) } else { next() }
       }
       if isAsynchronous { self.resumeDecoding() }
     }
     isAsynchronous = true
   }
 
-  private func proceed(with request: Request, _ result: Result<Caller?, ClientError>) {
-    switch result {
-    case .success(let caller):
-      request.caller = caller
-      dispatch(request)
-    case .failure(let error):
-      rejectNewest(HTTPRejection(error))
-      writeReadyResponses()
-    }
+  private func deny(_ response: HTTPExchange.Response) {
+    if case .body = inputState { inputState = .discarding(0) }
+    newestExchange.buffered.amount = 0
+    newestExchange.state = .responseReady(response)
+    writeReadyResponses()
   }
 }

@@ -85,10 +85,11 @@ extension ClientConnection: DrainableConnection {
     closeWhenSent()
   }
 
+  /// Only at an address that moves does the same URL lead to a node that can serve it.
+  var mayRedirect: Bool { listener.isStandby && !server.isStopping }
+
   private func interruptStream() {
     guard case .streaming(let stream)? = exchanges.first?.state else { return }
-    // Only at an address that moves does the same URL lead to a node that can serve it.
-    let mayRedirect = listener.isStandby && !server.isStopping
     // A watch begins before it is ended, because a browser does not reconnect after an error.
     guard !stream.source.interrupt(mayRedirect: mayRedirect), stream.framing != nil else { return }
     endStream(or: .interrupted)

@@ -1,4 +1,5 @@
 internal import BinaryCodec
+internal import ClientConnections
 internal import ClientProtocol
 internal import ClientServices
 internal import Determinism
@@ -14,7 +15,7 @@ extension ClientConnection {
     if wireProtocol == .http2 { return context.fireChannelRead(wrapInboundOut(bytes)) }
     if isPaused {
       unread.writeBuffer(&bytes)
-      return
+      return chargeUnparsedInput()
     }
     if case .idle = inputState { setInputState(.head) }
     if unread.readableBytes > 0 {
@@ -31,6 +32,7 @@ extension ClientConnection {
   /// Processes the requests in `bytes` and saves any incomplete remainder.
   func processInput(from bytes: inout ByteBuffer) {
     decode(&bytes)
+    defer { chargeUnparsedInput() }
     guard bytes.readableBytes > 0, self.context != nil else { return }
     if case .ended = inputState { return }
     // Input can pause after every request, so copying it each time would take quadratic time.
@@ -38,6 +40,19 @@ extension ClientConnection {
     // Copy the unparsed remainder, because a slice would keep the whole read buffer in memory.
     unread = ByteBuffer(bytes: bytes.readableBytesView)
     if case .idle = inputState { setInputState(.head) }
+  }
+
+  private func chargeUnparsedInput() {
+    var size = unread.readableBytes + decoder.headerBytes
+    if size <= server.limits.smallBodyBytes || context == nil { size = 0 }
+    guard size != unparsed.amount else { return }
+    unparsed.transfer(to: client.account)
+    // Held input may include writes that follow applied ones, so it cannot be rejected.
+    guard size < unparsed.amount || unparsed.admits(size - unparsed.amount) else {
+      client.recordRejection(of: "input", for: client.account, reason: "too much is buffered")
+      return reset()
+    }
+    unparsed.amount = size
   }
 
   /// Detects the protocol from the connection's first bytes.
@@ -52,12 +67,10 @@ extension ClientConnection {
     // The HTTP/2 connection preface starts with "PRI" (RFC 9113, section 3.4). No HTTP/1.1 method
     // starts with those bytes.
     guard bytes.readableBytesView.starts(with: "PRI".utf8), let context else { return false }
-    guard let serve = leaveReserve() ? server.serveHTTP2 : server.serveHTTP2Probes else {
-      if isReserved { rejectAndClose(.connectionLimit) }
-      return false
-    }
+    guard let serve = server.serveHTTP2 else { return false }
+    (client.certificate, client.denial) = (certificate, missingCertificate?.error)
     do {
-      http2 = try serve(context.channel, certificate)
+      http2 = try serve(context.channel, client, self)
       wireProtocol = .http2
       return true
     } catch {
@@ -71,24 +84,8 @@ extension ClientConnection {
     if bytes.readableBytesView.first == TLSDetector.handshakeRecordType {
       return HTTPRejection(.badRequest("this port speaks plain HTTP, not TLS: use http://"))
     }
-    guard let security = server.security else { return nil }
-    if !isEncrypted {
-      guard !security.allowsPlaintext else { return nil }
-      return HTTPRejection(.badRequest("this port speaks TLS, not plain HTTP: use https://"))
-    }
-    // Require a client certificate here only for HTTP/2. HTTP/1 checks it per request, because a
-    // joining node calls the join route before it has a certificate.
-    return bytes.readableBytesView.starts(with: "PRI".utf8) ? missingCertificate : nil
-  }
-
-  var missingCertificate: HTTPRejection? {
-    guard server.security?.requiresClientCertificate == true, callerName == nil else { return nil }
-    let message =
-      """
-      this node requires a client certificate issued to a user (tls.ask); pass one with --cert \
-      and --key
-      """
-    return HTTPRejection(.badRequest(message), status: 403)
+    guard server.security?.allowsPlaintext == false, !isEncrypted else { return nil }
+    return HTTPRejection(.badRequest("this port speaks TLS, not plain HTTP: use https://"))
   }
 
   private func decode(_ bytes: inout ByteBuffer) {
@@ -108,9 +105,7 @@ extension ClientConnection {
       case .malformed(let rule):
         rejectAndClose(HTTPRejection(.badRequest("malformed HTTP/1.1 request: \(rule)")))
       case .headTooLarge:
-        rejectAndClose(
-          HTTPRejection(
-            .exceeds("header_field_bytes, header_bytes or header_count", headerLimit), status: 431))
+        rejectAndClose(.headTooLarge(server.limits))
       case .unsupportedTransferCoding:
         rejectAndClose(
           HTTPRejection(
@@ -154,8 +149,6 @@ extension ClientConnection {
     endStreamIfAbandoned()
   }
 
-  private var headerLimit: Int { server.limits.headerBytes }
-
   private func receive(_ head: RequestHead) {
     sendDelayedRejection()
     switch inputState {
@@ -163,42 +156,30 @@ extension ClientConnection {
     case .idle, .head: break
     case .body, .discarding: preconditionFailure("a head came inside a body")
     }
-    var exchange = HTTPExchange(
-      state: .receiving(needsContinue: false),
-      delivery: .init(
+    var exchange = makeExchange(
+      .receiving(needsContinue: false),
+      .init(
         isHead: head.method == .head, isHTTP10: head.version == .http10,
         persistence: persistence(after: head)))
     do throws(HTTPRejection) {
-      var fields = head.fields
-      try fields.validate(head.version)
-      let target = try HTTPRejection.wrapping { () throws(ClientError) in
-        try RequestTarget(head.target)
-      }
-      if listener.validatesHost {
-        try server.names.check(target.authority ?? fields.host, fields.origin)
-      } else if server.services.requiresAuthentication {
-        try AllowedHosts.checkOrigin(target.authority ?? fields.host, fields.origin)
-      }
-      if head.method == .options {
-        if let missingCertificate { throw missingCertificate }
-        exchange.state = .responseReady(try options(target))
+      let request: Request
+      switch try route(head) {
+      case .request(let routed): request = routed
+      case .allow(let methods):
+        exchange.state = .responseReady(.allow(methods))
         exchanges.append(exchange)
         setInputState(.discarding(0))
-        writeReadyResponses()
-        return
+        return writeReadyResponses()
       }
-      let request = try Request(head.method, target, fields, server.limits)
-      if isReserved { try checkReserve(for: request.route) }
-      request.isAtVirtualAddress = listener.isVirtual
-      if let missingCertificate, request.route !== JoinRoutes.join { throw missingCertificate }
-      exchange.state = .receiving(needsContinue: fields.expectsContinue)
+      exchange.route = request.route
+      exchange.state = .receiving(needsContinue: request.fields.expectsContinue)
       exchanges.append(exchange)
       setInputState(.body(request, ByteBuffer()))
       // The wait behind a watch is unbounded, so the body must not occupy the shared budget.
-      if fields.isChunked || fields.contentLength ?? 0 > 0, !mayStart(request) {
+      if head.fields.isChunked || head.fields.contentLength ?? 0 > 0, !mayStart(request) {
         heldRequest = (request, nil)
       }
-      if fields.expectsContinue { writeReadyResponses() }
+      if request.fields.expectsContinue { writeReadyResponses() }
     } catch {
       exchange.state = .responseReady(.rejection(error))
       exchanges.append(exchange)
@@ -208,13 +189,6 @@ extension ClientConnection {
       }
       writeReadyResponses()
     }
-  }
-
-  private func options(_ target: RequestTarget) throws(HTTPRejection) -> HTTPExchange.Response {
-    guard let allow = Routes.allowedMethods(at: target.path) else {
-      throw HTTPRejection(.noSuchRoute(Routes.suggestedPath(for: target.path)))
-    }
-    return .allow(allow)
   }
 
   private func persistence(after head: RequestHead) -> ResponseHead.KeepAliveMode {
@@ -231,26 +205,18 @@ extension ClientConnection {
       inputState = .discarding(total)
       if total > server.limits.bodyBytes { endInput() }
     case .body(let request, var body):
+      if let role = roleToBuffer(body.readableBytes + part.readableBytes, of: request) {
+        return authenticate(request, as: role) { self.receive(part) }
+      }
       inputState = .discarding(0)
       do throws(HTTPRejection) {
-        try request.checkBodyLength(body.readableBytes + part.readableBytes, server.limits)
-        guard server.group.canBuffer(part.readableBytes) else {
-          throw HTTPRejection(.overloaded("too much request data is in flight; try again later"))
-        }
-        if body.readableBytes == 0 {
-          body = part
-        } else {
-          if let length = request.fields.contentLength { body.reserveCapacity(length) }
-          body.writeImmutableBuffer(part)
-        }
+        try buffer(part, in: &body, of: request, &newestExchange.buffered)
         newestExchange.state = .receiving(needsContinue: false)
-        newestExchange.bufferedBytes += part.readableBytes
-        server.metrics.bufferedBytes += part.readableBytes
         inputState = .body(request, body)
       } catch {
         rejectNewest(error)
         // Do not wait for the rest of an oversized body.
-        if error.status == 413 { endInput() }
+        if error.status == 413 || isReserved { endInput() }
         writeReadyResponses()
       }
     }
@@ -285,90 +251,39 @@ extension ClientConnection {
 
   func perform(_ request: Request, _ body: ByteBuffer) {
     running = request.route.concurrency
-    guard !server.group.isAtInFlightLimit || !request.route.submitsToNode else {
-      return shedLoad()
-    }
-    if body.readableBytes > 0 { request.body = [UInt8](body.readableBytesView)[...] }
-    if certificate == .rootCertificate, request.fields.credential == nil,
-      Routes.openToRootCertificate.contains(where: { $0 === request.route })
-    {
-      (request.credential, request.caller) = (.rootCertificate, .user(AuthChange.root, password: 0))
-      dispatch(request)
-    } else if server.services.requiresAuthentication || request.fields.credential != nil {
-      authenticate(request)
-    } else {
-      // Record the client certificate even though authentication appears to be disabled. While the
-      // node replays its log, `Request.denial(on:)` requires the root user's certificate for
-      // root-only routes.
-      if request.route.access == .root { request.credential = certificate }
-      dispatch(request)
-    }
+    let role = roleToPerform(request)
+    let isDelayed =
+      body.readableBytes > 0 && server.largeMessages.delays(bodyBytes: body.readableBytes)
+    guard role != nil || isDelayed else { return dispatch(request, body) }
+    authenticate(request, as: role, isDelayed: isDelayed) { self.dispatch(request, body) }
   }
 
-  func dispatch(_ request: Request) {
+  private func dispatch(_ request: Request, _ body: ByteBuffer) {
     guard !permit.isRevoked else { return reset() }
-    do throws(ClientError) {
-      switch request.route.handler {
-      case .node(let makeQuery):
-        let makeQuery = try makeQuery(request, server.limits)
-        try request.validateHeaderOptions(for: makeQuery)
-        switch makeQuery {
-        case .submit(let clientRequest, let renderer):
-          try submit(clientRequest, renderer, for: request)
-        case .write(let operation, let renderer):
-          try submit(
-            server.services.encode(operation, request.writeOptions), renderer, for: request)
-        case .longPoll(let clientRequest, let renderer):
-          stream(try WatchResponseSource(clientRequest, .once(renderer), for: request, on: server))
-        case .watch(let clientRequest, let renderer):
-          stream(try WatchResponseSource(clientRequest, .lines(renderer), for: request, on: server))
-        case .run(let source): stream(source(server))
-        }
-      case .local(let render):
-        try request.validateHeaderOptions(for: nil)
-        // Routes served from local state respond immediately, so they do not use `timeout_ms`.
-        // Validate the parameter anyway, for consistency with the other routes.
-        _ = try request.timeout(server.limits)
-        newestExchange.state = .responseReady(
-          .local(request) { request, server, response throws(ClientError) in
-            if let denial = request.denial(on: server) { throw denial }
-            try render(request, server, &response)
-          })
-        writeReadyResponses()
-      case .download(let chunkRequest):
-        let chunkRequest = try chunkRequest(request)
-        server.services.audit?.record(
-          AuditEvent(user: request.caller?.name, action: "download a snapshot", outcome: "started"))
-        stream(SnapshotDownload(chunkRequest, for: request, from: server))
-      }
-    } catch {
-      rejectNewest(HTTPRejection(error))
+    newestExchange.buffered.transfer(to: request.account)
+    if let rejection = overload(for: request) { return shedLoad(rejection) }
+    switch work(for: request, body) {
+    case .call(let call, let renderer, let timeout):
+      newestExchange.state = .waiting(renderer, since: .now())
+      server.group.inFlight.add(1, for: request.account)
+      server.services.submit(
+        call, as: request.caller, timeout: timeout, minIndex: request.fields.minIndex,
+        pipeline: running == .orderedWrite ? pipeline : nil, to: self,
+        tag: firstTag + UInt64(exchanges.count - 1))
+    case .respond(let response):
+      if case .rejection = response { newestExchange.buffered.amount = 0 }
+      newestExchange.state = .responseReady(response)
       writeReadyResponses()
     }
   }
 
-  private func submit(
-    _ clientRequest: ClientRequest, _ renderer: ReplyRenderer, for request: Request
-  ) throws(ClientError) {
-    let timeout = try request.timeout(server.limits) ?? server.limits.defaultTimeout
-    newestExchange.state = .waiting(renderer, since: .now())
-    server.metrics.inFlight += 1
-    server.services.submit(
-      clientRequest, as: request.caller, timeout: timeout, minIndex: request.fields.minIndex,
-      pipeline: running == .orderedWrite ? pipeline : nil, to: self,
-      tag: firstTag + UInt64(exchanges.count - 1))
-  }
-
-  private func stream(_ source: any StreamingResponseSource) {
-    newestExchange.state = .responseReady(.stream(source))
-    writeReadyResponses()
-  }
-
   // Rejects the request before its body is parsed, because rejections must be cheap under overload.
-  private func shedLoad() {
-    let rejection = HTTPRejection(
-      .overloaded("\(server.limits.inFlight) requests are in flight; try again later"))
+  private func shedLoad(_ rejection: HTTPRejection) {
     rejectNewest(rejection)
+    guard !isReserved else {
+      endInput()
+      return writeReadyResponses()
+    }
     // Delay the rejection only if no other response on this connection would have to wait for it.
     if exchanges.count == 1, !server.mayReject(self) {
       newestExchange.state = .rejectionDelayed(rejection)
@@ -385,8 +300,7 @@ extension ClientConnection {
   }
 
   func rejectNewest(_ rejection: HTTPRejection) {
-    server.metrics.bufferedBytes -= newestExchange.bufferedBytes
-    newestExchange.bufferedBytes = 0
+    newestExchange.buffered.amount = 0
     newestExchange.state = .responseReady(.rejection(rejection))
   }
 
@@ -400,8 +314,7 @@ extension ClientConnection {
       // Send no second rejection: the request whose body is being discarded already has a response.
     } else if !isClosing {
       exchanges.append(
-        HTTPExchange(
-          state: .responseReady(.rejection(rejection)), delivery: .init(persistence: .close)))
+        makeExchange(.responseReady(.rejection(rejection)), .init(persistence: .close)))
     }
     endInput()
     writeReadyResponses()

@@ -1,7 +1,10 @@
+internal import ClientConnections
+internal import ClientServices
 internal import NIOCore
 internal import Synchronization
 
-/// Connections above the connection limit, which serve only probes and a local `kvctl status`.
+/// Connections above the connection limit, which serve logins, probes and a local `kvctl status`.
+/// One whose user has few connections becomes a regular one.
 extension ClientConnection {
   static let probeRoutes: Set = [
     "GET /livez", "GET /livez/{check}", "GET /readyz", "GET /readyz/{check}", "GET /health",
@@ -13,6 +16,7 @@ extension ClientConnection {
   ]
 
   var isReserved: Bool { permit.slot != .regular }
+  private var hasNoRequest: Bool { exchanges.isEmpty && http2Requests == 0 }
   private var age: UInt64 { server.tick - openedTick }
 
   /// Whether a reserved connection must close as soon as it has no request.
@@ -21,7 +25,7 @@ extension ClientConnection {
   /// Whether a newer connection may take the slot: the client has sent nothing, or has had time for
   /// a probe.
   var isEvictable: Bool {
-    guard exchanges.isEmpty, channelBufferedBytes == 0, !isFlushScheduled, !isHandshakeQueued else {
+    guard hasNoRequest, channelBufferedBytes == 0, !isFlushScheduled, !isHandshakeQueued else {
       return false
     }
     if age >= Limits.evictionTicks { return true }
@@ -29,32 +33,39 @@ extension ClientConnection {
       && TCPSocket(context?.channel)?.hasUnreadInput != true
   }
 
+  /// Whether the connection has had time to log in, and neither has nor is busy doing so.
+  var isIdleAndAnonymous: Bool {
+    !client.hasAuthenticated && !isReserved && !isPaused && !isHandshakeQueued
+      && age >= server.limits.lingerTicks && hasNoRequest
+  }
+
   /// Returns whether the connection is a regular one, which it becomes once there is room.
-  func leaveReserve() -> Bool {
+  func leaveReserve(as account: ClientAccount? = nil) -> Bool {
     guard isReserved else { return true }
-    guard server.group.acquire(.regular) else { return false }
+    guard server.group.acquire(.regular, for: account) else { return false }
     server.group.release(permit.slot)
     server.reserved.removeAll { $0 === self }
-    permit.slot = .regular
+    (permit.slot, client.leaveReserve) = (.regular, nil)
     return true
   }
 
-  func checkReserve(for route: Route) throws(HTTPRejection) {
-    if leaveReserve() { return }
-    let name = route.name
+  func mayServeInReserve(_ request: Request) -> Bool {
+    let name = request.route.name
     isProbe =
       Self.probeRoutes.contains(name) || (permit.isLocal && Self.statusRoutes.contains(name))
-    guard isProbe else { throw .connectionLimit }
+    // An address has few connections as soon as they have logged in, however many its user has.
+    let isUnknown = server.services.requiresAuthentication && request.caller == nil
+    let isLogin = isUnknown && request.route.method == .post && request.actualRole == .anonymous
+    return leaveReserve(as: isUnknown || isProbe ? nil : request.account) || isProbe || isLogin
   }
 
   func checkReserveTimeouts() {
     if isHandshakeQueued { stateStartTick = server.tick }
     let isIdle =
-      exchanges.isEmpty && channelBufferedBytes == 0
+      hasNoRequest && channelBufferedBytes == 0
       && server.tick - stateStartTick >= server.limits.lingerTicks
     guard isIdle || age >= server.limits.reserveTicks else { return }
-    // The handlers of an HTTP/2 connection stay restricted to health checks.
-    if wireProtocol == .http2 || !leaveReserve() { closeSocket() }
+    if !leaveReserve() { closeSocket() }
   }
 
   func releasePermit() {

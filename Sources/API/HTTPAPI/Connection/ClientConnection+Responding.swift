@@ -1,8 +1,15 @@
+internal import ClientConnections
 internal import ClientProtocol
 internal import NIOCore
 
 extension ClientConnection {
   func deliver(_ reply: ClientReply, tag: UInt64) {
+    guard server.largeMessages.isLarge(reply) else { return deliverNow(reply, tag: tag) }
+    let account = exchanges[offset: Int(tag - firstTag)].buffered.account
+    server.largeMessages.submit(reply, for: account) { self.deliverNow($0, tag: tag) }
+  }
+
+  private func deliverNow(_ reply: ClientReply, tag: UInt64) {
     precondition(
       tag >= firstTag && tag - firstTag < UInt64(exchanges.count),
       "ClientConnection: a reply for \(tag); open are \(exchanges.count) from \(firstTag)")
@@ -11,8 +18,7 @@ extension ClientConnection {
     guard case .waiting(let renderer, let start) = exchanges[index].state else {
       preconditionFailure("ClientConnection: a second reply for \(tag)")
     }
-    server.metrics.recordReply(renderer, start, exchanges[index].bufferedBytes)
-    exchanges[index].bufferedBytes = 0
+    recordReply(to: &exchanges[index], renderer, start)
     exchanges[index].state = .responseReady(.reply(reply, renderer))
     if context != nil { buffer(reply, at: index) }
   }
@@ -20,14 +26,14 @@ extension ClientConnection {
   // Fast path for a reply to the oldest pending request, the common case: writes the response
   // directly instead of storing it in `exchanges`.
   private func deliverOldest(_ reply: ClientReply) {
-    let oldest = exchanges.removeFirst()
+    var oldest = exchanges.removeFirst()
     guard case .waiting(let renderer, let start) = oldest.state else {
       preconditionFailure("ClientConnection: a second reply for \(firstTag)")
     }
     firstTag += 1
-    server.metrics.recordReply(renderer, start, oldest.bufferedBytes)
+    recordReply(to: &oldest, renderer, start)
     guard context != nil, !isClosing else { return }
-    write(.reply(reply, renderer), oldest.delivery)
+    write(.reply(reply, renderer), of: &oldest)
     sendIfBufferIsLarge()
     writeReadyResponses()
   }
@@ -38,15 +44,10 @@ extension ClientConnection {
   // connection is reset instead.
   private func buffer(_ reply: ClientReply, at index: CircularBuffer<HTTPExchange>.Index) {
     let size = reply.bufferedBytes
-    if server.group.canBuffer(size) {
-      exchanges[index].bufferedBytes = size
-      server.metrics.bufferedBytes += size
+    if exchanges[index].buffered.admits(size) {
+      exchanges[index].buffered.amount = size
     } else if case .range = reply.body {
-      exchanges[index].state = .responseReady(
-        .rejection(
-          HTTPRejection(
-            .overloaded("too many response bytes are buffered on this node; try again later"))
-        ))
+      exchanges[index].state = .responseReady(.rejection(.tooManyResponseBytes))
     } else {
       exchanges[index].state = .responseReady(.rejection(HTTPRejection(.overloaded("cut off"))))
       abort()
@@ -57,17 +58,17 @@ extension ClientConnection {
   func writeReadyResponses() {
     guard context != nil else { return }
     // Sending may close the connection, so check the context on every iteration.
-    while context != nil, !isClosing, let oldest = exchanges.first,
+    while context != nil, !isClosing, var oldest = exchanges.first,
       case .responseReady(let response) = oldest.state
     {
       if case .stream(let source) = response {
         startStreaming(source)
         break
       }
-      server.metrics.bufferedBytes -= oldest.bufferedBytes
+      oldest.buffered.amount = 0
       exchanges.removeFirst()
       firstTag += 1
-      write(response, oldest.delivery)
+      write(response, of: &oldest)
       sendIfBufferIsLarge()
     }
     guard context != nil else { return }
@@ -80,32 +81,10 @@ extension ClientConnection {
     resumeReading()
   }
 
-  private func write(
-    _ render: HTTPExchange.Response, _ requestedDelivery: ResponseWriter.DeliveryOptions
-  ) {
-    var delivery = requestedDelivery
-    if listener.phase != .serving, exchanges.isEmpty { delivery.persistence = .close }
-    let status: Int
-    switch render {
-    case .reply(let reply, let renderer):
-      status = server.writer.write(reply, as: renderer, delivery, into: &out)
-    case .rejection(let rejection):
-      status = server.writer.write(server.port.header, delivery, into: &out) {
-        $0.reject(rejection)
-      }
-    case .local(let request, let render):
-      status = server.writer.write(server.port.header, delivery, into: &out) {
-        response throws(ClientError) in try render(request, server, &response)
-      }
-    case .stream: preconditionFailure("ClientConnection: a stream is no single answer")
-    case .allow(let methods):
-      status = server.writer.write(server.port.header, delivery, into: &out) { response in
-        (response.head.status, response.head.content) = (204, .none)
-        response.head.allow = methods
-      }
-    }
-    server.metrics.responses[status] += 1
-    if delivery.persistence == .close { outputState = .closing }
+  private func write(_ response: HTTPExchange.Response, of exchange: inout HTTPExchange) {
+    if listener.phase != .serving, exchanges.isEmpty { exchange.delivery.persistence = .close }
+    render(response, of: exchange, into: &out)
+    if exchange.delivery.persistence == .close { outputState = .closing }
     if exchanges.isEmpty { stateStartTick = server.tick }
     scheduleFlush()
   }
@@ -157,10 +136,12 @@ extension ClientConnection {
     guard self.context != nil, !context.channel.isWritable else { return }
     // Apply the per-connection limit only if earlier output was already unsent, so that a single
     // large response does not disconnect a healthy client.
-    let wasLagging = unsentBytes > 0
-    unsentBytes += count
-    server.metrics.unsentBytes += count
-    if (wasLagging && unsentBytes > server.limits.unsentBytes) || server.group.exceedsUnsentLimit {
+    let wasLagging = unsent.amount > 0
+    unsent.transfer(to: client.account)
+    let isAdmitted = unsent.admits(count)
+    unsent.amount += count
+    if !isAdmitted || (wasLagging && unsent.amount > server.limits.unsentBytes) {
+      client.recordRejection(of: "a response", for: client.account, reason: "it is not being read")
       abort()
     }
   }
@@ -261,10 +242,7 @@ extension ClientConnection {
 
   private func rejectSlow(_ part: String) {
     server.metrics.slowConnectionsClosed += 1
-    rejectAndClose(
-      HTTPRejection(
-        ClientError(.timeout, "\(part) took too long", outcome: .notApplied, retryable: true),
-        status: 408))
+    rejectAndClose(.slow(part))
   }
 
   /// Resets the connection of a client that exceeded a limit.

@@ -1,4 +1,5 @@
 internal import BinaryCodec
+internal import ClientConnections
 internal import ClientProtocol
 internal import ClientServices
 internal import NIOCore
@@ -14,10 +15,10 @@ extension ClientConnection: ResponseChunkReceiver {
   /// Starts streaming the response to the oldest pending request.
   func startStreaming(_ source: any StreamingResponseSource) {
     let index = exchanges.startIndex
-    // Stop counting the request body against the server's memory limit now, because the stream may
-    // run indefinitely.
-    server.metrics.bufferedBytes -= exchanges[index].bufferedBytes
-    exchanges[index].bufferedBytes = 0
+    // The stream may run indefinitely. Small bodies are bounded by the number of connections.
+    if exchanges[index].buffered.amount <= server.limits.smallBodyBytes {
+      exchanges[index].buffered.amount = 0
+    }
     exchanges[index].state = .streaming(StreamingResponseState(source))
     continueStreaming()
     endStreamIfAbandoned()
@@ -121,6 +122,7 @@ extension ClientConnection: ResponseChunkReceiver {
     _ streaming: StreamingResponseState, _ delivery: ResponseWriter.DeliveryOptions
   ) {
     streaming.source.stop()
+    exchanges[exchanges.startIndex].buffered.amount = 0
     exchanges.removeFirst()
     firstTag += 1
     var isLast =

@@ -1,4 +1,5 @@
 internal import BinaryCodec
+internal import ClientConnections
 internal import ClientProtocol
 internal import ClientServices
 internal import NIOCore
@@ -24,15 +25,20 @@ final class ClientConnection: ChannelDuplexHandler, ClientReplyReceiver {
   /// closes before it is registered, its teardown runs one event-loop iteration later. By then,
   /// this may be the only reference to the listener.
   let listener: Listener
+  let client: ConnectedClient
   var context: ChannelHandlerContext?
 
   var decoder: RequestDecoder
   /// Received bytes that have not been decoded yet, such as an incomplete header line or the input
   /// after a paused request. Usually empty.
   var unread = ByteBuffer()
+  /// The size of `unread` and of an incomplete head, once it is large.
+  var unparsed: BudgetCharge
   var inputState = ConnectionInputState.idle
   var wireProtocol = DetectedHTTPVersion.unknown
   var http2: (any DrainableConnection)?
+  /// The open HTTP/2 streams, other than gRPC calls.
+  var http2Requests = 0
   /// The server tick at which the current `inputState`, or the wait for the next request, began.
   var stateStartTick: UInt64 = 0
   var exchanges = CircularBuffer<HTTPExchange>(initialCapacity: 4)
@@ -50,7 +56,7 @@ final class ClientConnection: ChannelDuplexHandler, ClientReplyReceiver {
   /// The total number of response bytes written to the channel.
   var sentBytes = 0
   /// The number of bytes written while the channel was not writable.
-  var unsentBytes = 0
+  var unsent: BudgetCharge
   private var isReadPending = false
   /// Whether the client has started a TLS handshake.
   var isEncrypted = false
@@ -76,7 +82,13 @@ final class ClientConnection: ChannelDuplexHandler, ClientReplyReceiver {
   /// Maintained by `TimeoutSchedule`.
   var nextCheckTick: UInt64?
 
-  init(_ server: HTTPServer, _ listener: Listener, _ permit: ConnectionPermit) {
+  init(
+    _ server: HTTPServer, _ listener: Listener, _ permit: ConnectionPermit,
+    from address: SocketAddress?
+  ) {
+    client = ConnectedClient(address: address?.ipAddress, server.group.accounts)
+    unparsed = BudgetCharge(server.group.bufferedBytes, client.account)
+    unsent = BudgetCharge(server.group.unsentBytes, client.account)
     (self.permit, openedTick) = (permit, server.tick)
     self.server = server
     self.listener = listener
@@ -88,7 +100,11 @@ final class ClientConnection: ChannelDuplexHandler, ClientReplyReceiver {
     self.context = context
     listener.connections[ObjectIdentifier(self)] = self
     server.metrics.connectionOpened()
-    if isReserved { server.reserved.append(self) }
+    client.setConnected(true)
+    if isReserved {
+      server.reserved.append(self)
+      client.leaveReserve = { [unowned self] in leaveReserve(as: $0) }
+    }
     scheduleTimeoutCheck()
   }
 
@@ -106,15 +122,15 @@ final class ClientConnection: ChannelDuplexHandler, ClientReplyReceiver {
     server.timeouts.move(self, to: nil)
     out = ByteBuffer()
     unread = ByteBuffer()
-    releaseUnsentBytes()
+    (unparsed.amount, unsent.amount) = (0, 0)
+    client.setConnected(false)
     if case .streaming(let streaming)? = exchanges.first?.state { streaming.source.stop() }
     // Subtract this connection's requests from the server's count of buffered bytes. Skip requests
     // that are still waiting for the node, because `deliver` subtracts them when their replies
     // arrive.
     for index in exchanges.indices {
       if case .waiting = exchanges[index].state { continue }
-      server.metrics.bufferedBytes -= exchanges[index].bufferedBytes
-      exchanges[index].bufferedBytes = 0
+      exchanges[index].buffered.amount = 0
     }
     if let last = exchanges.last, case .receiving = last.state { exchanges.removeLast() }
     inputState = .ended(.byClient)
@@ -131,7 +147,15 @@ final class ClientConnection: ChannelDuplexHandler, ClientReplyReceiver {
   /// The exchange of the most recent request. `exchanges` must not be empty.
   var newestExchange: HTTPExchange {
     get { exchanges[offset: exchanges.count - 1] }
-    set { exchanges[offset: exchanges.count - 1] = newValue }
+    _modify { yield &exchanges[offset: exchanges.count - 1] }
+  }
+
+  func makeExchange(_ state: HTTPExchange.State, _ delivery: ResponseWriter.DeliveryOptions)
+    -> HTTPExchange
+  {
+    HTTPExchange(
+      state: state, delivery: delivery,
+      buffered: BudgetCharge(server.group.bufferedBytes, client.account))
   }
 
   // MARK: Flow control
@@ -150,13 +174,6 @@ final class ClientConnection: ChannelDuplexHandler, ClientReplyReceiver {
     if mayRead { context.read() } else { isReadPending = true }
   }
 
-  /// Subtracts this connection's unsent bytes from the server's total. Called when the channel
-  /// becomes writable again or closes.
-  private func releaseUnsentBytes() {
-    server.metrics.unsentBytes -= unsentBytes
-    unsentBytes = 0
-  }
-
   /// The number of response bytes in the channel's write buffer.
   var channelBufferedBytes: Int {
     (try? context?.channel.syncOptions?.getOption(.bufferedWritableBytes)) ?? 0
@@ -172,7 +189,7 @@ final class ClientConnection: ChannelDuplexHandler, ClientReplyReceiver {
     if context.channel.isWritable {
       backpressure = .writable
       if isClosing { stateStartTick = server.tick }
-      releaseUnsentBytes()
+      unsent.amount = 0
       continueStreaming()
       resumeReading()
     } else if case .writable = backpressure {

@@ -29,7 +29,7 @@ enum ConnectionInputState {
 enum DetectedHTTPVersion {
   case unknown
   case http1
-  /// HTTP/2, whose requests are served by later handlers in the pipeline. `ClientConnection` only
-  /// tracks the connection, so that the server can close it.
+  /// HTTP/2, whose frames are handled later in the pipeline. `HTTP2Exchange` serves its requests
+  /// other than gRPC calls.
   case http2
 }

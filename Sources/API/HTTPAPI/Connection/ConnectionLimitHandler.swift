@@ -1,3 +1,4 @@
+internal import ClientConnections
 internal import ClientProtocol
 internal import NIOCore
 
@@ -60,8 +61,6 @@ final class ConnectionLimitHandler: ChannelInboundHandler {
 
 extension HTTPRejection {
   static var connectionLimit: Self {
-    HTTPRejection(
-      .overloaded("this node is at its connection limit; use another node, or retry later"),
-      status: 503)
+    HTTPRejection(.connectionLimit, status: 503)
   }
 }

@@ -1,3 +1,4 @@
+internal import ClientConnections
 internal import ClientProtocol
 internal import NIOCore
 
@@ -32,6 +33,8 @@ struct HTTPExchange {
 
   var state: State
   var delivery: ResponseWriter.DeliveryOptions
-  /// The body bytes that count against `Limits.inFlightBytes`.
-  var bufferedBytes = 0
+  /// The bytes that count against `Limits.inFlightBytes`. Its account is the request's.
+  var buffered: BudgetCharge
+  /// Nil if the request has no valid route. Routes are static.
+  unowned(unsafe) var route: Route?
 }

@@ -17,6 +17,7 @@ import { commitIndex, state, trackCluster } from "./state.js";
 import { showSummary } from "./summary.js";
 import { paced } from "./throttle.js";
 import { showTimeline } from "./timeline.js";
+import { usageView } from "./usage.js";
 
 // Unlike a token, Basic credentials and certificates stay valid when permissions change.
 const permissionsInterval = 10_000;
@@ -47,6 +48,7 @@ async function start() {
   for (const part of [byId("tabs"), byId("account"), byId("content")]) part.hidden = false;
   const views = navigate({
     overview: {}, keys: keysView(), coordination: coordinationView(), access: accessView(),
+    usage: usageView(),
   });
   let rendered;
   const redraw = paced(() => {

@@ -30,7 +30,7 @@ struct RequestDecoder {
   /// The number of bytes of the incomplete line already scanned for a line ending.
   private var scannedBytes = 0
   /// The size of the head or trailer read so far.
-  private var headerBytes = 0
+  private(set) var headerBytes = 0
   private var fieldCount = 0
 
   init(_ limits: Limits) { self.limits = limits }

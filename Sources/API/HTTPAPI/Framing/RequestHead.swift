@@ -14,6 +14,10 @@ struct RequestHead {
   let version: Version
   var fields = RequestHeaders()
 
+  init(method: RequestMethod, target: Bytes, fields: RequestHeaders) {
+    (self.method, self.target, version, self.fields) = (method, target, .http11, fields)
+  }
+
   /// Whether the connection stays open after the response (RFC 9112, section 9.3).
   var isKeepAlive: Bool {
     switch version {

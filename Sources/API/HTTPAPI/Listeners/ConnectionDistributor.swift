@@ -57,7 +57,8 @@ final class ConnectionDistributor: ChannelInboundHandler {
       return nil
     }
     let isLocal = { Self.isLocal(channel.remoteAddress, to: channel.localAddress) }
-    let slot = configuration.group.acquireSlot(isLocal: isLocal())
+    let slot = configuration.group.acquireSlot(
+      isLocal: isLocal(), address: channel.remoteAddress?.ipAddress)
     if slot != .regular { configuration.warning.limitReached(at: channel.eventLoop.now) }
     guard let slot else { return nil }
     guard let descriptor = socket.duplicate() else {

@@ -20,12 +20,13 @@ final class ConnectionLimitWarning: Sendable {
     guard isDue else { return }
     let remedy =
       limit < Limits().connections
-      ? "raise the open-file limit (ulimit -n, or LimitNOFILE in the systemd unit) and restart"
+      ? "raise the open-file limit (ulimit -n, or LimitNOFILE in the systemd unit) or the "
+        + "node's memory, and restart"
       : "make clients share connections, or spread them over the nodes' own addresses"
     warn(
       """
-      at the connection limit of \(limit): rejecting new clients, except probes and a local \
-      kvctl status; \(remedy)
+      at the connection limit of \(limit): rejecting new clients, except probes, a local kvctl \
+      status and users with few connections; kvctl usage shows who has them; \(remedy)
       """)
   }
 }

@@ -85,6 +85,13 @@ final class ListeningSocket: Sendable {
       .serverChannelOption(.backlog, value: Limits.backlog)
       .serverChannelOption(.maxMessagesPerRead, value: Limits.acceptBatch)
       .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
+      // Accepted sockets inherit these options.
+      .serverChannelOption(.socketOption(.so_keepalive), value: 1)
+      .serverChannelOption(.tcpOption(.init(rawValue: TCP_KEEPIDLE)), value: Limits.keepAlive.idle)
+      .serverChannelOption(
+        .tcpOption(.init(rawValue: TCP_KEEPINTVL)), value: Limits.keepAlive.interval
+      )
+      .serverChannelOption(.tcpOption(.init(rawValue: TCP_KEEPCNT)), value: Limits.keepAlive.probes)
       .serverChannelInitializer { channel in
         channel.eventLoop.makeCompletedFuture {
           try channel.pipeline.syncOperations.addHandlers(

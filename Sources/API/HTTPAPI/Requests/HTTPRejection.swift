@@ -19,6 +19,20 @@ struct HTTPRejection: Error {
 extension HTTPRejection {
   static let tooManyDownloads = HTTPRejection(
     .overloaded("too many snapshot downloads on this node; retry later"))
+  static let tooManyResponseBytes = HTTPRejection(
+    .overloaded("too many response bytes are buffered on this node; try again later"))
+
+  static func headTooLarge(_ limits: Limits) -> HTTPRejection {
+    HTTPRejection(
+      .exceeds("header_field_bytes, header_bytes or header_count", limits.headerBytes), status: 431)
+  }
+
+  static func slow(_ part: String) -> HTTPRejection {
+    HTTPRejection(
+      ClientError(.timeout, "\(part) took too long", outcome: .notApplied, retryable: true),
+      status: 408)
+  }
+
   static let noSuchSnapshot = HTTPRejection(
     ClientError(
       .notFound, "this node does not have that snapshot; create a new one with POST /v1/snapshot",

@@ -56,6 +56,10 @@ extension QueryParameter {
   static let keysOnly = QueryParameter("keys_only", "omit values")
   static let countOnly = QueryParameter("count_only", "return only the count")
 
+  static let rowLimit = QueryParameter("limit", "maximum rows; 20 by default")
+  static let quotaSize = QueryParameter("size", "maximum bytes of keys and values, with history")
+  static let quotaKeys = QueryParameter("keys", "maximum number of keys")
+  static let warnOnly = QueryParameter("warn_only", "report an excess, but accept the write")
   static let verbose = QueryParameter("verbose", "list each check")
   static let term = QueryParameter("term", "snapshot term")
   static let index = QueryParameter("index", "snapshot index")

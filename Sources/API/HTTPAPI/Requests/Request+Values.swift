@@ -1,4 +1,5 @@
 internal import BinaryCodec
+internal import ClientConnections
 internal import ClientProtocol
 internal import ClientServices
 internal import Determinism
@@ -16,7 +17,7 @@ extension Request {
   func newContext(on server: HTTPServer, timeout: TimeSpan? = nil) -> RequestContext {
     let context = RequestContext(
       server.services, caller: caller, timeout: timeout ?? server.limits.defaultTimeout)
-    context.minIndex = fields.minIndex
+    (context.minIndex, context.watchAdmission) = (fields.minIndex, account)
     return context
   }
 

@@ -1,4 +1,5 @@
 internal import BinaryCodec
+internal import ClientConnections
 internal import ClientProtocol
 internal import ClientServices
 
@@ -19,13 +20,20 @@ final class Request {
   var caller: Caller?
   /// The credential from the `Authorization` header, or else the client certificate.
   var credential: Credential?
+  let client: ConnectedClient
+  /// What the request counts against: its user, or the client's address.
+  var account: ClientAccount
+  /// Whether the credentials were checked early, because the body is large.
+  var isBodyAuthorized = false
   var isAtVirtualAddress = false
   /// The state that a redirect passes on to the next node if a drain interrupts the request.
   var resumeParameters: [(QueryParameter, String)] = []
 
   init(
-    _ method: RequestMethod, _ target: RequestTarget, _ fields: RequestHeaders, _ limits: Limits
+    _ method: RequestMethod, _ target: RequestTarget, _ fields: RequestHeaders, _ limits: Limits,
+    from client: ConnectedClient
   ) throws(HTTPRejection) {
+    (self.client, account) = (client, client.anonymous)
     let (route, name) = try Routes.find(method, target.path)
     self.route = route
     self.target = target

@@ -62,12 +62,13 @@ struct RequestHeaders {
     case .http11:
       // RFC 9112, section 3.2: an HTTP/1.1 request without exactly one Host header gets 400.
       if host == nil {
-        throw HTTPRejection(.badRequest("an HTTP/1.1 request requires exactly one Host header"))
+        throw HTTPRejection(
+          .badRequest("a request requires exactly one Host header, or :authority"))
       }
     }
   }
 
-  private mutating func parseField(_ name: Span<UInt8>, _ value: Span<UInt8>) throws(FramingError) {
+  mutating func parseField(_ name: Span<UInt8>, _ value: Span<UInt8>) throws(FramingError) {
     switch name.count {
     case 4 where name.equalsIgnoringCase("host"):
       if host != nil { reject("the Host header is given twice") }

@@ -24,7 +24,7 @@ extension ClientReply {
 }
 
 extension RangeResult {
-  fileprivate var bufferedBytes: Int { items.reduce(KeyValue.overhead) { $0 + $1.bufferedBytes } }
+  var bufferedBytes: Int { items.reduce(KeyValue.overhead) { $0 + $1.bufferedBytes } }
 }
 
 extension CommandResult {
@@ -33,7 +33,8 @@ extension CommandResult {
     case .put(let previous): KeyValue.overhead + (previous?.bufferedBytes ?? 0)
     case .deleted(_, let previous): previous.reduce(KeyValue.overhead) { $0 + $1.bufferedBytes }
     case .transaction(let transaction): transaction.bufferedBytes
-    case .compacted, .session, .refused, .added, .settled, .serviceChanged, .rightsChanged:
+    case .compacted, .session, .refused, .added, .settled, .serviceChanged, .rightsChanged,
+      .quotaChanged:
       KeyValue.overhead
     case .renewed(let ttls): KeyValue.overhead + 8 * ttls.count
     case .lease(let lease): lease.bufferedBytes
@@ -60,7 +61,7 @@ extension TransactionResult {
 
 extension KeyValue {
   /// The estimated memory use of an item, excluding its key and value.
-  fileprivate static let overhead = 128
+  static let overhead = 128
 
   fileprivate var bufferedBytes: Int { key.count + value.count + Self.overhead }
 }

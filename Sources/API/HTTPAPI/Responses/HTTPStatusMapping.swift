@@ -23,7 +23,7 @@ enum HTTPStatusMapping {
     case .connectionLost: 502
     case .notLeader, .noQuorum, .starting, .stopping, .transferring: 503
     case .timeout: 504
-    case .diskFull, .memoryFull: 507
+    case .diskFull, .memoryFull, .quotaExceeded: 507
     }
   }
 

@@ -4,12 +4,15 @@ internal import JSONText
 
 /// Routes for etcd's JSON gateway, described in docs/guides/ETCD.md.
 enum EtcdRoutes {
+  /// The gateway authenticates the caller itself, and has its own limit on calls in flight.
+  static let gateway = Route(
+    .post, "/v3/{key}", "[etcd's JSON gateway](../guides/ETCD.md)", for: .anonymous
+  ) { request, _ throws(ClientError) in
+    .run { EtcdGatewayResponseForwarder(request, on: $0) }
+  }
+
   static let all = [
-    Route(.post, "/v3/{key}", "[etcd's JSON gateway](../guides/ETCD.md)", for: .anonymous) {
-      request, _ throws(ClientError) in
-      // The gateway authenticates the caller itself, and reports errors in etcd's format.
-      return .run { EtcdGatewayResponseForwarder(request, on: $0) }
-    },
+    gateway,
     Route(
       .get, "/version", "the emulated etcd version", for: .anonymous,
       respond: describe(.version)),

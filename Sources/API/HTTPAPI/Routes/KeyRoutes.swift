@@ -226,7 +226,7 @@ extension Response {
       case .transaction?, nil: throw .unexpectedReply
       }
     case .compacted, .session, .refused, .lease, .renewed, .added, .settled, .serviceChanged,
-      .rightsChanged:
+      .rightsChanged, .quotaChanged:
       throw .unexpectedReply
     }
   }

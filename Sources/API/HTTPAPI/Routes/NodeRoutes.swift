@@ -105,13 +105,20 @@ enum NodeRoutes {
       `linearizable_read` or `non_learner`. For `vip` or a service address: 200 only on a \
       healthy holder
       """, fetch: fetchReadinessCheck),
-    Route(.get, "/metrics", "Prometheus metrics", reporting: NodeMetrics.self) {
-      _, server, completion in
-      server.port.fetchMetrics(completion)
-    } render: { result, _, server, response throws(ClientError) in
-      let metrics = try result.get()
+    Route(.get, "/metrics", "Prometheus metrics", reporting: (NodeMetrics, [QuotaUsage]).self) {
+      request, server, completion in
+      server.port.fetchMetrics { metrics in
+        guard case .success = metrics else { return completion(metrics.map { ($0, []) }) }
+        // A scrape during the replay of the log may not be allowed to see any.
+        server.port.fetchQuotas(for: request.caller) { quotas in
+          completion(metrics.map { ($0, (try? quotas.get()) ?? []) })
+        }
+      }
+    } render: { result, request, server, response throws(ClientError) in
+      let (metrics, quotas) = try result.get()
       var page = MetricsPage()
       (metrics.http ?? server.metricsSnapshot).write(to: &page)
+      page.write(server.clients(visibleTo: request), quotas)
       response.body((metrics.text + page.bytes)[...], .metrics)
     },
     Route(.get, "/", "lists routes and parameters; browsers get the dashboard", for: .anonymous) {

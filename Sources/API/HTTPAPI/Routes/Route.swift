@@ -69,6 +69,8 @@ final class Route: Sendable {
   /// requests.
   let submitsToNode: Bool
   let concurrency: Concurrency
+  /// Whether the route may use the reserve of a budget that its own user has exhausted.
+  let isUrgent: Bool
 
   private init(
     _ method: RequestMethod, _ path: String, _ summary: String, _ parameters: [QueryParameter],
@@ -85,6 +87,7 @@ final class Route: Sendable {
     self.body = body
     supportsPreconditions = conditions || self.path.endsWithKey
     self.handler = handler
+    isUrgent = access == .root || path.hasSuffix("/renew")
     let isOrdered = ["/v1/kv", "/v1/txn", "/v1/leases"].contains { path.hasPrefix($0) }
     concurrency = method == .get ? .safe : isOrdered ? .orderedWrite : .exclusive
   }

@@ -8,7 +8,8 @@ enum Routes {
     + RecoveryEpochRoutes.all
     + MemberRoutes.all + JoinRoutes.all + SnapshotRoutes.all + VIPRoutes.all
     + ServiceAddressRoutes.all + AddressPinRoutes.all
-    + AuthRoutes.all + RevisionTimeRoutes.all + NodeRoutes.all + OpenAPIRoutes.all + EtcdRoutes.all
+    + AuthRoutes.all + RevisionTimeRoutes.all + UsageRoutes.all + NodeRoutes.all + OpenAPIRoutes.all
+    + EtcdRoutes.all
 
   /// Routes that always accept the root user's client certificate. Bootstrap and recovery call them
   /// on nodes that have no leader and may not have loaded any users.

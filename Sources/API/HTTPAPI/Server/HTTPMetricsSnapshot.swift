@@ -38,16 +38,16 @@ package struct HTTPMetricsSnapshot: Sendable {
 
   package mutating func merge(_ other: Self) {
     connections += other.connections
-    inFlight += other.inFlight
     rejectionsWaiting += other.rejectionsWaiting
     downloads += other.downloads
-    bufferedBytes += other.bufferedBytes
-    unsentBytes += other.unsentBytes
     connectionsAccepted += other.connectionsAccepted
     slowConnectionsClosed += other.slowConnectionsClosed
     receivedBytes += other.receivedBytes
     sentBytes += other.sentBytes
-    // Every server reports the whole node's count.
+    // Every server reports the whole node's counts.
+    inFlight = max(inFlight, other.inFlight)
+    bufferedBytes = max(bufferedBytes, other.bufferedBytes)
+    unsentBytes = max(unsentBytes, other.unsentBytes)
     connectionsRefused = max(connectionsRefused, other.connectionsRefused)
     responses = zip(responses, other.responses).map(+)
     reads.merge(other.reads)

@@ -84,7 +84,7 @@ extension HTTPServer {
         group.connectionsRefused.add(1, ordering: .relaxed)
         return try channel.pipeline.syncOperations.addHandler(ConnectionLimitHandler(self, permit))
       }
-      let connection = ClientConnection(self, listener, permit)
+      let connection = ClientConnection(self, listener, permit, from: channel.remoteAddress)
       if let security {
         try channel.pipeline.syncOperations.addHandler(TLSDetector(security, connection))
       }

@@ -1,3 +1,4 @@
+package import ClientConnections
 package import ClientProtocol
 package import ClientServices
 package import LoopEnvironment
@@ -31,13 +32,13 @@ package final class HTTPServer {
   package let batches: BatchScheduler
   let adoptions: PacedWorkQueue
   let closes: PacedWorkQueue
+  let largeMessages: LargeMessageQueue
   private let timeoutChecks: PacedWorkQueue
 
-  /// Installs the HTTP/2 handlers on a channel, given the client's certificate credential. Nil
-  /// disables HTTP/2.
-  package var serveHTTP2: ((any Channel, Credential?) throws -> any DrainableConnection)?
-  /// Replaces `serveHTTP2` above the connection limit. Nil rejects HTTP/2 there.
-  package var serveHTTP2Probes: ((any Channel, Credential?) throws -> any DrainableConnection)?
+  /// Installs the HTTP/2 handlers on a channel. They pass requests other than gRPC calls back to
+  /// the last argument. Nil disables HTTP/2.
+  package var serveHTTP2:
+    ((any Channel, ConnectedClient, any HTTP2RequestServer) throws -> any DrainableConnection)?
   /// While this is false, new connections are reset before anything is read from them.
   package var acceptsConnections = true
   /// Nil if TLS is disabled.
@@ -64,6 +65,7 @@ package final class HTTPServer {
     batches = BatchScheduler(on: loop)
     adoptions = PacedWorkQueue(batchSize: Limits.adoptionBatch, batches)
     closes = PacedWorkQueue(batchSize: Limits.closeBatch, batches)
+    largeMessages = LargeMessageQueue(on: loop, batches, group)
     timeoutChecks = PacedWorkQueue(batchSize: Limits.closeBatch, batches)
   }
 
@@ -101,8 +103,18 @@ package final class HTTPServer {
   /// Advances the tick and checks the connections whose timeouts may have expired.
   func sweep() {
     tick += 1
+    largeMessages.tick()
     timeoutChecks.beginBatch()
     for connection in timeouts.takeDue(at: tick) { timeoutChecks.submit(connection.checkTimeouts) }
+    if services.requiresAuthentication, !group.connections.admits(1, for: nil) {
+      closeAnonymousConnections()
+    }
+  }
+
+  /// Makes room at the connection limit. Below it, a client may connect long before it logs in.
+  private func closeAnonymousConnections() {
+    let idle = listeners.lazy.flatMap(\.connections.values).filter(\.isIdleAndAnonymous)
+    for connection in Array(idle.prefix(Limits.closeBatch)) { connection.closeSocket() }
   }
 
   /// Flushes `connection` at the end of this event-loop iteration, so that all of its responses go

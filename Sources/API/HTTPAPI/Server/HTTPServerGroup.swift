@@ -1,50 +1,71 @@
+package import ClientConnections
+internal import ClientProtocol
 internal import Synchronization
 
 /// The counts that a node's HTTP servers share, so that limits apply per node, not per I/O thread.
-///
-/// Requests and bytes are checked before they are added, so each further thread can exceed their
-/// limits by one request.
 package final class HTTPServerGroup: Sendable {
   package let limits: Limits
-  let inFlight = Atomic(0)
-  let bufferedBytes = Atomic(0)
-  let unsentBytes = Atomic(0)
+  package let accounts: ClientAccounts
+  /// The regular connections. `ConnectedClient` counts them by user.
+  package let connections: FairBudget
+  /// Requests awaiting a reply from the node.
+  let inFlight: FairBudget
+  /// Request bodies, unparsed input, and responses that wait for earlier ones.
+  let bufferedBytes: FairBudget
+  /// Response bytes that slow clients have not read yet.
+  let unsentBytes: FairBudget
   let downloads = Atomic(0)
   /// The number of servers that currently share `Limits.rejectionRate`.
   let throttlingServers = Atomic(0)
   let connectionsRefused = Atomic<UInt64>(0)
   private let usedSlots = Mutex<[ConnectionSlot: Int]>([:])
 
-  package init(limits: Limits = Limits()) { self.limits = limits }
+  package init(limits: Limits = Limits(), accounts: ClientAccounts = ClientAccounts()) {
+    (self.limits, self.accounts) = (limits, accounts)
+    connections = FairBudget(
+      .connections, FairShare(limit: limits.connections, reserve: limits.lightUserConnections))
+    inFlight = FairBudget(.requests, FairShare(limit: limits.inFlight))
+    bufferedBytes = FairBudget(.requestBytes, FairShare(limit: limits.inFlightBytes))
+    unsentBytes = FairBudget(.responseBytes, FairShare(limit: limits.totalUnsentBytes))
+  }
 
   /// Takes the best free slot for a new connection. Nil if the connection must be closed at once.
-  func acquireSlot(isLocal: @autoclosure () -> Bool) -> ConnectionSlot? {
+  func acquireSlot(isLocal: @autoclosure () -> Bool, address: @autoclosure () -> String? = nil)
+    -> ConnectionSlot?
+  {
     if acquire(.regular) { return .regular }
-    if isLocal(), acquire(.localReserve) { return .localReserve }
-    if acquire(.reserve) { return .reserve }
+    // An address that floods the node must leave room for others to log in.
+    let own = address().map { accounts[.address($0)][.connections] } ?? 0
+    let kept = connections.share.reserve(forUserWith: own) > 0 ? 0 : limits.reservedConnections / 8
+    if isLocal(), acquire(.localReserve, leaving: kept) { return .localReserve }
+    if acquire(.reserve, leaving: kept) { return .reserve }
     if acquire(.rejected) { return .rejected }
     connectionsRefused.add(1, ordering: .relaxed)
     return nil
   }
 
-  func acquire(_ slot: ConnectionSlot) -> Bool {
+  /// - Parameter account: The user of a connection that is already counted against it, if known.
+  func acquire(_ slot: ConnectionSlot, for account: ClientAccount? = nil, leaving kept: Int = 0)
+    -> Bool
+  {
     usedSlots.withLock { used in
-      guard used[slot, default: 0] < slot.capacity(limits) else { return false }
+      if let capacity = slot.capacity(limits) {
+        guard used[slot, default: 0] < capacity - kept else { return false }
+      } else {
+        guard connections.admits(1, for: account, holding: 1) else { return false }
+        connections.add(1, for: nil)
+      }
       used[slot, default: 0] += 1
       return true
     }
   }
 
-  func release(_ slot: ConnectionSlot) { usedSlots.withLock { $0[slot, default: 0] -= 1 } }
+  func release(_ slot: ConnectionSlot) {
+    usedSlots.withLock { $0[slot, default: 0] -= 1 }
+    if slot == .regular { connections.add(-1, for: nil) }
+  }
 
   func count(of slot: ConnectionSlot) -> Int { usedSlots.withLock { $0[slot, default: 0] } }
-
-  var isAtInFlightLimit: Bool { inFlight.load(ordering: .relaxed) >= limits.inFlight }
-  var exceedsUnsentLimit: Bool { unsentBytes.load(ordering: .relaxed) > limits.totalUnsentBytes }
-
-  func canBuffer(_ bytes: Int) -> Bool {
-    bufferedBytes.load(ordering: .relaxed) + bytes <= limits.inFlightBytes
-  }
 
   /// One throttling server's share of `Limits.rejectionRate`, rounded up.
   var rejectionShare: Int {

@@ -1,7 +1,8 @@
+internal import ClientConnections
 internal import NIOCore
 internal import Synchronization
 
-/// One server's counters for `/metrics`. Those that have a limit also update the group's total.
+/// One server's counters for `/metrics`.
 final class HTTPServerMetrics {
   static let statusCount = 600
 
@@ -9,24 +10,16 @@ final class HTTPServerMetrics {
   var connections = 0
   private(set) var connectionsAccepted: UInt64 = 0
   var slowConnectionsClosed: UInt64 = 0
-  /// Requests awaiting a reply from the node.
-  var inFlight = 0 {
-    didSet { Self.add(inFlight - oldValue, to: group.inFlight) }
-  }
   /// 429 responses delayed by rate limiting.
   var rejectionsWaiting = 0
   /// Snapshots being downloaded.
   var downloads = 0 {
-    didSet { Self.add(downloads - oldValue, to: group.downloads) }
+    didSet { group.downloads.add(downloads - oldValue, ordering: .relaxed) }
   }
-  /// The total size of in-flight request bodies and of buffered out-of-order responses.
-  var bufferedBytes = 0 {
-    didSet { Self.add(bufferedBytes - oldValue, to: group.bufferedBytes) }
-  }
-  /// Response bytes that slow clients have not read yet.
-  var unsentBytes = 0 {
-    didSet { Self.add(unsentBytes - oldValue, to: group.unsentBytes) }
-  }
+  /// The totals of the whole node.
+  var inFlight: Int { group.inFlight.used }
+  var bufferedBytes: Int { group.bufferedBytes.used }
+  var unsentBytes: Int { group.unsentBytes.used }
   var receivedBytes: UInt64 = 0
   var sentBytes: UInt64 = 0
   /// Response counts, indexed by HTTP status.
@@ -35,10 +28,6 @@ final class HTTPServerMetrics {
   private(set) var writes = LatencyHistogram()
 
   init(_ group: HTTPServerGroup) { self.group = group }
-
-  private static func add(_ change: Int, to total: borrowing Atomic<Int>) {
-    if change != 0 { total.add(change, ordering: .relaxed) }
-  }
 
   /// Counts a download unless the node is at its limit.
   func admitDownload() -> Bool {
@@ -53,11 +42,8 @@ final class HTTPServerMetrics {
     connectionsAccepted += 1
   }
 
-  /// Records the reply to a request that was submitted at `start`.
-  func recordReply(_ renderer: ReplyRenderer, _ start: NIODeadline, _ bodyBytes: Int) {
-    inFlight -= 1
-    bufferedBytes -= bodyBytes
-    let nanoseconds = UInt64(max(0, (NIODeadline.now() - start).nanoseconds))
+  func recordReply(_ renderer: ReplyRenderer, after duration: TimeAmount) {
+    let nanoseconds = UInt64(max(0, duration.nanoseconds))
     switch renderer.latency {
     case .read: reads.record(nanoseconds)
     case .write: writes.record(nanoseconds)

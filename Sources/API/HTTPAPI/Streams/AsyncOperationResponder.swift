@@ -1,6 +1,8 @@
+internal import ClientConnections
 internal import ClientProtocol
 internal import ClientServices
 internal import Determinism
+internal import NIOCore
 
 /// Runs an operation that needs several calls to the node or that waits, such as acquiring a lock,
 /// and produces its single HTTP response.
@@ -14,6 +16,7 @@ final class AsyncOperationResponder<Value: Sendable>: StreamingResponseSource {
   private let start: StartFunction
   private let render: Renderer
   private var context: RequestContext?
+  private let startTime = NIODeadline.now()
   /// Whether the operation is canceled when the client half-closes the connection. True for
   /// long-running requests such as waiting for a lock, which also do not count toward the in-flight
   /// limit.
@@ -35,7 +38,7 @@ final class AsyncOperationResponder<Value: Sendable>: StreamingResponseSource {
     let context = request.newContext(on: server, timeout: timeout)
     self.context = context
     if let timeout { context.limitDuration(to: timeout) }
-    if !endsOnHalfClose { server.metrics.inFlight += 1 }
+    if !endsOnHalfClose { server.group.inFlight.add(1, for: request.account) }
     start(context) { [render, request] result in
       switch result {
       case .failure(.interrupted) where context.interruption == .redirect:
@@ -61,7 +64,9 @@ final class AsyncOperationResponder<Value: Sendable>: StreamingResponseSource {
   func stop() {
     guard let context = context.take() else { return }
     context.end()
-    if !endsOnHalfClose { server.metrics.inFlight -= 1 }
+    guard !endsOnHalfClose else { return }
+    server.group.inFlight.add(-1, for: request.account)
+    request.client.recordDuration(.now() - startTime, of: request.route.name, for: request.account)
   }
 }
 

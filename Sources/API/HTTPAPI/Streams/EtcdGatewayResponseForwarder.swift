@@ -24,7 +24,7 @@ final class EtcdGatewayResponseForwarder: StreamingResponseSource {
     let path = "/" + String(decoding: request.key, as: UTF8.self)
     guard
       let source = source
-        ?? server.etcdGateway?.respond(path, request.body, request.credential)
+        ?? server.etcdGateway?.respond(path, request.body, request.credential, from: request.client)
     else {
       return connection.receive(.complete(.rejection(HTTPRejection(.noSuchRoute(nil)))))
     }

@@ -1,4 +1,6 @@
 package import BinaryCodec
+package import ClientConnections
+package import ClientProtocol
 package import ClientServices
 
 /// The interface to etcd's JSON gateway, which shares the HTTP API's port.
@@ -7,19 +9,20 @@ package protocol EtcdJSONGateway: AnyObject {
   ///   - path: The request path after `/v3`.
   ///   - credential: Nil if the client presented none.
   /// - Returns: Nil if the gateway has no such path.
-  func respond(_ path: String, _ body: Bytes, _ credential: Credential?) -> (
-    any EtcdGatewayResponseSource
-  )?
-  /// Returns the HTTP status and body for `/version` or `/health`.
+  func respond(
+    _ path: String, _ body: Bytes, _ credential: Credential?, from client: ConnectedClient
+  ) -> (any EtcdGatewayResponseSource)?
+  /// Returns the HTTP status and body of a response that needs no call.
   func describe(_ endpoint: EtcdInfoEndpoint) -> (status: Int, document: Bytes)
 }
 
-/// etcd's version and health endpoints.
+/// etcd's version and health endpoints, and errors in etcd's format.
 package enum EtcdInfoEndpoint: Sendable {
   case version
   /// etcd's `/health`, which fails without a leader. `nodeHealth` checks only this node.
   case health
   case nodeHealth
+  case denial(ClientError, hasCredential: Bool)
 }
 
 /// Produces the single or streamed response to one request to etcd's JSON gateway.

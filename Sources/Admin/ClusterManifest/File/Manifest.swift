@@ -3,7 +3,7 @@ internal import ClientProtocol
 internal import KeyValueClient
 internal import NetworkTypes
 
-/// The file of `kvctl apply`: the addresses, roles and users that a cluster should have.
+/// The file of `kvctl apply`: the addresses, roles, users and quotas that a cluster should have.
 package struct Manifest {
   struct Role {
     let name: String
@@ -21,6 +21,7 @@ package struct Manifest {
   private(set) var addresses: [ManifestAddress]?
   private(set) var roles: [Role]?
   private(set) var users: [User]?
+  private(set) var quotas: [(value: Quota, line: Int?)]?
   /// YAML has no closing bracket, so this is the only sign that a file was cut short.
   let endsInMidLine: Bool
 
@@ -31,12 +32,15 @@ package struct Manifest {
     let root = try ManifestNode(parsing: bytes)
     var errors = ManifestError()
     errors.collect { () throws(ManifestError) in
-      try root.checkKeys(["addresses", "roles", "users"], of: "the file")
+      try root.checkKeys(["addresses", "roles", "users", "quotas"], of: "the file")
       guard !root.members.isEmpty else { throw root.error("the file has no sections") }
     }
     addresses = Self.section("addresses", root, &errors, ManifestAddress.init, \.resources)
     roles = Self.section("roles", root, &errors, Self.role) { ["role \($0.name)"] }
     users = Self.section("users", root, &errors, Self.user) { ["user \($0.name)"] }
+    quotas = Self.section("quotas", root, &errors, Self.quota) {
+      ["the quota of \(KeyRange.prefix($0.value.prefix).summary)"]
+    }
     try errors.throwIfAny()
   }
 
@@ -61,6 +65,12 @@ package struct Manifest {
       }
     }
     return entries
+  }
+
+  private static func quota(_ node: ManifestNode) throws(ManifestError) -> (
+    value: Quota, line: Int?
+  ) {
+    (try Quota(node), node.line)
   }
 
   private static func role(_ node: ManifestNode) throws(ManifestError) -> Role {

@@ -1,8 +1,8 @@
 /// A value in a YAML or JSON file.
-struct ManifestNode {
+struct ManifestNode: Sendable {
   typealias Member = (key: String, value: ManifestNode)
 
-  enum Content {
+  enum Content: Sendable {
     case null
     /// Every scalar is read as text, and its field decides the type. A role may be named `on`.
     case text(String)

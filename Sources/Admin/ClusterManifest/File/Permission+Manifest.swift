@@ -23,7 +23,7 @@ extension Permission {
     }
   }
 
-  private static func bound(_ name: String, in node: ManifestNode) throws(ManifestError) -> Bytes? {
+  static func bound(_ name: String, in node: ManifestNode) throws(ManifestError) -> Bytes? {
     guard let encoded = node[name + "_b64"] else {
       return try (node[name]?.text(name)).map { Bytes($0.utf8) }
     }
@@ -51,7 +51,7 @@ extension KeyRange {
     }
   }
 
-  private static func member(_ name: String, _ bytes: Bytes) -> ManifestNode.Member {
+  static func member(_ name: String, _ bytes: Bytes) -> ManifestNode.Member {
     UTF8Text.isWellFormed(bytes)
       ? (name, ManifestNode(String(decoding: bytes, as: UTF8.self)))
       : (name + "_b64", ManifestNode(String(decoding: Base64.encoded(bytes), as: UTF8.self)))

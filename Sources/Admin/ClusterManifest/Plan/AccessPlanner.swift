@@ -26,7 +26,7 @@ struct AccessPlanner {
     switch step.operation {
     case .permit(let role, _): ownRoles.contains(role) ? 3 : 0
     case .grant(_, let user): user == cluster.caller ? 3 : 0
-    case .addRole, .addUser, .define, .removeAddress: 0
+    case .addRole, .addUser, .define, .removeAddress, .quota: 0
     case .forbid, .revoke, .removeUser: 1
     case .removeRole: 2
     }

@@ -17,8 +17,12 @@ package struct ApplyPlan {
     guard !cluster.isRestricted || manifest.roles == nil && manifest.users == nil else {
       throw ManifestError("comparing roles and users needs the role root; log in as such a user")
     }
+    guard !cluster.isRestricted || manifest.quotas == nil else {
+      throw ManifestError("comparing quotas needs the role root; log in as such a user")
+    }
     let parts = [
       try AddressPlanner.plan(manifest, on: cluster, prunes: prunes),
+      QuotaPlanner.plan(manifest, on: cluster, prunes: prunes),
       try AccessPlanner.plan(manifest, on: cluster, prunes: prunes),
     ]
     (steps, notes) = (parts.flatMap(\.steps), parts.flatMap(\.notes))

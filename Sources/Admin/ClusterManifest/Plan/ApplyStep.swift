@@ -17,6 +17,8 @@ package struct ApplyStep {
     case removeUser(String)
     case grant(role: String, user: String)
     case revoke(role: String, user: String)
+    /// One without limits is a removal.
+    case quota(Quota, replacing: Quota?)
   }
 
   let operation: Operation
@@ -38,10 +40,21 @@ package struct ApplyStep {
     case .removeUser(let name): ("remove", "user", name, nil)
     case .grant(let role, let name): ("change", "user", name, "grant \(role)")
     case .revoke(let role, let name): ("change", "user", name, "revoke \(role)")
+    case .quota(let quota, let old):
+      (
+        quota.isUnlimited ? "remove" : old == nil ? "add" : "change", "quota",
+        quota.prefix.quotedPrefix, nil
+      )
     }
   }
 
   private var fields: [DefinitionChange] {
+    if case .quota(let new, let old) = operation, !new.isUnlimited {
+      return zip(old?.fields ?? Quota(prefix: []).fields, new.fields).filter {
+        $0.value != $1.value
+      }
+      .map { DefinitionChange(balancer: nil, field: $1.name, old: $0.value, new: $1.value) }
+    }
     guard case .define(let new, let old) = operation else { return [] }
     return (old ?? ServiceAddressDefinition(new.address)).differences(to: new)
   }

@@ -70,6 +70,7 @@ struct ScratchStore {
     case .removeUser(let name): return .rights([.removeUser(name)])
     case .grant(let role, let user): return .rights([.grant(role: role, to: user)])
     case .revoke(let role, let user): return .rights([.revoke(role: role, from: user)])
+    case .quota(let quota, _): return .quota(quota)
     }
   }
 

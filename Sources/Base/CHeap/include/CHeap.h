@@ -14,4 +14,7 @@ int heap_gather_statistics(void);
 /// ENOENT for an unknown name, EINVAL for a value of another size.
 int heap_number(const char *name, size_t *number);
 
+/// Returns all free pages to the kernel now, instead of within ten seconds.
+void heap_purge(void);
+
 #endif

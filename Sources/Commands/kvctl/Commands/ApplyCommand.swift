@@ -5,7 +5,7 @@ internal import KeyValueClient
 
 struct ApplyCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "apply", abstract: "Make addresses, balancers, roles and users match a file.",
+    commandName: "apply", abstract: "Make addresses, roles, users and quotas match a file.",
     discussion: """
       The file is YAML or JSON, as kvctl dump prints it, and is validated before the first change. \
       Drains and passwords are kept. An interrupted run can be repeated.

@@ -6,7 +6,8 @@ struct DumpCommand: AsyncParsableCommand {
   enum Format: String, ExpressibleByArgument, CaseIterable { case yaml, json }
 
   static let configuration = CommandConfiguration(
-    commandName: "dump", abstract: "Print addresses, balancers, roles and users for kvctl apply.",
+    commandName: "dump",
+    abstract: "Print addresses, balancers, roles, users and quotas for kvctl apply.",
     discussion: """
       Passwords, drains and default values are left out. For keys, see kvctl export.
 
@@ -24,7 +25,7 @@ struct DumpCommand: AsyncParsableCommand {
     for line in format == .json ? [cluster.json] : cluster.yamlLines { try printer.line(line.utf8) }
     try printer.flush()
     if cluster.isRestricted {
-      Terminal.printError("roles and users are left out, because listing them needs the role root")
+      Terminal.printError("roles, users and quotas are left out: listing them needs the role root")
     }
   }
 }

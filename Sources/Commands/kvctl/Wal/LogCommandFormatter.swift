@@ -23,6 +23,7 @@ enum LogCommandFormatter {
     case .settle: return "settle"
     case .service: return "address"
     case .rights: return "users and roles"
+    case .quota(let quota): return "quota of \(quota.prefix.quotedPrefix)"
     }
   }
 

@@ -25,6 +25,8 @@ enum HeapStatistics {
     return heap_number(name, &number) == 0 ? number : nil
   }
 
+  static func purge() { heap_purge() }
+
   static func write(to page: inout MetricsPage) {
     guard let usage else { return }
     page.gauge(

@@ -14,8 +14,11 @@ extension RaftNode {
     try require(commit <= log.last.index, "the commit index lies in the log")
     try require(commit <= chosen, "what is committed here is chosen")
     try require(log.base.index <= handedOut, "only applied entries are compacted")
-    try require(log.evictedThrough <= log.durable, "what left memory is on the disk")
-    try require(log.evictedThrough <= commit, "what left memory is chosen")
+    try require(
+      log.evictedThrough <= max(log.durable, log.unloadedThrough), "what left memory is on the disk"
+    )
+    try require(
+      log.evictedThrough <= max(commit, log.unloadedThrough), "what left memory is chosen")
     try require(
       log.base.index <= (snapshot?.position.index ?? .zero) || !stateIsSound,
       "a snapshot covers what is compacted")

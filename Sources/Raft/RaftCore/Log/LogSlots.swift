@@ -7,7 +7,7 @@ internal import RaftTypes
 ///
 /// Invariants: each slot's `total` is the cumulative size up to and including that slot. The first
 /// `evictedCount` slots have no entry body in memory, unless a corrupt entry among them was
-/// repaired later.
+/// repaired later, or recovery had to load it.
 struct LogSlots: Sendable {
   private struct SlotWithCumulativeSize: Sendable {
     var slot: InMemoryLogSlot
@@ -30,8 +30,14 @@ struct LogSlots: Sendable {
   private(set) var evictedCount = 0
   private var evictedWeight = 0
 
-  init(_ slots: [LogSlot]) {
-    for slot in slots { append(InMemoryLogSlot(slot)) }
+  /// - Parameter unloaded: As `RecoveredRaftState.unloadedWeights`.
+  init(_ slots: [LogSlot], unloaded: [UInt32] = []) {
+    for (slot, weight) in zip(slots, unloaded) {
+      appendedWeight += Int(weight)
+      append(weight == 0 ? InMemoryLogSlot(slot) : .onDisk(slot.position))
+    }
+    (evictedCount, evictedWeight) = (count, appendedWeight)
+    for slot in slots.dropFirst(count) { append(InMemoryLogSlot(slot)) }
   }
 
   var count: Int { slots.count }
@@ -67,6 +73,8 @@ struct LogSlots: Sendable {
     appendedWeight += addedWeight
     if offset < evictedCount { evictedWeight += addedWeight }
   }
+
+  mutating func markFaulty(at offset: Int) { slots[offset].slot = .faulty(self[offset].position) }
 
   /// Drops the first `count` slots.
   mutating func removeFirst(_ count: Int) {

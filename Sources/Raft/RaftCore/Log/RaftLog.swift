@@ -24,10 +24,19 @@ public struct RaftLog: Hashable, Sendable {
 
   private var durability: DurabilityTracker
 
+  /// The entries up to here that are not in memory were left on disk at startup.
+  package let unloadedThrough: LogIndex
+
   /// Creates the log from slots recovered from disk.
   public init(base: LogPosition, slots: [LogSlot] = []) {
+    self.init(base: base, slots: slots, unloaded: [])
+  }
+
+  /// - Parameter unloaded: As `RecoveredRaftState.unloadedWeights`.
+  init(base: LogPosition, slots: [LogSlot], unloaded: [UInt32]) {
     self.base = base
-    self.slots = LogSlots(slots)
+    self.slots = LogSlots(slots, unloaded: unloaded)
+    unloadedThrough = unloaded.isEmpty ? .zero : base.index + unloaded.count
     faulty = slots.compactMap {
       if case .faulty(let position) = $0 { position.index } else { nil }
     }
@@ -156,6 +165,13 @@ public struct RaftLog: Hashable, Sendable {
       faulty.removeAll { $0 == entry.index }
     }
     return durability.begin(.fill(entries))
+  }
+
+  /// Records that an entry that is only on disk cannot be read.
+  mutating func markFaulty(_ position: LogPosition) {
+    slots.markFaulty(at: offset(of: position.index))
+    faulty.insert(position.index, at: faulty.prefix { $0 < position.index }.count)
+    updateDurableIndex()
   }
 
   /// Discards the whole log, which begins again after `snapshot`.

@@ -23,6 +23,10 @@ public struct Limits: Hashable, Sendable {
   /// Maximum bytes of uncommitted entries on the leader. Further proposals are rejected as
   /// `overloaded`.
   public var uncommittedBytes = 64 << 20
+  /// Further uncommitted bytes for small proposals, so that a flood of large ones does not make
+  /// lease renewals and locks fail.
+  package var uncommittedReserve = 0
+  static let smallProposalBytes = 4 << 10
   /// Maximum bytes of entries retained before the latest snapshot, so that a slightly lagging
   /// follower can catch up from the log.
   public var tailBytes = 16 << 20

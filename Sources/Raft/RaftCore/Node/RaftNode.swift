@@ -144,7 +144,7 @@ public struct RaftNode: Hashable, Sendable {
     stateIsSound = recovered.stateIsSound
     possiblyTornFrom = recovered.possiblyTornFrom
     lostEnd = recovered.lostEnd ?? .origin
-    log = RaftLog(base: recovered.base, slots: recovered.slots)
+    log = RaftLog(base: recovered.base, slots: recovered.slots, unloaded: recovered.unloadedWeights)
     snapshot = recovered.stateIsSound ? recovered.snapshot : nil
     configurations = MembershipHistory(recovered)
     // Compacted entries were committed, even if there is no snapshot of them any more.

@@ -18,6 +18,8 @@ public struct RecoveredRaftState: Hashable, Sendable {
   package var possiblyTornFrom: LogIndex?
   /// Where the log is known to have ended, if the disk has since lost entries up to there.
   package var lostEnd: LogPosition?
+  /// For each of the first slots, the weight of an entry that is only on disk, or zero.
+  package var unloadedWeights: [UInt32] = []
 
   public init(
     ballot: HardState, incarnation: DiskIncarnation, snapshot: SnapshotDescriptor?,

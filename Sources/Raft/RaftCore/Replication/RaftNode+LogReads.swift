@@ -4,7 +4,7 @@ internal import RaftTypes
 // Entries evicted from memory are read back from the log files on demand, on another thread.
 extension RaftNode {
   /// Evicts the oldest applied, durable entries from memory until `Limits.bodyBytes` remain. The
-  /// last applied entry is kept, because a snapshot of the current state needs its timestamp.
+  /// last applied entry is kept, because a state machine may need its timestamp for a snapshot.
   mutating func evictEntries() {
     log.evict(through: handedOut.previous, keep: settings.limits.bodyBytes)
   }
@@ -52,6 +52,8 @@ extension RaftNode {
     role.leadership?.progress.update(peer) {
       $0.readCache = contiguous.isEmpty ? .lost(first, at: now) : .here(contiguous)
     }
+    // No snapshot can cover an uncommitted entry.
+    if contiguous.isEmpty, first.index > commit, markFaultyIfUnloaded(first) { return }
     if contiguous.isEmpty, first.index > log.base.index,
       first.index > snapshot?.position.index ?? .zero
     {
@@ -97,7 +99,7 @@ extension RaftNode {
 
   /// Returns the next entries to apply when those entries were evicted from memory. If they have
   /// not been read back yet, this requests them from disk and returns an empty array. This is
-  /// needed when the state machine replays the log from an older state.
+  /// needed after a start with a large log, and when the state machine replays from an older state.
   mutating func readBackEntriesToApply() -> [Entry] {
     let next = handedOut.next
     guard case .onDisk(let position)? = log.slot(at: next) else { return [] }
@@ -108,7 +110,8 @@ extension RaftNode {
       return entries
     case .lost(position, let failedAt) where now < failedAt + settings.electionMost: return []
     case .none, .asked, .here, .lost:
-      let positions = log.onDisk(from: next, settings.limits)
+      // A start can leave entries on disk that are not committed.
+      let positions = log.onDisk(from: next, settings.limits).filter { $0.index <= commit }
       guard let last = positions.last else { return [] }
       replay = .asked(first: position, last: last)
       effects.recalls.append(LogReadRequest(.application, positions))
@@ -121,7 +124,19 @@ extension RaftNode {
     guard replay.awaits(request) else { return }
     let contiguous = Self.contiguousPrefix(entries, from: request.positions[0])
     replay = contiguous.isEmpty ? .lost(request.positions[0], at: now) : .here(contiguous)
-    if contiguous.isEmpty { recordCorruption(of: request.positions) }
+    guard contiguous.isEmpty, !markFaultyIfUnloaded(request.positions[0]) else { return }
+    recordCorruption(of: request.positions)
+  }
+
+  /// An unapplied entry that the start left on disk has no other copy on this node. If it cannot be
+  /// read, the node goes on as if it had been corrupt at the start.
+  private mutating func markFaultyIfUnloaded(_ position: LogPosition) -> Bool {
+    guard position.index > handedOut, position.index <= log.unloadedThrough,
+      log.slot(at: position.index) == .onDisk(position)
+    else { return false }
+    becomeFollower(nil, in: term)
+    log.markFaulty(position)
+    return true
   }
 
   /// Returns the consecutive entries starting at `first`.

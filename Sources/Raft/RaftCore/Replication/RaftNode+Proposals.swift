@@ -7,13 +7,26 @@ extension RaftNode {
     switch role.leadership?.transfer {
     case nil: reject(proposals, .notLeader)
     case .catchingUp, .releasingAddress, .handedOver: park(proposals)
-    case .some(.none) where isOverloaded: reject(proposals, .overloaded)
+    case .some(.none) where isOverloaded: proposeFromReserve(proposals, time)
     case .some(.none): appendAsLeader(proposals, time, announce: true)
     }
   }
 
   private var isOverloaded: Bool {
     role.leadership?.uncommittedBytes ?? 0 > settings.limits.uncommittedBytes
+  }
+
+  private mutating func proposeFromReserve(_ proposals: [Proposal], _ time: LogTime) {
+    let limit = settings.limits.uncommittedBytes + settings.limits.uncommittedReserve
+    guard role.leadership?.uncommittedBytes ?? 0 <= limit else {
+      return reject(proposals, .overloaded)
+    }
+    func isSmall(_ proposal: Proposal) -> Bool {
+      guard case .command(let bytes) = proposal.payload else { return true }
+      return bytes.count <= Limits.smallProposalBytes
+    }
+    reject(proposals.filter { !isSmall($0) }, .overloaded)
+    appendAsLeader(proposals.filter(isSmall), time, announce: true)
   }
 
   /// Appends proposals to the local log in the current term. They are sent to the followers at the

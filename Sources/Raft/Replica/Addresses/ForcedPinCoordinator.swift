@@ -113,6 +113,13 @@ struct ForcedPinCoordinator: Sendable {
     let log = node.core.log
     guard node.core.leader == nil, log.base.index <= current.index, current.index < log.last.index
     else { return true }
+    let start = current.index
+    while current.index < min(log.unloadedThrough, start + Limits.previewSkips),
+      case .onDisk? = log.slot(at: current.index.next)
+    {
+      current.skip()
+    }
+    guard current.index == start else { return false }
     let entries = log.entries(
       from: current.index.next, through: log.last.index, limit: Limits.previewBytes)
     for entry in entries { current.apply(entry) }

@@ -35,7 +35,7 @@ struct ClientRequestCoordinator: Sendable {
   private var pipelines = WritePipelines()
   private(set) var waitingReads = WaitingReads()
   /// Long reads in progress on another thread.
-  private var scans = 0
+  private var scans: [(id: RequestID, user: String?)] = []
   /// Calls that `ForcedPinCoordinator` has yet to take over.
   var forcedPinCalls: [RequestID] = []
   private var delegatedWork: [SubsystemRequest] = []
@@ -217,7 +217,10 @@ struct ClientRequestCoordinator: Sendable {
     _ requestID: RequestID, _ command: Bytes, _ call: InFlightCall, _ node: inout ReplicaState
   ) {
     guard !node.diskIsFull else { return fail(requestID, .diskFull, &node) }
-    if node.isMemoryLow, (try? Command(decoding: command))?.operation.addsData == true {
+    if node.isMemoryLow, (try? Command(decoding: command))?.operation.addsData == true,
+      !node.memoryReserve.admit(
+        command.count, for: call.call.caller, reserve: node.settings.limits.memoryReserve)
+    {
       return fail(requestID, .memoryFull(at: node.store.level), &node)
     }
     guard !Command.isSigned(command) else { return fail(requestID, .callerNotAllowed, &node) }
@@ -354,15 +357,21 @@ struct ClientRequestCoordinator: Sendable {
     _ requestID: RequestID, _ work: BackgroundKVStoreJob.StoreOperation, until deadline: Instant,
     _ node: inout ReplicaState
   ) {
-    guard scans < node.settings.limits.scans else { return fail(requestID, .tooManyScans, &node) }
-    scans += 1
+    let (limits, user) = (node.settings.limits, calls[requestID]?.call.caller?.name)
+    let share = FairShare(limit: limits.scans, reserve: limits.scanReserve)
+    guard share.admits(1, total: scans.count, own: scans.count { $0.user == user }) else {
+      return fail(requestID, .tooManyScans, &node)
+    }
+    scans.append((requestID, user))
     calls.move(requestID, to: .scanning)
     node.offload(work, until: deadline)
   }
 
   mutating func scanned(_ requestID: RequestID, _ reply: ClientReply, _ node: inout ReplicaState) {
-    scans -= 1
-    precondition(scans >= 0, "ClientRequestCoordinator: more scans finished than started")
+    guard let index = scans.firstIndex(where: { $0.id == requestID }) else {
+      preconditionFailure("ClientRequestCoordinator: more scans finished than started")
+    }
+    scans.remove(at: index)
     guard calls.stage(of: requestID) == .scanning else { return }
     guard node.core.stateIsSound else { return fail(requestID, .corruptState, &node) }
     guard let call = calls.remove(requestID) else { return }

@@ -241,11 +241,11 @@ extension ReplicaState {
   }
 
   /// A snapshot at the applied index. Nil if the key-value state is known to be wrong, or if the
-  /// last applied entry is no longer in memory.
+  /// last applied entry is corrupt or no longer in the log.
   fileprivate var snapshotOfApplied: (SnapshotDescriptor, StoreView)? {
-    guard core.stateIsSound, case .entry(let entry)? = core.log.slot(at: store.appliedIndex) else {
-      return nil
-    }
+    guard core.stateIsSound, let slot = core.log.slot(at: store.appliedIndex) else { return nil }
+    if case .onDisk(let position) = slot { return snapshot(at: position, store.appliedTime) }
+    guard case .entry(let entry) = slot else { return nil }
     return snapshot(at: entry.position, entry.logTime)
   }
 }

@@ -19,12 +19,12 @@ package enum SnapshotLoader {
 
   /// Loads the store from the snapshot file at `path`.
   package static func load<Files: FileSystem>(
-    _ path: String, on files: Files
+    _ path: String, on files: Files, hasRoom: (Double) -> Bool = { _ in true }
   ) throws(LoadError) -> Store {
     let state: Result<Store, SnapshotError>
     do throws(LogError) {
       var reader = try SnapshotReader(files, path: path)
-      state = try read(&reader)
+      state = try read(&reader, hasRoom: hasRoom)
     } catch {
       throw .file(error)
     }
@@ -37,14 +37,19 @@ package enum SnapshotLoader {
 
   /// Reads the whole snapshot. Throws on I/O or checksum errors, and returns a failure if intact
   /// bytes do not decode to a valid state.
+  /// - Parameter hasRoom: Receives the fraction of the file that is loaded. False ends the loading
+  ///   with a failure.
   package static func read<Files: FileSystem>(
-    _ reader: inout SnapshotReader<Files>
+    _ reader: inout SnapshotReader<Files>, hasRoom: (Double) -> Bool = { _ in true }
   ) throws(LogError) -> Result<Store, SnapshotError> {
     var decoder = SnapshotDecoder()
     var failure: SnapshotError?
     while let chunk = try reader.next() {
       guard failure == nil else { continue }
       do throws(SnapshotError) { try decoder.consume(chunk[...]) } catch { failure = error }
+      guard !hasRoom(Double(reader.offset) / Double(reader.size)) else { continue }
+      decoder = SnapshotDecoder()
+      failure = .damaged("it does not fit into memory")
     }
     if let failure { return .failure(failure) }
     do throws(SnapshotError) {

@@ -31,6 +31,9 @@ package struct SnapshotTransferWorker<Files: FileSystem> {
   private var completed: LogPosition?
   private var repair: SnapshotRepairWorker<Files>
   private var entries: LogReader<Files>
+  /// Asked while a received snapshot is loaded beside the current store. After false, the file
+  /// stays in place, and the node must restart from its disk.
+  package var hasRoom: () -> Bool = { true }
 
   /// - Parameter chunkBytes: The maximum snapshot bytes per message.
   package init(_ files: Files, chunkBytes: Int) {
@@ -166,11 +169,19 @@ package struct SnapshotTransferWorker<Files: FileSystem> {
     _ receiver: inout SnapshotReceiver<Files>, _ outcome: inout Outcome
   ) throws(LogError) {
     let file = try receiver.finish()
+    var fits = true
     do throws(SnapshotLoader.LoadError) {
-      let store = try SnapshotLoader.load(file.path, on: files)
+      let store = try SnapshotLoader.load(file.path, on: files) { _ in
+        fits = hasRoom()
+        return fits
+      }
       completed = file.descriptor.position
       outcome.adopted = (file, .snapshotLoaded(file.descriptor, store))
     } catch {
+      guard fits else {
+        completed = file.descriptor.position
+        return
+      }
       outcome.warning = "the snapshot \(file.path) is not usable: \(error)"
       // Remove the unusable snapshot file. It has already been renamed to its final name, so it
       // would otherwise be loaded at the next start.

@@ -94,8 +94,7 @@ struct WatchCoordinator: Sendable {
     guard !node.isRemoved else { return end(tag, .notMember, &node) }
     guard !node.isIsolated || call.waitsForLeader else { return end(tag, .isolated, &node) }
     guard count < node.settings.limits.watches else {
-      let message = "this node has reached its limit of \(count) watches; use another node"
-      return end(tag, .transient(.overloaded, message), &node)
+      return end(tag, .tooManyWatches, &node)
     }
     let timeout = min(call.timeoutMilliseconds, node.settings.limits.timeoutMilliseconds)
     let isEndless = call.timeoutMilliseconds == .max && mode == .events

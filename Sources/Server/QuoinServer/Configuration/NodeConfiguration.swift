@@ -48,6 +48,8 @@ package struct NodeConfiguration: Sendable {
   /// A callback through which the program that runs the node adds process-wide metrics, such as
   /// heap statistics.
   package var processMetrics: (@Sendable (inout MetricsPage) -> Void)?
+  /// Returns the allocator's free pages to the kernel. It can take long.
+  package var purgeHeap: @Sendable () -> Void = {}
   /// The version string reported in status and metrics. kvnode appends its Git commit ID.
   package var version = ProcessMetadata.version
 

@@ -1,4 +1,5 @@
 import Certificates
+import ClientConnections
 import ClientServices
 import Credentials
 import EtcdAPI
@@ -18,7 +19,7 @@ final class IOWorker {
     /// Nil until the node belongs to a cluster.
     let member: MemberResources?
     let http: HTTPServerGroup
-    let etcd = EtcdServerGroup()
+    let etcd: EtcdServerGroup
     let credentials = CredentialCache()
   }
 
@@ -48,21 +49,21 @@ final class IOWorker {
     http = HTTPServer(
       on: loop, port: node, services: services, group: shared.http,
       names: shared.configuration.names)
-    guard let member = shared.member else {
-      (etcd, authenticator) = (nil, nil)
-      return
-    }
     let etcd = EtcdServer(
       on: loop, port: node, services: services, settings: shared.configuration.etcd,
       group: shared.etcd, batches: http.batches)
+    // Even a node without a cluster negotiates HTTP/2, for its probes and its status.
+    http.serveHTTP2 = { try etcd.serve($0, $1, routes: $2) }
+    guard let member = shared.member else {
+      (self.etcd, authenticator) = (nil, nil)
+      return
+    }
     self.etcd = etcd
     authenticator = UserAuthenticator(on: loop, cache: shared.credentials) {
       UInt64(max(0, Date().timeIntervalSince1970) * 1000)
     }
     services.authenticator = authenticator
     services.audit = member.audit
-    http.serveHTTP2 = etcd.serve
-    http.serveHTTP2Probes = etcd.serveHealthChecks
     http.etcdGateway = etcd
     http.sharedSettings = shared.configuration.sharedSettings
   }

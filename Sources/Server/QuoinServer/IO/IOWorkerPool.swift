@@ -1,5 +1,7 @@
+import ClientConnections
 import ClientProtocol
 import Credentials
+import EtcdAPI
 import HTTPAPI
 import Logging
 import NIOCore
@@ -10,6 +12,8 @@ import NodeRuntime
 final class IOWorkerPool {
   let listeners: ClientListeners
   let router: ReplicaLinkRouter
+  let accounts: ClientAccounts
+  private let plan: MemoryPlan
   private let loop: any EventLoop
   private let shared: IOWorker.Shared
   /// Each box is filled and emptied on its own loop.
@@ -24,12 +28,14 @@ final class IOWorkerPool {
     router = try ReplicaLinkRouter(
       links: loops.io.count, to: ClusterStatusBatcher(port, on: loop), on: loop)
     workers = loops.io.map { .makeEmptyBox(eventLoop: $0) }
-    var limits = HTTPAPI.Limits()
-    limits.connections = min(
-      limits.connections, FileDescriptorLimit.forClients(ioThreads: loops.io.count))
+    plan = MemoryPlan(configuration.memory)
+    let limits = plan.httpLimits(
+      descriptors: FileDescriptorLimit.forClients(ioThreads: loops.io.count))
+    accounts = ClientAccounts(watches: plan.watches, streams: plan.streams) { log.notice("\($0)") }
     shared = IOWorker.Shared(
       configuration: configuration, source: NIOLoopBound(source, eventLoop: loop), member: member,
-      http: HTTPServerGroup(limits: limits))
+      http: HTTPServerGroup(limits: limits, accounts: accounts),
+      etcd: EtcdServerGroup(accounts: accounts, memoryShare: plan.share))
     listeners = ClientListeners(
       on: loop, acceptor: loops.acceptor, group: shared.http, names: configuration.names,
       warn: { log.warning("\($0)") })
@@ -37,6 +43,17 @@ final class IOWorkerPool {
   }
 
   var credentials: CredentialCache { shared.credentials }
+
+  /// Connections and watches may use the memory that the data leaves. At `memory.limit` they grow
+  /// only up to their share of the rest.
+  func setMemoryLow(_ isLow: Bool) {
+    let budgets = [
+      (shared.http.connections, HTTPAPI.Limits().connections),
+      (accounts.watches, ClientAccounts.defaultWatches),
+      (accounts.streams, ClientAccounts.defaultStreams),
+    ]
+    for (budget, full) in budgets { budget.freeze(atLeast: isLow ? plan.scaled(full) : nil) }
+  }
 
   /// Creates the workers, and completes once they have run all earlier broadcasts.
   func start() -> EventLoopFuture<Void> {

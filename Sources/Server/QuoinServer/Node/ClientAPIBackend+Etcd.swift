@@ -1,4 +1,5 @@
 package import BinaryCodec
+package import ClientConnections
 internal import ClientProtocol
 package import ClientServices
 import EtcdAPI
@@ -53,9 +54,9 @@ private struct StreamedSnapshot: SnapshotByteSource {
 
 extension EtcdServer: EtcdJSONGateway {
   package func respond(
-    _ path: String, _ body: Bytes, _ credential: Credential?
+    _ path: String, _ body: Bytes, _ credential: Credential?, from client: ConnectedClient
   ) -> (any EtcdGatewayResponseSource)? {
-    startGatewayCall(path, body, credential).map { EtcdJSONResponseSource($0) }
+    startGatewayCall(path, body, credential, from: client).map { EtcdJSONResponseSource($0) }
   }
 
   package func describe(_ subject: EtcdInfoEndpoint) -> (status: Int, document: Bytes) {
@@ -63,6 +64,7 @@ extension EtcdServer: EtcdJSONGateway {
     case .version: (200, version)
     case .health: health(withLeader: true)
     case .nodeHealth: health(withLeader: false)
+    case .denial(let error, let hasCredential): denial(error, hasCredential: hasCredential)
     }
   }
 }

@@ -39,6 +39,8 @@ final class Node: RunningNode {
   private let ended: EventLoopPromise<NodeExitReason>
   private let damaged: [LogPosition]
   private var memory: MemoryPressureMonitor
+  private var isReloading = false
+  private var nextPurge = NIODeadline.distantPast
   private var nextMemoryCheck: Scheduled<Void>?
   private let relocation: MemberAddressUpdater?
   private let security: NodeTLSManager
@@ -68,8 +70,8 @@ final class Node: RunningNode {
     storage = StorageWorker(disk.log, on: disk.files, mailbox: mailbox) { probeFile.probe() }
     let settings = ReplicaSettings(configuration, disk)
     snapshots = SnapshotWorkers(
-      on: disk.files, storage: storage, mailbox: mailbox,
-      chunkBytes: settings.limits.chunkBytes, log: log)
+      on: disk.files, storage: storage, mailbox: mailbox, chunkBytes: settings.limits.chunkBytes,
+      log: log, hasRoom: Self.roomForSnapshot(memory.plan, ended, log))
     scans = KVStoreBackgroundThreads(mailbox)
     var random = SystemRandomNumberGenerator()
     hub = PeerConnectionManager(
@@ -109,6 +111,17 @@ final class Node: RunningNode {
     connectComponents(disk)
   }
 
+  private static func roomForSnapshot(
+    _ plan: MemoryPlan, _ ended: EventLoopPromise<NodeExitReason>, _ log: Logger
+  ) -> @Sendable () -> Bool {
+    {
+      guard MemoryUsage.used ?? 0 >= plan.loadingLimit else { return true }
+      log.notice("the leader's snapshot does not fit beside the old data: restarting to load it")
+      ended.succeed(.reload)
+      return false
+    }
+  }
+
   private func connectComponents(_ disk: RecoveredNodeStorage) {
     gateway.replica = replica
     gateway.startupDiscards = disk.discards
@@ -118,7 +131,9 @@ final class Node: RunningNode {
     gateway.snapshots = snapshots
     gateway.security = security
     gateway.version = configuration.version
-    gateway.reporter = ProcessStatusReporter(gateway, configuration, hub, audit, on: loop)
+    gateway.reporter = ProcessStatusReporter(
+      gateway, configuration, hub, audit, BudgetReporter(workers.accounts, scans: scans, on: loop),
+      on: loop)
     gateway.epochs = RecoveryEpochService(disk, on: loop, log: log)
     gateway.epochs?.didChange = { [weak gateway] in
       gateway?.replica?.enqueue(.superseded($0))
@@ -149,6 +164,9 @@ final class Node: RunningNode {
     address.submit = { [weak replica] in replica?.enqueue($0) }
     replica.delegate = self
     hub.delegate = self
+    ended.futureResult.assumeIsolated().whenSuccess { [weak self] in
+      if case .reload = $0 { self?.isReloading = true }
+    }
   }
 
   func listen() -> EventLoopFuture<Void> {
@@ -180,22 +198,33 @@ final class Node: RunningNode {
 
   private func watchMemory() {
     checkMemory()
-    nextMemoryCheck = loop.assumeIsolated().scheduleTask(in: .milliseconds(250)) { [weak self] in
+    nextMemoryCheck = loop.assumeIsolated().scheduleTask(in: memory.interval) { [weak self] in
       self?.watchMemory()
     }
   }
 
   private func checkMemory() {
-    guard let used = MemoryUsage.used, memory.update(used: used, available: MemoryUsage.available)
-    else {
-      return
+    guard let used = MemoryUsage.used else { return }
+    // Pages that the allocator keeps for reuse count against the container's limit too.
+    if used > memory.effectiveLimit / 10 * 8, .now() >= nextPurge {
+      nextPurge = .now() + .milliseconds(100)
+      scans.run(configuration.purgeHeap)
     }
+    // The leader may have more memory. Beyond this point, the node would be killed at every start.
+    if used > memory.plan.total / 100 * 97 {
+      let data = replica.replica.state.store.statistics.estimatedMemory
+      if data > used / 10 * 7 {
+        return ended.fail(StartError.failed(memory.plan.shortage(for: used)))
+      }
+    }
+    guard memory.update(used: used, available: MemoryUsage.available) else { return }
+    workers.setMemoryLow(memory.isUnderPressure)
     replica.enqueue(.memoryLow(memory.isUnderPressure))
     if memory.isUnderPressure {
       log.error(
         """
         memory use is \(used >> 20) MiB, and memory.limit is \(memory.effectiveLimit >> 20) MiB: \
-        while it is leader, this node accepts only deletions and compactions
+        while it is leader, this node accepts only deletions, compactions and a few small writes
         """
       )
     } else {
@@ -238,6 +267,8 @@ final class Node: RunningNode {
         snapshots.stop(writing: last) { written.succeed() }
       }
       return written.futureResult.flatMap { backedUp }
+    }.map {
+      if self.isReloading { self.replica.discardStore() }
     }.nonisolated()
   }
 }
@@ -352,6 +383,13 @@ extension ReplicaError {
   }
 }
 
+extension StoreStatistics {
+  /// With 80 bytes for each version's metadata and its place in a tree.
+  fileprivate var estimatedMemory: UInt64 {
+    UInt64(keyValueBytes + historyBytes + 80 * (keys + historyRecords))
+  }
+}
+
 extension ReplicaSettings {
   init(_ configuration: NodeConfiguration, _ disk: RecoveredNodeStorage) {
     let identity = disk.recovery.identity
@@ -361,6 +399,7 @@ extension ReplicaSettings {
       clientAddress: configuration.advertised.clientAddress,
       peerAddress: configuration.advertised.peerAddress,
       virtualAddress: configuration.virtualAddress.text)
+    MemoryPlan(configuration.memory).apply(to: &self)
     history = configuration.history
     addressLeasePolicy = configuration.virtualAddress.leasePolicy(configuration.consensus)
     isWitness = configuration.leadership == .witness

@@ -194,6 +194,7 @@ final class NodeRunner: Sendable {
     try StartError.withContext("the data directory \(configuration.data)") {
       switch exitReason {
       case .stopped: return false
+      case .reload: configuration.purgeHeap()
       case .admitted(let cluster, let disk):
         try WriteAheadLog.format(
           files, DiskIdentity(cluster: cluster, node: configuration.id, incarnation: disk),
@@ -260,11 +261,20 @@ final class NodeRunner: Sendable {
     let startTime = BootClock.now()
     var random = SystemRandomNumberGenerator()
     var state: Result<Store, SnapshotError>?
+    let plan = MemoryPlan(configuration.memory)
+    var needed: UInt64?
     let openResult = try WriteAheadLog.open(
-      files, renewal: DiskIncarnation(random.next())
+      files, renewal: DiskIncarnation(random.next()),
+      loading: LogLoadLimit(bytes: plan.logBytes, isNeeded: AddressTablePreview.dependsOn)
     ) { reader throws(LogError) in
-      state = try SnapshotLoader.read(&reader)
+      (state, needed) = (nil, nil)
+      state = try SnapshotLoader.read(&reader) { fraction in
+        guard let used = MemoryUsage.used, used >= plan.total / 100 * 95 else { return true }
+        needed = UInt64(Double(used) / fraction)
+        return false
+      }
     }
+    if let needed { throw StartError.failed(plan.shortage(for: needed)) }
     switch openResult {
     case .unformatted: return nil
     case .opened(let wal, let recovery):
@@ -320,6 +330,8 @@ enum NodeExitReason: Sendable {
   case admitted(ClusterID, DiskIncarnation)
   /// The disk lacks entries that the node had acknowledged.
   case staleDisk
+  /// A received snapshot is on disk, and can be loaded only once the old state is freed.
+  case reload
   /// The cluster has lost entries, at or before this index, that the node knows as committed.
   case forked(at: LogIndex)
   /// During bootstrap, this initial member must record on disk that it accepts the proposal for the

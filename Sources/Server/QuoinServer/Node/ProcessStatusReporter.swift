@@ -28,6 +28,7 @@ final class ProcessStatusReporter {
   private unowned let gateway: ClientAPIBackend
   private unowned let hub: PeerConnectionManager
   private let audit: AuditLog?
+  private let budgets: BudgetReporter
   private var lastCPU = (time: BootClock.processTime, at: BootClock.now())
   private let loop: any EventLoop
   private let host = ProcessMetadata.hostName
@@ -45,9 +46,9 @@ final class ProcessStatusReporter {
 
   init(
     _ gateway: ClientAPIBackend, _ configuration: NodeConfiguration, _ hub: PeerConnectionManager,
-    _ audit: AuditLog?, on loop: any EventLoop
+    _ audit: AuditLog?, _ budgets: BudgetReporter, on loop: any EventLoop
   ) {
-    (self.hub, self.audit) = (hub, audit)
+    (self.hub, self.audit, self.budgets) = (hub, audit, budgets)
     leadership = configuration.leadership
     settings = configuration.comparedSettings
     self.gateway = gateway
@@ -123,6 +124,7 @@ final class ProcessStatusReporter {
       ? NodeCondition(.logBlocked, "cannot write its log: the output blocks") : nil
     return (gateway.epochs?.monitor.conditions ?? [])
       + [rejection, certificate, closed, reload, audit, output].compactMap { $0 }
+      + budgets.conditions
   }
 
   /// Why this node is excluded from Raft or is rejected by another member, if it is.
@@ -173,6 +175,9 @@ final class ProcessStatusReporter {
     loop.enqueue(
       .certificateInvalid(certificateProblem != nil || gateway.security?.gate.reason != nil))
     audit?.probe()
+    budgets.update(
+      loop.replica.state.store, isMemoryLow: loop.replica.isMemoryLow,
+      isLeader: loop.replica.state.core.isLeader)
     details.cpuPercent = measureCPU()
     for peer in loop.replica.state.core.membership?.voters ?? [] {
       if let counts = hub.segmentCounts(to: peer) { loop.enqueue(.segments(counts, to: peer)) }

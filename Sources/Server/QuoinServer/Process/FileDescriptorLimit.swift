@@ -24,7 +24,10 @@ package enum FileDescriptorLimit {
   /// the first burst of connections, and each time blocks every thread that opens a descriptor for
   /// an RCU grace period: 10 to 20 ms on a busy host.
   package static func growTable(for configuration: NodeConfiguration) {
-    let needed = HTTPAPI.Limits().connections + reserved + configuration.ioThreads * perIOThread
+    let limits = HTTPAPI.Limits()
+    let needed =
+      limits.connections + limits.lightUserConnections + reserved + configuration.ioThreads
+      * perIOThread
     let highest = fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, Int32(min(needed, limit ?? needed) - 1))
     if highest >= 0 { close(highest) }
   }

@@ -1,3 +1,4 @@
+import BinaryCodec
 import ClientProtocol
 import ClientServices
 import EtcdAPI
@@ -15,11 +16,15 @@ final class NodeProxy: HTTPNodeDelegate, EtcdNodeDelegate {
   private static let timeout = TimeAmount.seconds(3)
   /// A view may be needed for the response to an applied write, so it gets etcd's request timeout.
   private static let viewTimeout = TimeAmount.seconds(7)
+  private static let waitingScans = 4
 
   let cluster: ClusterID?
   private let link: ReplicaLink
   private let source: NIOLoopBound<any NodeStateSource>
   private let scans: KVStoreBackgroundThreads?
+
+  /// The users whose usage scan is running. Each scan holds a view, so a user gets one at a time.
+  private var scanningUsers: [String?: [() -> Void]] = [:]
 
   private lazy var health = query { $0.health }
   private lazy var addresses = query { $0.addresses }
@@ -89,6 +94,61 @@ final class NodeProxy: HTTPNodeDelegate, EtcdNodeDelegate {
   }
 
   func fetchMetrics(_ completion: @escaping Completion<NodeMetrics>) { metrics.request(completion) }
+
+  func fetchUsage(
+    of prefix: Bytes, limit: Int, for caller: Caller?,
+    _ completion: @escaping Completion<StorageUsage>
+  ) {
+    let user = caller?.name
+    let finish = { [self] (result: Result<StorageUsage, ClientError>) in
+      completion(result)
+      guard scanningUsers[user]?.isEmpty == false else {
+        scanningUsers[user] = nil
+        return
+      }
+      let next = scanningUsers[user]?.removeFirst()
+      next?()
+    }
+    let scan = { [self] in
+      fetch(finish) { view throws(StoreRejection) in
+        UsageScan(try view.open(for: caller, reading: .ranges([.prefix(prefix)])), prefix: prefix)
+          .run(limit: limit, on: self.offload) { finish(.success($0)) }
+      }
+    }
+    guard let waiting = scanningUsers[user] else {
+      scanningUsers[user] = []
+      return scan()
+    }
+    guard waiting.count < Self.waitingScans else {
+      let message = "too many usage reports are in progress; retry later"
+      return completion(
+        .failure(ClientError(.overloaded, message, outcome: .notApplied, retryable: true)))
+    }
+    scanningUsers[user]?.append(scan)
+  }
+
+  func fetchQuotas(for caller: Caller?, _ completion: @escaping Completion<[QuotaUsage]>) {
+    guard cluster != nil else { return completion(.success([])) }
+    fetch(completion) { view throws(StoreRejection) in
+      completion(.success(try view.quotas(for: caller)))
+    }
+  }
+
+  /// Passes a view to `body`, and any error to `completion`.
+  private func fetch<Value>(
+    _ completion: @escaping Completion<Value>,
+    _ body: @escaping (AccessControlledView) throws(StoreRejection) -> Void
+  ) {
+    view.request { result in
+      switch result {
+      case .failure(let error): completion(.failure(error))
+      case .success(let view):
+        do throws(StoreRejection) { try body(view) } catch {
+          completion(.failure(ClientError(error)))
+        }
+      }
+    }
+  }
 
   func announceAddress(_ completion: @escaping Completion<VIPReport>) {
     announcement.request { result in

@@ -1,4 +1,4 @@
-internal import BinaryCodec
+package import BinaryCodec
 package import ClientProtocol
 package import RaftTypes
 
@@ -24,6 +24,18 @@ package struct AddressTablePreview: Sendable {
   package func rejection(of request: ClientRequest, by caller: Caller?) -> StoreRejection? {
     contents.rejection(of: request, by: caller)
   }
+
+  /// Whether an encoded command can change a preview.
+  package static func dependsOn(_ command: Bytes) -> Bool {
+    guard !Command.isPlainPut(command), let operation = try? Command(decoding: command).operation
+    else { return false }
+    if case .service = operation { return true }
+    if case .rights = operation { return true }
+    return false
+  }
+
+  /// Passes over the entry after `index`, which must not be one that the preview depends on.
+  package mutating func skip() { contents.appliedIndex = index.next }
 
   /// Applies the entry after `index`. Lock guards and deduplication are ignored, as they depend on
   /// the rest of the store.

@@ -49,6 +49,7 @@ extension Store {
       contents.liveBytes -= record.byteCount
       contents.historyBytes += record.byteCount + tombstone.byteCount
       contents.historyCount += 2
+      contents.quotas.add(bytes: tombstone.byteCount, keys: -1, at: tombstone.key)
       garbage.append(supersededBy: tombstone)
       garbage.append(tombstone: tombstone)
     }
@@ -64,6 +65,7 @@ extension Store {
     let keys = delete.range.withBounds { contents.live.removeRange($0) }
     let stats = keys.root.stats
     contents.liveBytes -= stats.bytes
+    contents.quotas.subtractKeys(of: keys)
     contents.deletions.append(
       RangeDeletion(revision: revision.number, range: delete.range, order: order, keys: keys))
     if contents.leases.implicitCount > 0 {
@@ -97,6 +99,7 @@ extension Store {
       garbage.nextDue.map({ due < $0 }) ?? true, let record = contents.deletions.removeFirstKey()
     else { return false }
     contents.recordHash &-= record.stateHash
+    contents.quotas.add(bytes: -record.byteCount, at: record.key)
     if record.info.hasLease, contents.live.find(KeyPosition(record.key))?.lease != record.lease {
       contents.leases.detach(record.key, from: record.lease)
     }
@@ -120,6 +123,7 @@ extension Store {
     guard let index = deletionWithCompactedValues else { return false }
     if let (old, new) = contents.deletions.dropValue(at: index) {
       contents.recordHash &+= new.stateHash &- old.stateHash
+      contents.quotas.add(bytes: new.byteCount - old.byteCount, at: new.key)
     }
     return true
   }

@@ -340,7 +340,7 @@ extension CommandResult.Outcome {
     case .refused: false
     case .transaction(let done): done.hasWritten || done.succeeded
     case .put, .deleted, .compacted, .session, .lease, .renewed, .added, .settled, .serviceChanged,
-      .rightsChanged:
+      .rightsChanged, .quotaChanged:
       true
     }
   }

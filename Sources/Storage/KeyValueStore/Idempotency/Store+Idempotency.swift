@@ -13,8 +13,9 @@ extension Store {
     case .respond(let result): return result
     case .new:
       let result = executeCheckingLock(command)
-      // Do not cache temporary rejections, such as a full quota: a retry may succeed.
+      // Do not cache temporary rejections, such as a full table or quota: a retry may succeed.
       if case .refused(let rejection) = result.outcome, rejection.isTemporary { return result }
+      if case .refused(.quotaExceeded) = result.outcome { return result }
       // A `settle` command resolves the outcome of a write and stores that write's idempotency key.
       // If the command itself was sent with the same key, do not cache its result, because that
       // would store the key twice.
@@ -58,7 +59,11 @@ extension Store {
     let (sum, overflow) = number.addingReportingOverflow(increment.amount)
     guard !overflow else { return result(.refused(.numberTooLarge)) }
     let lease = existing.flatMap { $0.info.hasLease ? LeaseID($0.lease) : nil }
-    _ = write(Put(key: increment.key, value: Array("\(sum)".utf8)[...], lease: lease), at: revision)
+    let value = Array("\(sum)".utf8)[...]
+    if let rejection = contents.quotaRejection(increment.key, valueBytes: value.count) {
+      return result(.refused(rejection))
+    }
+    _ = write(Put(key: increment.key, value: value, lease: lease), at: revision)
     contents.revision = revision
     return result(.added(sum))
   }

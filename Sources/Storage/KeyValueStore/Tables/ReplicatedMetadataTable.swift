@@ -29,6 +29,7 @@ enum SnapshotTableTag: UInt8, CaseIterable {
   case rights = 7
   case services = 32
   case legacyCompaction = 33
+  case quotas = 34
 
   /// The maximum size in bytes of one snapshot item of this table. Auth items are bounded only by
   /// their 32-bit length field, because a role is encoded as one item and release 0.2.0 did not
@@ -62,6 +63,7 @@ extension StoreView {
     let middle: [any ReplicatedMetadataTable] = [deletions, leases, idempotency, timestamps]
     var all = legacy + middle + (level > FeatureLevel(2) ? [auth, services] : [services])
     if let legacyCompaction { all.append(legacyCompaction) }
+    if !quotas.isEmpty { all.append(quotas) }
     return all
   }
 
@@ -108,6 +110,10 @@ extension StoreView {
         throw .inconsistent("the compaction of feature level 1 is invalid")
       }
       legacyCompaction = LegacyCompactionTable(revision: boundary)
+    case .quotas:
+      try Self.check(version, of: QuotaTable.self)
+      guard level >= .quotas else { throw .inconsistent("quotas need a higher feature level") }
+      try quotas.restoreItem(from: &reader)
     }
   }
 
@@ -117,6 +123,7 @@ extension StoreView {
     switch name {
     case .rights: auth.rehash()
     case .services: services.rehash()
+    case .quotas: quotas.reindex()
     case .sessions, .addresses, .deletions, .leases, .operations, .moments, .legacyCompaction: break
     }
   }

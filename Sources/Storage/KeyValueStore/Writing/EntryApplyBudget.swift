@@ -66,6 +66,8 @@ extension StoreView {
       }
       return guardWork + queue + leases.keyCount(of: LeaseID(holder.lease), limit: limit)
     case .rights(let changes): return guardWork + auth.work(of: changes)
+    case .quota:
+      return guardWork + quotas.itemCount + deletions.count + historyCount / Limits.visitsPerItem
     }
   }
 
@@ -97,7 +99,8 @@ extension StoreView {
   private func work(of delete: Delete) -> Int {
     let count = keyCount(delete.range)
     let visitsAll = level == .first || delete.wantsPrevious || leases.implicitCount > 0
-    return visitsAll ? count : min(count, Limits.tombstoneLimit)
+    let quotaWork = count > Limits.tombstoneLimit ? quotas.itemCount / 2 : 0
+    return quotaWork + (visitsAll ? count : min(count, Limits.tombstoneLimit))
   }
 
   private func work(of query: RangeQuery) -> Int {

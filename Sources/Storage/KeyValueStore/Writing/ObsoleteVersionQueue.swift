@@ -47,6 +47,18 @@ struct ObsoleteVersionQueue: Sendable {
     return version.precedes(tombstone) ? version : tombstone
   }
 
+  /// The size of the queued versions whose keys are in `bounds`.
+  func bytes(in bounds: KeyBounds) -> Int {
+    var sum = 0
+    for case let item? in superseded where bounds.contains(item.record.key) {
+      sum += item.record.superseded?.byteCount ?? 0
+    }
+    for case let item? in tombstones where bounds.contains(item.record.key) {
+      sum += item.record.byteCount
+    }
+    return sum
+  }
+
   /// Enqueues the version that `record` superseded.
   mutating func append(supersededBy record: VersionRecord) {
     superseded.append(ObsoleteVersion(record: record, target: .superseded))

@@ -86,6 +86,7 @@ extension Store {
     }
     contents.recordHash &-= dropped.stateHash
     contents.historyBytes -= dropped.byteCount
+    contents.quotas.add(bytes: -dropped.byteCount, at: dropped.key)
     contents.historyCount -= 1
   }
 }

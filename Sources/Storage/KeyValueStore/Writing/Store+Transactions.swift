@@ -17,6 +17,7 @@ extension Store {
     do throws(StoreRejection) {
       let footprint = try TransactionWriteSet(of: transaction)
       plan = try contents.plan(transaction, footprint, limitsOf: level)
+      if !contents.quotas.isEmpty { try plan.checkQuotas(against: contents) }
     } catch {
       return result(.refused(error))
     }

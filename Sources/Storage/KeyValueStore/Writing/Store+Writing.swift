@@ -44,6 +44,7 @@ extension Store {
   private mutating func account(for record: VersionRecord, replacing old: Int?) {
     contents.recordHash &+= record.stateHash
     contents.liveBytes += record.byteCount
+    contents.quotas.add(bytes: record.byteCount, keys: old == nil ? 1 : 0, at: record.key)
     contents.index.append(record)
     if let old {
       contents.liveBytes -= old

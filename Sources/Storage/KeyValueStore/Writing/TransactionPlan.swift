@@ -33,6 +33,18 @@ struct TransactionPlan {
     }
   }
 
+  func checkQuotas(against state: StoreView) throws(StoreRejection) {
+    var check = QuotaCheck()
+    try addPuts(to: &check, state)
+  }
+
+  private func addPuts(to check: inout QuotaCheck, _ state: StoreView) throws(StoreRejection) {
+    for case .put(let put) in steps {
+      try check.add(put.key, valueBytes: put.value.count, to: state)
+    }
+    for nested in inner { try nested.addPuts(to: &check, state) }
+  }
+
   // Adds the size of the previous values that the transaction would return to `bytes`, stopping
   // once the limit is exceeded. The sizes can be read from the state before the transaction,
   // because its puts and deletes never touch the same key.

@@ -1,0 +1,80 @@
+package import ClientProtocol
+package import ClientServices
+package import NIOCore
+internal import Synchronization
+
+/// Who is at the other end of a connection. Confined to the connection's event loop.
+package final class ConnectedClient {
+  /// The account of the client's address, for requests without a user.
+  package let anonymous: ClientAccount
+  /// The account of the last user who authenticated. The connection itself counts against it.
+  package private(set) var account: ClientAccount
+  /// The name in the client's verified certificate.
+  package var certificate: Credential?
+  /// Why the connection may not be used at all.
+  package var denial: ClientError?
+  /// Set while the connection is above the connection limit. Returns whether it may stay for the
+  /// given user.
+  package var leaveReserve: ((ClientAccount) -> Bool)?
+  private let accounts: ClientAccounts
+  private var user: String?
+  private var isCounted = false
+
+  package init(address: String?, _ accounts: ClientAccounts) {
+    self.accounts = accounts
+    anonymous = accounts[.address(address ?? "unknown")]
+    account = anonymous
+  }
+
+  package var hasAuthenticated: Bool { user != nil }
+
+  package func setConnected(_ isConnected: Bool) {
+    guard isConnected != isCounted else { return }
+    isCounted = isConnected
+    account.add(isConnected ? 1 : -1, to: .connections)
+    if !isConnected { leaveReserve = nil }
+  }
+
+  /// Returns the account for a request of `caller`.
+  package func identify(_ caller: Caller?) -> ClientAccount {
+    guard case .user(let name, _)? = caller else { return anonymous }
+    guard name != user else { return account }
+    let next = accounts[.user(name)]
+    if isCounted {
+      account.add(-1, to: .connections)
+      next.add(1, to: .connections)
+    }
+    (user, account) = (name, next)
+    return next
+  }
+
+  /// - Parameter action: A route's template or a method. It must contain no key or value.
+  package func recordRejection(
+    of action: @autoclosure () -> String, for account: ClientAccount,
+    reason: @autoclosure () -> String
+  ) {
+    let count = account.rejectionCount.wrappingAdd(1, ordering: .relaxed).newValue
+    accounts.log(
+      about: account,
+      "rejected \(action()) from \(origin(account)): \(reason()); rejections so far: \(count)")
+  }
+
+  package func recordDuration(
+    _ duration: TimeAmount, of action: @autoclosure () -> String, for account: ClientAccount
+  ) {
+    guard duration >= Limits.slowRequest else { return }
+    let milliseconds = duration.nanoseconds / 1_000_000
+    accounts.log(
+      about: account, "slow request: \(action()) from \(origin(account)) took \(milliseconds) ms")
+  }
+
+  private func origin(_ account: ClientAccount) -> String {
+    account === anonymous ? "\(account.id)" : "\(account.id) at \(anonymous.id)"
+  }
+}
+
+extension ClientError {
+  package static let connectionLimit = ClientError(
+    .overloaded, "this node is at its connection limit; use another node, or retry later",
+    outcome: .notApplied, retryable: true)
+}

@@ -1,0 +1,76 @@
+import ClientConnections
+import HTTPAPI
+import RaftCore
+import Replica
+
+/// Divides a node's memory. The data may take `limit`, and all budgets share what is left.
+struct MemoryPlan: Sendable {
+  /// The machine's memory or the cgroup's limit.
+  let total: UInt64
+  /// `memory.limit`, in bytes.
+  let limit: UInt64
+  /// The fraction of the default budgets that fits beside the data.
+  let share: Double
+  private let headroom: Int
+
+  /// The limit used if `memory.limit` is not set.
+  private static let defaultLimit = MemoryLimit.percent(75)
+  /// The sum of the default budgets and their reserves.
+  private static let fullHeadroom = 2 << 30
+  /// While the data leaves room, connections and watches may each take about half of the memory.
+  private static let (connectionBytes, watchBytes) = (64 << 10, 8 << 10)
+
+  init(_ configured: MemoryLimit?, total: UInt64 = MemoryUsage.total) {
+    self.total = total
+    limit = (configured ?? Self.defaultLimit).bytes(of: total)
+    headroom = Int(clamping: max(total - min(limit, total), total / 8))
+    share = min(1, Double(headroom) / Double(Self.fullHeadroom))
+  }
+
+  func scaled(_ amount: Int, atLeast minimum: Int = 0) -> Int {
+    min(amount, max(minimum, Int(Double(amount) * share)))
+  }
+
+  /// The use at which loading a snapshot is abandoned, before the OOM killer acts.
+  var loadingLimit: UInt64 { total / 10 * 9 }
+
+  /// Why a node with this much data cannot run here.
+  func shortage(for data: UInt64) -> String {
+    """
+    the data does not fit into this node's memory: it takes about \(data >> 20) MiB, and the \
+    machine or container has \(total >> 20) MiB. Give the node at least \((data / 3 * 4) >> 20) MiB
+    """
+  }
+
+  var watches: Int { min(ClientAccounts.defaultWatches, Int(clamping: total) / Self.watchBytes) }
+  var streams: Int { min(ClientAccounts.defaultStreams, Int(clamping: total) / Self.watchBytes) }
+
+  /// - Parameter descriptors: The file descriptors for client connections.
+  func httpLimits(descriptors: Int) -> HTTPAPI.Limits {
+    var limits = HTTPAPI.Limits()
+    let divisor = HTTPAPI.Limits.lightUserDivisor
+    limits.connections = min(
+      limits.connections, Int(clamping: total) / Self.connectionBytes,
+      descriptors * divisor / (divisor + 1))
+    limits.inFlightBytes = scaled(limits.inFlightBytes, atLeast: 2 * limits.bodyBytes)
+    // The largest page, in Base64.
+    limits.totalUnsentBytes = scaled(limits.totalUnsentBytes, atLeast: 2 * Int(limits.maxPageBytes))
+    return limits
+  }
+
+  /// The size of the log entries that stay in memory.
+  var logBytes: Int { scaled(RaftCore.Limits().bodyBytes, atLeast: 4 << 20) }
+
+  func apply(to settings: inout ReplicaSettings) {
+    var log = settings.consensus.limits
+    log.uncommittedBytes = scaled(log.uncommittedBytes, atLeast: 16 << 20)
+    log.uncommittedReserve = log.uncommittedBytes / 4
+    log.bodyBytes = min(log.bodyBytes, logBytes)
+    settings.consensus = settings.consensus.with(log)
+    settings.limits.memoryReserve = min(64 << 20, headroom / 8)
+    settings.limits.scanReserve = settings.limits.scans / 4
+    // The APIs divide these two fairly, so the replica's own limits must not be reached first.
+    settings.limits.watches *= 2
+    settings.limits.calls *= 4
+  }
+}
