@@ -2,8 +2,8 @@
 # Go, etcd's Go client and go-fuse, from Debian. Sourced by common.sh, never run.
 
 go_packages=(golang-go golang-etcd-server-dev golang-github-hanwen-go-fuse-dev)
-go_sources=(docs/examples/go scripts/bench/{compare_etcd/load,degraded_matrix/devices}
-  scripts/trials/{handover,power_loss}_trial)
+go_sources=(docs/examples/go scripts/bench/{client_isolation/clients,compare_etcd/load}
+  scripts/bench/degraded_matrix/devices scripts/trials/{handover,power_loss}_trial)
 
 # GOPATH mode builds against Debian's source packages, so no module is downloaded.
 debian_go() (
