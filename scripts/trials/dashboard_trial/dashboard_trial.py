@@ -176,6 +176,18 @@ def revoke_lease_and_session(visitor: Visitor, cluster: Cluster) -> None:
     visitor.see("#sessions", "0 sessions")
 
 
+def show_usage(visitor: Visitor, cluster: Cluster) -> None:
+    cluster.put("metered/a/1", "value")
+    cluster.request("v1/quotas?prefix=metered/&keys=5", method="PUT")
+    visitor.view("usage")
+    visitor.see_match("#usage-prefixes", r"metered\/\s*1 key")
+    visitor.see("#usage-quotas", "1 key of 5")
+    visitor.see("#usage-clients", "user root")
+    visitor.inspect("usage")
+    visitor.fill("#usage-prefix", "metered/")
+    visitor.see_match("#usage-prefixes", r"metered\/a\/\s*1 key")
+
+
 def manage_access(visitor: Visitor, _: Cluster) -> None:
     """Leaves the user ann, who can write shop/ and read motd."""
     visitor.view("access")
@@ -430,6 +442,7 @@ def try_secure_cluster(visitor: Visitor, cluster: Cluster) -> str:
         edit_key,
         keep_unedited_bytes,
         revoke_lease_and_session,
+        show_usage,
         manage_access,
         serve_addresses,
         show_failed_backends,
@@ -468,6 +481,8 @@ def check_requests(visitor: Visitor, origin: str) -> None:
     host = origin.partition("//")[2]
     foreign = [url for url in visitor.requests if host not in url and not url.startswith("data:")]
     require(visitor.requests and not foreign, f"loaded from elsewhere: {foreign}")
+    if origin.startswith("https:"):
+        require("h2" in visitor.protocols, f"the browser used only {visitor.protocols}")
     require(not visitor.forbidden, f"the page sent forbidden requests: {visitor.forbidden}")
     require(not visitor.errors, f"the browser reported errors: {visitor.errors}")
 

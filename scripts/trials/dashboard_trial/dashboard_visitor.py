@@ -43,6 +43,7 @@ class Visitor(Chromium):
     def __init__(self, program: str, width: int, pictures: Path | None) -> None:
         self.requests: list[str] = []
         self.forbidden: list[str] = []
+        self.protocols: set[str] = set()
         self.errors: list[str] = []
         self._width = width
         self._pictures = pictures
@@ -59,8 +60,10 @@ class Visitor(Chromium):
     def _hear(self, event: str, details: dict[str, Any]) -> None:
         if event == "Network.requestWillBeSent":
             self.requests.append(details["request"]["url"])
-        elif event == "Network.responseReceived" and details["response"]["status"] == 403:
-            self.forbidden.append(details["response"]["url"])
+        elif event == "Network.responseReceived":
+            self.protocols.add(details["response"].get("protocol", ""))
+            if details["response"]["status"] == 403:
+                self.forbidden.append(details["response"]["url"])
         elif event == "Runtime.exceptionThrown":
             self.errors.append(str(details["exceptionDetails"]))
         elif event == "Log.entryAdded" and details["entry"]["source"] == "security":

@@ -5,6 +5,7 @@ Destructive operations still get generated requests, with these restrictions:
 - Removing, demoting, readdressing or replacing a member never names a running node.
 - Deleting a user, changing a password or revoking a role never names root.
 - POST /v3 never names a method of etcd, whose messages the document does not describe.
+- A quota is set only on a prefix that no other request uses.
 - POST /v1/auth/disable is excluded in schemathesis.toml.
 
 successful_calls.py calls them with real targets.
@@ -32,9 +33,9 @@ SEMANTIC_ERRORS = [
     r"must list each \w+ once|must have the address's IP version|must (differ from|not also be)",
     # The values of durations, addresses and opaque strings.
     r"ttl (of|must be) at least|a (time|duration) (such as|up to a day)|^a put needs a key",
-    r"^address must be a unicast|^(peer|client) must be|expected a check of the node|cursor",
+    r"^address must be a unicast|^(peer|client) must be|a check of the node|cursor",
     r"expected IP:PORT|^(unit|backend_check|stop_timeout) must be|verify_interval must be at least",
-    r"^resume is not a lease ID",
+    r"^resume is not a lease ID|^a quota needs",
     # The cluster's state.
     r"^the cluster has a quorum|would give up leadership at once",
     r"^a grouped address or a unit can belong|is an address of node \d",
@@ -97,6 +98,8 @@ def before_call(_context: Any, case: Any, _options: dict[str, Any]) -> None:
         path["name"] = "not-root"
     if operation == "callEtcd" and path.get("key"):
         path["key"] = f"unknown{path['key']}"
+    if operation == "setQuota" and "prefix" in case.query:
+        case.query["prefix"] = "only-for-quotas/"
     if operation == "addMember" and isinstance(case.body, dict):
         for name in ("id", "replace"):
             if is_running_node(case.body.get(name)):

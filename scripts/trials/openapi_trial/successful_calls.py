@@ -86,6 +86,9 @@ def keys(call: Caller) -> None:
     first = call("putKey", "a", body=b"1", query={"prev": "true"})["revision"]
     call("putKey", "a", body=b"\xff", query={"prev": "true"}, headers={"Idempotency-Key": "once"})
     call("putKey", "a", status=412, body=b"2", headers={"If-None-Match": "*"})
+    call("setQuota", query={"prefix": "a", "size": 1000, "keys": 10})
+    call("listQuotas")
+    call("deleteQuota", query={"prefix": "a"})
     call("getKey", "a")
     call("getKey", "a", query={"raw": "true"})
     call("getKey", "a", status=304, headers={"If-None-Match": "*"})
