@@ -87,7 +87,7 @@ struct AssessedState: Sendable, CustomTestStringConvertible {
     Self(.diskFull, .cannotWrite, writes: .failing) { $0.report(.diskFull, on: 1) },
     Self(.diskFull, .cannotWrite, writes: .failing) { $0.report(.diskFull, on: 2, 3) },
     Self(.diskHung, .cannotWrite, writes: .failing) { $0.report(.diskHung, on: 1, 3) },
-    Self(.memoryFull, .cannotWrite, writes: .failing) { $0.report(.memoryFull, on: 1) },
+    Self(.memoryFull, .writesLimited, writes: .limited) { $0.report(.memoryFull, on: 1) },
     Self(.certificateInvalid, .clientsRefused, writes: .failing) {
       $0.report(.certificateInvalid, on: 1)
     },

@@ -37,9 +37,9 @@ extension EndToEnd {
 
     private func disagreements(in site: SecureSite, _ state: BadState) async throws -> [String] {
       let client = "\(site.user) --endpoints \(site.urls) --timeout 3s"
-      // At the memory limit, a reserve still admits a few smaller writes.
-      let value = String(repeating: "1", count: state.cause == "memory_full" ? 17 << 10 : 1)
+      let value = String(repeating: "1", count: 17 << 10)
       async let isWritten = site.succeeds("kvctl put app/a \(value) \(client)")
+      async let isSmallWritten = site.succeeds("kvctl put app/small 1 \(client)")
       async let isRead = site.succeeds("kvctl get app/first \(client)")
       let status = try await site.sh("kvctl status -o json")
       let cluster = JSONFields(status.output)
@@ -67,6 +67,8 @@ extension EndToEnd {
       var found: [String] = []
       func expect(_ isTrue: Bool, _ text: String) { if !isTrue { found.append(text) } }
       expect((health["writes"] == "working") == written, "writes: \(written), \(status)")
+      let small = try await isSmallWritten
+      expect(["working", "limited"].contains(health["writes"]) == small, "small writes: \(small)")
       expect(try await written == isWrittenByGRPC, "writes over gRPC differ")
       expect((health["reads"] == "working") == read, "reads: \(read), \(status)")
       let (vip, address) = try await (isVIPServed, isAddressDown)

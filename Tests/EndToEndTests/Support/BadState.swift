@@ -40,7 +40,7 @@ struct BadState: Sendable, CustomTestStringConvertible {
       try $0.cluster.kill(3)
       try $0.background("python3 -m http.server --bind \($0.cluster.host) 7393")
     },
-    Self("all nodes are at their memory limit", "memory_full", "cannot_write") {
+    Self("all nodes are at their memory limit", "memory_full", "writes_limited") {
       try $0.start(1, 2, 3, flags: "--memory-limit 1MiB")
     },
     Self("a node is drained", "drained", "degraded") { try await $0.require("kvctl node drain 3") },

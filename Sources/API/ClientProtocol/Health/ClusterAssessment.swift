@@ -4,7 +4,11 @@ package import RaftTypes
 /// The one judgment of a cluster's health. `kvctl status`, the HTTP API and the dashboard render
 /// it. It depends only on the status, and on no message in it (decision 82).
 package struct ClusterAssessment: Hashable, Sendable {
-  package enum Availability: String, CaseIterable, Sendable { case working, failing, unknown }
+  package enum Availability: String, CaseIterable, Sendable {
+    case working, failing, unknown
+    /// Of writes, at the memory limit: deletions work, and so do those that fit the reserve.
+    case limited
+  }
 
   /// The worst thing that is true of the cluster. The raw value is the name used in JSON.
   package enum Verdict: String, CaseIterable, Sendable {
@@ -14,6 +18,7 @@ package struct ClusterAssessment: Hashable, Sendable {
     case noLeader = "no_leader"
     case cannotWrite = "cannot_write"
     case clientsRefused = "clients_refused"
+    case writesLimited = "writes_limited"
     case vipDown = "vip_down"
     case addressDown = "address_down"
     case degraded, healthy
@@ -79,8 +84,9 @@ package struct ClusterAssessment: Hashable, Sendable {
     if hasOutage(.superseded) { return .superseded }
     if quorum.voters == 0 { return .notMember }
     if !quorum.isLed { return quorum.reachable < quorum.needed ? .noQuorum : .noLeader }
-    if !quorum.canCommit || quorum.leader?.isOutOfSpace == true { return .cannotWrite }
+    if !quorum.canCommit || quorum.leader?.has(.diskFull) == true { return .cannotWrite }
     if hasOutage(.certificateInvalid, .clientsClosed) { return .clientsRefused }
+    if quorum.writes == .limited { return .writesLimited }
     if hasOutage(.vipDown, .vipBlocked, .vipLacking) { return .vipDown }
     if hasOutage(.addressDown, .addressUnknown) { return .addressDown }
     return problems.isEmpty && toleratedFailures > 0 ? .healthy : .degraded
@@ -131,7 +137,8 @@ package struct QuorumEvidence: Hashable, Sendable {
   }
 
   var writes: ClusterAssessment.Availability {
-    isLed && (!canCommit || leader?.isOutOfSpace == true) ? .failing : reads
+    if isLed, !canCommit || leader?.has(.diskFull) == true { return .failing }
+    return reads == .working && leader?.has(.memoryFull) == true ? .limited : reads
   }
 }
 

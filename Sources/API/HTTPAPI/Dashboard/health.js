@@ -41,8 +41,8 @@ export function serviceHealth(service, services) {
 const TITLES = {
   not_member: "Not a member", superseded: "Superseded by a recovery", no_quorum: "No quorum",
   no_leader: "No leader", cannot_write: "Writes fail", clients_refused: "Clients are refused",
-  vip_down: "The virtual IP is down", address_down: "A service address is down",
-  degraded: "Degraded", healthy: "Healthy",
+  writes_limited: "Writes are limited", vip_down: "The virtual IP is down",
+  address_down: "A service address is down", degraded: "Degraded", healthy: "Healthy",
 };
 
 function sentence({ node, address, message }) {

@@ -64,6 +64,7 @@ struct StatusScreen {
     case .noQuorum: return outage("no quorum")
     case .noLeader: return outage("no leader")
     case .cannotWrite: return outage("cannot write")
+    case .writesLimited: return outage("writes limited")
     case .clientsRefused: return outage("clients refused")
     case .vipDown, .addressDown, .degraded, .healthy:
       let spare = assessment.toleratedFailures
