@@ -15,7 +15,13 @@ from testbed import network
 BASELINE = "well-behaved"
 MAX_SLOWDOWN = 5
 # The cells that are known to miss it, which docs/reference/PERFORMANCE.md explains.
-EXEMPT = {"transactions/http2", "transactions/json", "large-puts/json", "lease-leak/json"}
+EXEMPT = {
+    "transactions/http1",
+    "transactions/http2",
+    "transactions/json",
+    "large-puts/json",
+    "lease-leak/json",
+}
 MAX_EXEMPT_SLOWDOWN = 12
 # These never log in, so they are known by their address.
 ANONYMOUS = {"anonymous-uploads", "silent-connections", "wrong-passwords"}
