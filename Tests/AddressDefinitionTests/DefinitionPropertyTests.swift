@@ -14,12 +14,13 @@ struct DefinitionPropertyTests {
     "check":"tcp://127.0.0.1:1","interval":"2s","timeout":"1500ms","rise":4,"fall":5,"hook":"h",\
     "hook_failure":"ignore","hook_timeout":"6s","verify_interval":"7s","failback":"8s",\
     "apart":"db","unit":"u.service","stop_timeout":"9s","start_grace":"11s","group":["10.0.0.2"],\
-    "source":"10.0.1.9","balancer_name":"b","port":53,"protocol":"udp",\
+    "source":"10.0.1.9","probe":"off","balancer_name":"b","port":53,"protocol":"udp",\
     "backends":["10.0.1.1:53=0","10.0.1.2:53"],"backend_prefix":"é\\",/","mode":"direct",\
     "affinity":"client","fallback":"10.0.1.3:53","backend_check":"/up","backend_check_port":81,\
     "backend_check_tls":true,"backend_check_host":"a.example","backend_check_interval":"12s",\
     "backend_check_timeout":"13s","backend_check_rise":6,"backend_check_fall":7,\
-    "drained":["10.0.1.1:53=4"],"balancers":[{"port":53,"backend_prefix":"p"}]}
+    "on_backend_down":"reset",\
+    "drained":["10.0.1.1:53=400"],"balancers":[{"port":53,"backend_prefix":"p"}]}
     """.utf8)
 
   private func checkRoundTrips(_ service: ServiceAddress) throws {
@@ -66,7 +67,9 @@ struct DefinitionPropertyTests {
       guard let service = try? definition.stored() else { continue }
       valid += 1
       #expect(try definition.canonical() == definition)
-      #expect(((try? level4.validate(service)) == nil) == service.options.needsLevel5)
+      #expect(
+        ((try? level4.validate(service)) == nil)
+          == (service.options.needsLevel5 || service.options.level6Field != nil))
       try checkRoundTrips(service)
     }
     #expect(valid > 150)

@@ -84,7 +84,7 @@ struct DefinitionTests {
     definition.balancers = (1...17).map { .init(port: $0, backends: ["10.0.1.1:80"]) }
     #expect(invalidField() == "balancers")
     definition.balancers.removeLast()
-    definition.group = (1...7).map { "10.0.2.\($0)" }
+    definition.group = (1...32).map { "10.0.2.\($0)" }
     #expect(invalidField() == nil)
     definition.source = "10.0.1.9"
     #expect(invalidField() == "source")

@@ -3,7 +3,9 @@ import ClientProtocol
 import Determinism
 import GuardProtocol
 import NetworkTypes
+import RaftTypes
 import Testing
+import VirtualIP
 
 @Suite("Load balancers on their host")
 struct BalancerTests {
@@ -43,6 +45,43 @@ struct BalancerTests {
     #expect(chosen(by: host) == [4, 5, 6])
   }
 
+  @Test(
+    "a backend on this host needs consent only if it is registered", arguments: [4, 6] as [UInt8])
+  func localBackend(own: UInt8) throws {
+    let host = try makeHost { $0.prefix = "web/" }
+    (host.forbiddenBackend, host.registered) = (own, [("web/a", "10.0.0.6:22")])
+    host.hold()
+    host.wait(.seconds(2))
+    #expect(chosen(by: host) == (own == 4 ? [4, 5, 6] : [4, 5]))
+    for case .forward(let rules) in host.requests where own == 6 {
+      #expect(!rules[0].activeTargets.contains { $0.port == 22 }, "not even for a moment")
+    }
+  }
+
+  @Test("a probe tells the holder's fault from a backend's", arguments: [false, true])
+  func probes(isDirect: Bool) throws {
+    let host = try makeHost { $0.isDirect = isDirect }
+    host.entry.hold = AddressAssignment(
+      number: 7, node: NodeID(2), life: 1, linger: .zero, since: LogTime(milliseconds: 0),
+      reason: .free)
+    host.update()
+    let rule = host.rules[0]
+    host.reply(.backends(rule.targets.map { .init(rule.listener, $0) }, at: host.now))
+    func probe(served: [UInt8], alive: [UInt8] = [4, 5]) -> [String]? {
+      (host.isServed, host.answers) = (served.contains, { backend, _ in alive.contains(backend) })
+      host.perform(.probe)
+      host.reply(.path(PathObservation(unanswered: [], reachesNetwork: true, hasGateway: true)))
+      host.wait(.milliseconds(2500))
+      return host.path?.failures.map { "\($0.kind) \($0.hasWorked)" }
+    }
+    #expect(probe(served: []) == ["balancer false"])
+    #expect(probe(served: [4, 5]) == [])
+    #expect(probe(served: []) == ["balancer true"])
+    #expect(probe(served: [5]) == (isDirect ? ["directBackend true"] : []))
+    #expect(probe(served: [5], alive: [5]) == [])
+    #expect(probe(served: [], alive: []) == ["deadBackends true"])
+  }
+
   @Test("a new guard gets the rules")
   func newGuard() throws {
     let host = try makeHost()
@@ -61,11 +100,12 @@ struct BalancerTests {
     holder.hold()
     holder.wait(.seconds(8))
     standby.receive(.status(holder.statuses))
-    #expect(chosen(by: standby) == [4] && standby.rules == holder.rules)
+    #expect(
+      chosen(by: standby) == [4] && standby.rules.map(\.buckets) == holder.rules.map(\.buckets))
     standby.answers = { _, _ in false }
     standby.hold(8)
     standby.wait(.milliseconds(2900))
-    #expect(standby.rules == holder.rules)
+    #expect(standby.rules.map(\.buckets) == holder.rules.map(\.buckets))
     standby.wait(.milliseconds(100))
     #expect(chosen(by: standby).isEmpty)
   }

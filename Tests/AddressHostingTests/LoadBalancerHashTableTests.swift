@@ -18,6 +18,17 @@ struct LoadBalancerHashTableTests {
     #expect(buckets == table("10.0.0.2:80=3", "10.0.0.1:80"))
   }
 
+  @Test("large weights give their shares, and raising one only adds buckets to it")
+  func largeWeights() {
+    var previous: [String] = []
+    for weight in [31, 32, 33, 100, 300, 1000] {
+      let buckets = table("10.0.0.1:80=100", "10.0.0.2:80=\(weight)")
+      #expect(abs(buckets.count { $0 == "10.0.0.2:80" } - 1024 * weight / (weight + 100)) < 50)
+      #expect(zip(previous, buckets).allSatisfy { $0 == $1 || $1 == "10.0.0.2:80" })
+      previous = buckets
+    }
+  }
+
   @Test("draining a backend moves its buckets and no others")
   func draining() {
     let before = table("10.0.0.1:80", "10.0.0.2:80", "10.0.0.3:80")

@@ -23,6 +23,11 @@ final class ScriptedHost {
   /// Whether the backend with that last byte answers a check from the source. If not, it hangs.
   var answers: (UInt8, _ source: IPAddress?) -> Bool = { _, _ in true }
   var registered: [(key: String, value: String)] = []
+  /// Whether a connection through a load balancer to the backend with that last byte is accepted.
+  var isServed: (UInt8) -> Bool = { _ in true }
+  /// The last byte of this host's own address, on which no backend may be registered.
+  var forbiddenBackend: UInt8?
+  private(set) var path: PathReport?
   private(set) var rules: [PortForwardingRule] = []
   private(set) var statuses: [BalancerStatus] = []
   private(set) var host: ServiceAddressHost
@@ -132,6 +137,17 @@ final class ScriptedHost {
     }
   }
 
+  private func observe(_ rule: PortForwardingRule) -> GuardReply {
+    let backends = rule.targets.map { target in
+      var seen = BackendObservation(rule.listener, target)
+      if target.address.bytes[3] == forbiddenBackend {
+        (seen.isLocal, seen.problem) = (true, "local")
+      }
+      return seen
+    }
+    return .backends(backends, at: now)
+  }
+
   private func step(_ change: (inout ServiceAddressHost) -> Void) {
     change(&host)
     var results: [HostingEvent] = []
@@ -140,9 +156,16 @@ final class ScriptedHost {
       case .open(let id, let endpoint, let handshake):
         (channels[endpoint], hellos[endpoint]) = (id, handshake.hello)
       case .close(let id): channels = channels.filter { $0.value != id }
-      case .send(_, let request):
+      case .send(let id, let request):
         requests.append(request)
-        if case .forward(let new) = request { rules = new }
+        guard case .forward(let new) = request else { break }
+        rules = new
+        for rule in new where !registered.isEmpty { results.append(.reply(id, observe(rule))) }
+      case .start(let id, .probeBalancer(_, let rule, let target)):
+        if isServed((target ?? rule.activeTargets[0]).address.bytes[3]) {
+          results.append(.finished(id, failure: nil))
+        }
+      case .report(.path(let report)): path = report
       case .registerNotice: notices += 1
       case .start(let id, .hook(let action, let hook)):
         hooks.append((id, action, hook.fencingToken))

@@ -43,7 +43,10 @@ struct ClusterGenerator {
     cluster.state.roles = roles.map {
       RoleView(name: $0, permissions: (0..<random.below(3)).map { _ in permission() })
     }
-    cluster.state.users = subset(names).map { ($0, subset(roles + ["root"])) }
+    let users = subset(names)
+    cluster.state.users = (users.isEmpty ? [names[0]] : users).map {
+      ($0, subset(roles + ["root"]))
+    }
     try cluster.run([])
     return cluster
   }

@@ -118,11 +118,13 @@ struct ConditionTests {
     #expect(try harness.change { $0.failingCalls = [] }.isEmpty && harness.isHealthy)
   }
 
-  @Test("a foreign copy on a standby gets the full fence; a restored one of ours is removed")
+  @Test("a foreign copy on a former holder gets the full fence; a restored one of ours is removed")
   func copies() throws {
     let (harness, address) = (try GuardHarness.service(), try GuardFixtures.ip())
     _ = try harness.change { $0.managed[address] = (1, .distantFuture) }
     #expect(harness.host.managed.isEmpty && harness.isHealthy)
+    try harness.acquire(1, for: .milliseconds(100))
+    _ = try harness.advance(.seconds(1))
     _ = try harness.change { try $0.configure("10.77.0.100/16", on: 1) }
     #expect(harness.host.rules[address]?.isFullFence == true)
     let rejection = AddressClaimRejection.unavailable(harness.problem(.addressUsable))

@@ -28,6 +28,12 @@ final class FakeHostNetwork: HostNetwork {
   private var pinned: Set<IPAddress> = []
   var pinRecords: [IPAddress: [UInt8]] = [:]
   var hasRoutes = true
+  var defaultRoute: DefaultRoute?
+  var neighbors: [(IPAddress, HardwareAddress)] = []
+  var limitation: String?
+  var solicited: [(address: IPAddress, destination: HardwareAddress?)] = []
+  /// The addresses whose translations by other programs were deleted.
+  private(set) var purged: [IPAddress] = []
   var blockedBackend: PortForwardingRule.Target?
   var blockedPort: UInt16?
   private(set) var rules: [IPAddress: AddressRules] = [:]
@@ -111,6 +117,18 @@ final class FakeHostNetwork: HostNetwork {
     return own.last { hasRoutes && $0.network.contains(address) }?.link
   }
 
+  func defaultRoute(from source: IPAddress) -> DefaultRoute? { defaultRoute }
+
+  func neighbors(_ family: IPAddress.Family, on link: Link) -> [(IPAddress, HardwareAddress)] {
+    neighbors
+  }
+
+  func solicit(
+    _ address: IPAddress, at destination: HardwareAddress?, from source: IPAddress, on link: Link
+  ) {
+    solicited.append((address, destination))
+  }
+
   func areRulesIntact() throws(HostNetworkError) -> Bool {
     try count(.verify)
     return isIntact
@@ -191,8 +209,11 @@ final class FakeHostNetwork: HostNetwork {
     if managed[address]?.link == link { managed[address] = nil }
   }
 
-  func deleteTrackedFlows(of addresses: [IPAddress]) throws(HostNetworkError) -> Bool {
+  func deleteTrackedFlows(of addresses: [IPAddress], held: [IPAddress]) throws(HostNetworkError)
+    -> Bool
+  {
     try count(.deleteFlows)
+    purged += held
     flows.subtract(addresses.filter { !translated.contains($0) })
     return true
   }

@@ -57,7 +57,7 @@ struct GroupUpdateTests {
       .claimed(GuardFixtures.ip("10.77.0.5"), by: GuardFixtures.hardware(9)))
     replies += try harness.advance(.milliseconds(300))
     #expect(replies.updates.map { $0.contains(reason) } == [true])
-    #expect(served == [first, old] && host.fences.count == 2 && host.rules.count == 3)
+    #expect(served == [first, old] && host.fences.count == 2 && host.rules.count == 2)
   }
 
   @Test("every update gets one reply, also if the lease ends")

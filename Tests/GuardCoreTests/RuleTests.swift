@@ -20,7 +20,7 @@ struct RuleTests {
   @Test("only a holder forwards, and the full fence stays until its flows are gone")
   func lifecycle() throws {
     let light = AddressRules(try GuardFixtures.ip(), isFullFence: false)
-    #expect(rules == light)
+    #expect(rules == nil)
     try harness.acquire(1, for: .seconds(1))
     #expect(try rules?.forwarding == [GuardFixtures.balancer()])
     _ = try harness.open(.forward([GuardFixtures.balancer(to: "10.77.0.41")]))

@@ -42,8 +42,8 @@ struct GuardHelloTests {
     #expect(throws: BinaryDecodingError.inconsistent("duplicate address 10.77.0.100")) {
       try GuardRequest(packet: packet([interfaceAddress, interfaceAddress]))
     }
-    #expect(throws: BinaryDecodingError.tooLong(length: 9, limit: 8)) {
-      try GuardRequest(packet: packet([interfaceAddress], count: 9))
+    #expect(throws: BinaryDecodingError.tooLong(length: 34, limit: 33)) {
+      try GuardRequest(packet: packet([interfaceAddress], count: 34))
     }
     #expect(throws: BinaryDecodingError.unknown("address of length", value: 5)) {
       try GuardRequest(packet: packet([[5, 1, 2, 3, 4, 5] + Self.eth0]))

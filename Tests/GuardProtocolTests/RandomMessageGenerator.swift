@@ -58,6 +58,7 @@ struct RandomMessageGenerator {
       targets: (0..<3).map { .init(address(), port: $0) },
       buckets: random.chance(1, in: 8) ? bytes(PortForwardingRule.bucketCount).map { $0 % 3 } : [])
     (rule.isDirect, rule.hasClientAffinity) = (random.chance(1, in: 4), random.chance(1, in: 4))
+    rule.resetsConnections = random.chance(1, in: 4)
     rule.source = random.chance(1, in: 4) ? address() : nil
     rule.evicted = rule.targets.filter { _ in random.chance(1, in: 6) }
     return rule
@@ -85,13 +86,14 @@ struct RandomMessageGenerator {
   }
 
   mutating func request() -> GuardRequest {
-    switch random.below(17) {
+    switch random.below(18) {
+    case 16: .checkPath
     case 0: .hello(hello())
     case 1: .probe
     case 2: .claim(term(), until: instant())
     case 3: .renew(term(), until: instant())
     case 4: .release(term())
-    case 5: .announce(term())
+    case 5: .announce(max(term(), Term(1)))
     case 6: .releaseNotice(Array(bytes(Int(random.below(200)))))
     case 7: .close
     case 8: .forward((0..<random.below(3)).map { rule(port: UInt16($0)) })
@@ -107,7 +109,12 @@ struct RandomMessageGenerator {
   }
 
   mutating func reply() throws -> GuardReply {
-    switch random.below(18) {
+    switch random.below(19) {
+    case 18:
+      .path(
+        PathObservation(
+          unanswered: (0..<random.below(3)).map { _ in address() },
+          reachesNetwork: random.chance(1, in: 2), hasGateway: random.chance(1, in: 2)))
     case 0:
       try .ready(
         (0...random.below(UInt64(Limits.addresses) - 1)).map { _ in

@@ -191,7 +191,8 @@ struct RandomFrameGenerator {
     var status = BalancerStatus(ListenerPort(53, isUDP: true))
     status.warnings = ["\(number())"]
     status.backends = BalancerStatus.Verdict.allCases.map {
-      var backend = BalancerStatus.Backend(.init(address, port: 53), weight: 2, $0)
+      var backend = BalancerStatus.Backend(
+        .init(address, port: 53), weight: UInt16(random.below(1001)), $0)
       (backend.remark, backend.isRegistered) = ("\(number())", random.chance(1, in: 2))
       if $0 == .up { backend.traffic = BackendTraffic() }
       backend.traffic?.bytesToBackend = number()
@@ -212,7 +213,18 @@ struct RandomFrameGenerator {
           SnapshotRepairChunk(position: position(), offset: number(), bytes: bytes(upTo: 400))),
         .addressReleased(Term(number())), .flows(update()), .balancer(balancerUpdate()),
         .probe(.reply(sentAt: Instant(nanoseconds: number()))), .probe(.report(report())),
+        .path(pathReport()),
       ]
+  }
+
+  private mutating func pathReport() -> PathReport {
+    var report = PathReport(
+      PathReport.vip, reachesNetwork: random.chance(1, in: 2), hasGateway: random.chance(1, in: 2))
+    report.assignment = number()
+    report.failures = PathReport.Failure.Kind.allCases.map {
+      .init("\(number())", $0, hasWorked: random.chance(1, in: 2))
+    }
+    return report
   }
 
   private mutating func report() -> PeerProbe.Report {

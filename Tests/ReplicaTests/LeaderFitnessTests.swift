@@ -169,7 +169,7 @@ struct LeaderFitnessTests {
     actions.compactMap { action in
       switch action {
       case .claim(let term, until: _), .renew(let term, until: _), .announce(let term): term
-      case .probe, .release, .tickle, .drain, .resume: nil
+      case .probe, .release, .tickle, .drain, .resume, .checkPath: nil
       }
     }
   }

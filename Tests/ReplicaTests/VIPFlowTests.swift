@@ -53,6 +53,7 @@ struct VIPFlowTests {
       switch action {
       case .claim: "claim"
       case .tickle: "tickle"
+      case .checkPath: "check"
       case .release: "release"
       case .probe, .renew, .announce, .drain, .resume: nil as String?
       }

@@ -40,6 +40,36 @@ struct UnitGraphTests {
     }
   }
 
+  @Test func aStandbyNeedsWhatItsUnitRequires() throws {
+    for (state, isRejected) in [("loaded", false), ("masked", true), ("not-found", true)] {
+      let graph = try graph([
+        "db.service": "Requires=disk.service sysinit.target|Wants=gone.service",
+        "disk.service": "LoadState=\(state)",
+      ])
+      #expect(
+        (graph.snapshot().obstacle?.hasPrefix("db.service cannot start") == true) == isRejected)
+      #expect(graph.snapshot().rejection == nil)
+    }
+  }
+
+  @Test func failedSocketsStartWithTheUnit() throws {
+    let graph = try graph([
+      "db.service": "TriggeredBy=a.socket b.socket c.socket", "a.socket": "ActiveState=failed",
+      "b.socket": "ActiveState=inactive",
+      "c.socket": "ActiveState=inactive|PartOf=db.service",
+    ])
+    #expect(graph.snapshot().sockets == ["a.socket"])
+  }
+
+  @Test(arguments: ["", "/etc/systemd/system/db.service.d/50-quoin-allow-mounts.conf"])
+  func aMountIsAWarningUntilAccepted(dropIn: String) throws {
+    let graph = try graph([
+      "db.service": "ConsistsOf=data.mount|DropInPaths=\(dropIn)",
+      "data.mount": "PartOf=db.service",
+    ])
+    #expect((graph.snapshot().warning?.contains("data.mount") == true) == dropIn.isEmpty)
+  }
+
   @Test func membersAreFoundTransitively() throws {
     let graph = try graph(Self.database)
     let snapshot = graph.snapshot(

@@ -111,4 +111,30 @@ struct UnitRunTests {
     #expect(node[.unitManageable]?.status == .isFalse && !node.host.isPermitted)
     #expect(node.replies == [.refused(Term(1), .unavailable("masked"))])
   }
+
+  @Test("a script without a daemon is a warning until one appears")
+  func scriptWithoutDaemon() {
+    let fixture = SupervisorFixture.holder()
+    let processes = fixture.host.memberProcesses
+    fixture.host.snapshot.units[0].runsToCompletion = true
+    (fixture.host.member.mainProcess, fixture.host.memberProcesses) = (nil, [])
+    fixture.run(4000)
+    #expect(fixture[.unitManageable]?.reason.hasPrefix("db@main is active without") == true)
+    fixture.host.memberProcesses = processes
+    fixture.run(2000)
+    #expect(fixture[.unitManageable]?.reason == "" && fixture.replies.isEmpty)
+  }
+
+  @Test(
+    "an active unit fails when its daemon has gone, but not for a helper",
+    arguments: [(false, 1, true), (true, 5, false), (true, 40, true)])
+  func daemonWithoutMainProcess(isOneshot: Bool, seconds: Int, fails: Bool) {
+    let fixture = SupervisorFixture.holder()
+    (fixture.host.member.mainProcess, fixture.host.member.runsToCompletion) = (nil, isOneshot)
+    fixture.run(2000 + seconds * 1000)
+    fixture.host.memberProcesses = []
+    fixture.run(3000)
+    #expect(fixture.failure == (fails ? "db@main has no process left" : nil))
+    #expect(fixture.replies == (fails ? [.lost(Term(1), .deleted)] : []))
+  }
 }

@@ -16,7 +16,7 @@ private struct FakeNetworkSegment: Hashable {
     case .release:
       if holder == node { holder = nil }
       return nil
-    case .probe, .renew, .announce, .tickle, .drain, .resume: return nil
+    case .probe, .renew, .announce, .tickle, .drain, .resume, .checkPath: return nil
     }
   }
 }

@@ -123,4 +123,19 @@ struct HostSetupTests {
     chmod(root + "/a", 0o775)
     #expect(PathPermissions.componentWritable(by: other, in: file)?.hasSuffix("/a") == true)
   }
+
+  @Test("a new host denies what root has not allowed, and an earlier one keeps what it has")
+  func restrictions() throws {
+    func rerun(_ old: String?, balancer: Bool = false, local: Bool? = nil) throws -> String {
+      let denied = GuardEnvironmentFile.denied(
+        after: old, hasBalancer: balancer, allowsLocalBackends: local)
+      return try environment([:]).text(forwarding: [], denying: denied)
+    }
+    let (fresh, released) = (try rerun(nil), try environment([:]).text(forwarding: []))
+    #expect(fresh.hasSuffix("VIPGUARD_RESTRICTIONS=--deny direct,local-backends\n"))
+    #expect(try rerun(fresh) == fresh && rerun(released) == released)
+    #expect(try rerun(fresh, balancer: true).hasSuffix("=--deny local-backends\n"))
+    #expect(try rerun(fresh, local: true).hasSuffix("=--deny direct\n"))
+    #expect(try rerun(released, local: false).hasSuffix("=--deny local-backends\n"))
+  }
 }

@@ -17,7 +17,7 @@ package enum LiveExemption: String, Exemption {
   case directModeContainer = "direct-mode-container"
   case laggingAddressStatus = "lagging-address-status"
   case missingAddressStatus = "missing-address-status"
-  case guardPausedForListing = "guard-paused-for-listing"
+
   // faultlab live
   case ineffectiveFault = "ineffective-fault"
   case wipeAfterTruncation = "wipe-after-truncation"
@@ -54,8 +54,7 @@ package enum LiveExemption: String, Exemption {
       "Status learns of an outage or a move some time after the clients do."
     case .missingAddressStatus:
       "Status cannot be compared with the probes while its request fails, as in an election."
-    case .guardPausedForListing:
-      "nft restarts a listing after each renewal, so a slow one ends only while vipguard is paused."
+
     case .ineffectiveFault:
       "A fault can hit an idle path, or lose its target to a concurrent fault. It is repeated."
     case .wipeAfterTruncation:
@@ -93,7 +92,7 @@ package enum LiveExemption: String, Exemption {
     case .directModeContainer: Ceiling(1, per: 1, "rounds of probes")
     case .laggingAddressStatus: Ceiling(1, per: 4, "probes", slack: 100)
     case .missingAddressStatus: Ceiling(1, per: 10, "probes", slack: 100)
-    case .guardPausedForListing: Ceiling(1, per: 2, "listings", slack: 2)
+
     case .ineffectiveFault: Ceiling(1, per: 2, "faults", slack: 4)
     case .wipeAfterTruncation: Ceiling(3, per: 4, "truncations", slack: 4)
     case .lateRequestAfterFaults: Ceiling(1, per: 100, "requests")

@@ -38,6 +38,8 @@ enum Limits {
   static let transferAttempts = 3
   /// How long status may contradict what clients see, and a container may miss a moved address.
   static let statusLag = Duration.seconds(5)
+  /// The same, for a fault that only probes can show.
+  static let probeLag = Duration.seconds(10)
   /// How long an address may be unreachable while a standby is reported: the status lag, a
   /// sublease, a unit's stop timeout, and as much again as the lag for the unit to start.
   static let takeoverTime = Duration.seconds(15)

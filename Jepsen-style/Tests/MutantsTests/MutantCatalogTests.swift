@@ -37,14 +37,14 @@ struct MutantCatalogTests {
   func tests() throws {
     for test in try MutantCatalog(root: Self.root).mutants.compactMap(\.test) {
       let parts = test.split { $0 == "." || $0 == "/" }
-      try #require(parts.count == 3, "\(test)")
+      try #require(parts.count >= 3, "\(test)")
       let targets = ["Tests", "Jepsen-style/Tests"].map { "\(Self.root)/\($0)/\(parts[0])" }
       let target = try #require(targets.first(where: FileManager.default.fileExists), "\(test)")
       let file = FileManager.default.subpaths(atPath: target)?.first {
-        "/\($0)".hasSuffix("/\(parts[1]).swift")
+        "/\($0)".hasSuffix("/\(parts[parts.count - 2]).swift")
       }
       let source = try MutantCatalog.text(of: "\(target)/\(try #require(file, "\(test)"))")
-      #expect(source.contains("func \(parts[2])("), "\(test)")
+      #expect(source.contains("func \(parts[parts.count - 1])("), "\(test)")
     }
   }
 

@@ -9,6 +9,15 @@ extension ClusterStatus {
 
   /// Checks a service address against the cluster's feature level and its own addresses.
   package func validate(_ service: ServiceAddress) throws(DefinitionError) {
+    if level < .pathProbes, let key = service.options.level6Field {
+      let subject =
+        key == "group"
+        ? "a group of more than 7 addresses" : key == "backends" ? "a weight above 32" : key
+      throw DefinitionError(
+        key,
+        "\(subject) needs feature \(FeatureLevel.pathProbes): upgrade every node and run "
+          + "kvctl cluster upgrade")
+    }
     if level < .addressConditions { try Self.rejectLevel5Settings(of: service) }
     var used = nodes.flatMap { node in
       node.knownAddresses.map { ($0, "an address of node \(node.id.number)") }

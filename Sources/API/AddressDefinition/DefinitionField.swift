@@ -17,13 +17,14 @@ package struct DefinitionField<Record: Sendable>: Sendable {
   package private(set) var dependents: [String] = []
   /// A type of the OpenAPI document that is narrower than `kind`.
   package private(set) var schemaType: String?
-  /// Whether a value other than the default requires feature level 5.
-  package private(set) var needsLevel5 = false
+  /// The feature level that a value other than the default requires, if it is 5 or higher.
+  package private(set) var level: Int?
   /// The value as text: empty if unset, and otherwise one item unless the field is a list.
   package let items: @Sendable (Record) -> [String]
   let unset: @Sendable (inout Record) -> Void
   private let assign: @Sendable (inout Record, [String]) throws(DefinitionError) -> Void
 
+  package var needsLevel5: Bool { level != nil }
   package var isList: Bool { maxItems != nil }
 
   private init<Value: FieldValue>(
@@ -83,7 +84,8 @@ package struct DefinitionField<Record: Sendable>: Sendable {
   func defaults(to value: some FieldValue) -> Self { with { $0.defaultText = value.fieldText } }
   func clears(_ keys: String...) -> Self { with { $0.dependents = keys } }
   func schema(_ type: String) -> Self { with { $0.schemaType = type } }
-  func level5() -> Self { with { $0.needsLevel5 = true } }
+  func level5() -> Self { with { $0.level = 5 } }
+  func level6() -> Self { with { $0.level = 6 } }
 
   private func with(_ change: (inout Self) -> Void) -> Self {
     var copy = self

@@ -14,12 +14,17 @@ extension ServiceAddressDefinition {
       case client
     }
 
+    /// What happens to the TCP connections of a backend that goes down.
+    public enum DownAction: String, CaseIterable, Hashable, Sendable {
+      case keep, reset
+    }
+
     /// Default: the name of the service address.
     public var name: String?
     public var port: UInt16
     /// Default: `tcp`.
     public var transport: Transport?
-    /// Each is `IP:PORT`, or `IP:PORT=WEIGHT` with a weight from 0 to 32.
+    /// Each is `IP:PORT`, or `IP:PORT=WEIGHT` with a weight from 0 to 1,000.
     public var backends: [String]
     /// The value of each key with this prefix is a further backend.
     public var backendPrefix: String?
@@ -45,6 +50,8 @@ extension ServiceAddressDefinition {
     public var backendCheckRise: UInt64?
     /// Default: 3.
     public var backendCheckFall: UInt64?
+    /// Default: `keep`.
+    public var onBackendDown: DownAction?
     /// The weights that `undrain` restores, as `IP:PORT=WEIGHT`. An entry is ignored unless its
     /// backend has weight 0.
     public var drained: [String] = []
@@ -66,7 +73,7 @@ extension ServiceAddressDefinition.Balancer: DefinitionRecord {
     .init("protocol", \.transport, "Protocol to forward.").defaults(to: Transport.tcp),
     .init(
       "backends", list: \.backends, LoadBalancerConfig.maxBackends,
-      "Each is IP:PORT or IP:PORT=WEIGHT. Weights are 0 (draining) to 32."
+      "Each is IP:PORT or IP:PORT=WEIGHT. Weights are 0 (draining) to 1000."
     ).clears("drained"),
     .init("backend_prefix", \.backendPrefix, "Prefix of keys whose values are further backends."),
     .init("mode", \.mode, "Address translation or direct server return.").defaults(to: Mode.nat)
@@ -92,6 +99,8 @@ extension ServiceAddressDefinition.Balancer: DefinitionRecord {
       .defaults(to: CheckTiming().rise).level5(),
     .init("backend_check_fall", \.backendCheckFall, "Failed checks until a backend is down.")
       .defaults(to: CheckTiming().fall).level5(),
+    .init("on_backend_down", \.onBackendDown, "What happens to a failed backend's TCP connections.")
+      .defaults(to: DownAction.keep).level6(),
     .init(
       "drained", list: \.drained, LoadBalancerConfig.maxBackends,
       "The weights to restore to drained backends, as IP:PORT=WEIGHT."

@@ -25,6 +25,7 @@ extension ServiceAddressDefinition {
     startGrace = options.startGrace.map(Duration.init(span:))
     group = options.group.map(\.description)
     source = options.source?.description
+    probe = options.isProbed ? .on : .off
     balancers = options.balancers.map(Balancer.init)
     removeDefaults(where: \.needsLevel5)
   }
@@ -77,6 +78,7 @@ extension ServiceAddressDefinition {
     try storeHook(in: &service)
     try storeUnit(in: &service)
     try storeAddresses(in: &service)
+    service.options.isProbed = probe != .off
     try require(
       balancers.count <= PortForwardingRule.maxPerAddress, "balancers", Self.balancerLimitRule)
     for (index, balancer) in balancers.enumerated() {

@@ -10,6 +10,7 @@ extension ServiceAddressDefinition.Balancer {
       backends: config.backends.map(\.description))
     (name, backendPrefix, fallback) = (config.name, config.prefix, config.fallback?.endpoint)
     mode = config.isDirect ? .direct : .nat
+    onBackendDown = config.resetsConnections ? .reset : .keep
     affinity = config.hasClientAffinity ? .client : .connection
     (backendCheck, backendCheckPort) = (config.check ?? "none", config.checkPort)
     (backendCheckTLS, backendCheckHost) = (config.checkUsesTLS, config.checkHost)
@@ -54,11 +55,12 @@ extension ServiceAddressDefinition.Balancer {
       }
     }
     try storeCheck(in: &config)
+    config.resetsConnections = onBackendDown == .reset
     return config
   }
 
   private static func backend(_ text: String, _ key: String) throws(DefinitionError) -> Backend {
-    try parse(text, key, as: "IP:PORT, or IP:PORT=WEIGHT up to 32") { Backend($0) }
+    try parse(text, key, as: "IP:PORT, or IP:PORT=WEIGHT up to 1000") { Backend($0) }
   }
 
   private func server(_ text: String, _ key: String, of service: ServiceAddress)

@@ -6,6 +6,11 @@ public struct ServiceAddressDefinition: Hashable, Sendable {
   /// What happens to an address whose hook fails.
   public enum HookFailure: String, CaseIterable, Hashable, Sendable { case move, ignore }
 
+  /// Whether other members test the address as a client would.
+  public enum Probe: String, CaseIterable, Hashable, Sendable {
+    case on, off
+  }
+
   /// An IPv4 or IPv6 address.
   public var address: String
   /// The service, which several addresses may share. Default: the address.
@@ -49,6 +54,8 @@ public struct ServiceAddressDefinition: Hashable, Sendable {
   public var group: [String] = []
   /// A floating address on the backends' network, which the balancers use as their source.
   public var source: String?
+  /// Default: `on`.
+  public var probe: Probe?
   /// At most 16, each with its own port and protocol.
   public var balancers: [Balancer] = []
   package var unknownMembers: [String] = []
@@ -104,6 +111,8 @@ extension ServiceAddressDefinition: DefinitionRecord {
     ).schema("IPAddress"),
     .init("source", \.source, "Floating source address on the backends' network.")
       .schema("IPAddress").level5(),
+    .init("probe", \.probe, "Whether other members test the address as a client would.")
+      .defaults(to: Probe.on).level6(),
   ]
 
   static let defaultStopTimeout = Duration.seconds(3)

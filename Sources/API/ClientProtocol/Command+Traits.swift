@@ -47,6 +47,9 @@ extension Command.Operation {
     case .lease, .settle:
       FeatureAndAuditTraits(level: FeatureLevel(2), auditAction: "lease", isAudited: false)
     case .release: FeatureAndAuditTraits(level: FeatureLevel(2), auditAction: "release")
+    case .service(.define(let service)) where service.options.level6Field != nil,
+      .service(.redefine(let service, _)) where service.options.level6Field != nil:
+      FeatureAndAuditTraits(level: .pathProbes, auditAction: "change addresses")
     case .service(.resume):
       FeatureAndAuditTraits(level: .outageHistory, auditAction: "change addresses")
     case .service(let operation) where operation.needsLevel5:

@@ -62,16 +62,22 @@ enum Limits {
   static let certificateWarningSeconds: UInt64 = 14 * 86_400
   /// The least difference between clocks that the status reports. NTP stays far below it.
   static let clockSkewSeconds: Int64 = 2
-  /// Maximum number of addresses grouped with a primary service address. The vipguard helper
-  /// manages at most eight addresses per connection, including the primary.
-  static let groupedAddresses = 7
-  /// Maximum number of load balancer backends. Together with the maximum weight, it bounds the cost
-  /// of building the table that maps hash buckets to backends.
+  /// Maximum number of addresses grouped with a primary service address.
+  static let groupedAddresses = 32
+  /// Maximum number of load balancer backends. It bounds the cost of building the table that maps
+  /// hash buckets to backends.
   static let backends = 64
-  static let backendWeight: UInt8 = 32
+  /// The table has 1,024 buckets, so a greater ratio of weights would have no effect.
+  static let backendWeight: UInt16 = 1000
+  /// The limits below feature level 6.
+  static let groupedAddressesAtLevel5 = 7
+  static let backendWeightAtLevel5: UInt16 = 32
   /// Maximum number of warnings in a load balancer's status, which is sent every second.
   static let balancerWarnings = 8
   /// Maximum number of addresses that have left a group without the holder's confirmation. It
-  /// allows replacing the whole group several times in a row.
+  /// allows replacing the largest group twice in a row.
   static let retiredAddresses = 64
+
+  /// Maximum number of failures in a `PathReport`: a whole group, and as many ports or backends.
+  static let pathFailures = 64
 }

@@ -72,6 +72,9 @@ package final class LinuxHostNetwork: HostNetwork {
     for claim in frames?.claims ?? [] where !ownHardware.contains(claim.by) {
       events.append(.claimed(claim.address, by: claim.by))
     }
+    for answer in frames?.answers ?? [] where !ownHardware.contains(answer.by) {
+      events.append(.answered(answer.address, by: answer.by))
+    }
     for probe in frames?.probes ?? [] where !ownHardware.contains(probe.by) {
       events.append(.probed(probe.address))
     }
@@ -116,6 +119,22 @@ package final class LinuxHostNetwork: HostNetwork {
     }
   }
 
+  package func defaultRoute(from source: IPAddress) throws(HostNetworkError) -> DefaultRoute? {
+    do {
+      return try addresses.defaultRoute(from: source).map { DefaultRoute(link: $0, gateway: $1) }
+    } catch { throw HostNetworkError(error) }
+  }
+
+  package func neighbors(_ family: IPAddress.Family, on link: Link) throws(HostNetworkError) -> [(
+    IPAddress, HardwareAddress
+  )] {
+    do { return try addresses.neighbors(family, on: link.index) } catch {
+      throw HostNetworkError(error)
+    }
+  }
+
+  package var limitation: String? { ruleset?.limitation }
+
   package func areRulesIntact() throws(HostNetworkError) -> Bool {
     do { return try ruleset?.isIntact() ?? true } catch { throw HostNetworkError(error) }
   }
@@ -131,7 +150,7 @@ package final class LinuxHostNetwork: HostNetwork {
   }
 
   package func install(_ rules: [AddressRules], replacing: Bool) throws(HostNetworkError) {
-    if rules.isEmpty, ruleset == nil { return }
+    if rules.isEmpty, !replacing, ruleset == nil { return }
     let entries = rules.map {
       var entry = GuardRuleset.Entry(
         $0.address, isFullFence: $0.isFullFence, forwarding: $0.forwarding)
@@ -166,8 +185,12 @@ package final class LinuxHostNetwork: HostNetwork {
     do { try addresses.remove(address, from: link) } catch { throw HostNetworkError(error) }
   }
 
-  package func deleteTrackedFlows(of addresses: [IPAddress]) throws(HostNetworkError) -> Bool {
-    do { return try flows.deleteFlows(of: Set(addresses)) } catch { throw HostNetworkError(error) }
+  package func deleteTrackedFlows(of addresses: [IPAddress], held: [IPAddress])
+    throws(HostNetworkError) -> Bool
+  {
+    do { return try flows.deleteFlows(of: Set(addresses), held: Set(held)) } catch {
+      throw HostNetworkError(error)
+    }
   }
 
   package func scanFlows() throws(HostNetworkError) -> [FlowScan]? {
@@ -234,8 +257,12 @@ package final class LinuxHostNetwork: HostNetwork {
 
   /// Sends nothing while the fence is closed. The kernel does not check these frames itself.
   package func announce(_ address: IPAddress, on link: Link) throws(HostNetworkError) {
+    // The kernel's own advertisements get the Router flag from the same setting.
+    let forwarding =
+      address.family == .v6 ? try sysctl("net/ipv6/conf/\(link.name)/forwarding") : nil
+    let isRouter = forwarding ?? 0 != 0
     do {
-      try segments.announce(address, at: hardware(of: link), on: link.index) {
+      try segments.announce(address, at: hardware(of: link), on: link.index, isRouter: isRouter) {
         ruleset?.isClosed(address) != true
       }
     } catch { throw HostNetworkError(error) }
@@ -244,6 +271,15 @@ package final class LinuxHostNetwork: HostNetwork {
   package func probe(_ address: IPAddress, on link: Link) throws(HostNetworkError) {
     do {
       try segments.probe(address, from: hardware(of: link), on: link.index)
+    } catch { throw HostNetworkError(error) }
+  }
+
+  package func solicit(
+    _ address: IPAddress, at destination: HardwareAddress?, from source: IPAddress, on link: Link
+  ) throws(HostNetworkError) {
+    do {
+      try segments.solicit(
+        address, at: destination, from: source, hardware(of: link), on: link.index)
     } catch { throw HostNetworkError(error) }
   }
 

@@ -284,7 +284,7 @@ struct GuardClient: Sendable {
       if let hello = pendingUpdate.take(), rejection == nil { handshake = .serve(hello) }
       updateRejection = rejection.map { ($0, context.now + Limits.updateRetry) }
     case .claimed, .renewed, .refused, .lost, .released, .carrier, .backends, .flows,
-      .flowCopyProblem:
+      .flowCopyProblem, .path:
       break
     }
     return nil
@@ -317,4 +317,9 @@ struct GuardClient: Sendable {
   }
 
   private mutating func confirmEnd() { (phase, leaseEnd, unansweredSince) = (.free, nil, nil) }
+}
+
+extension HostCondition {
+  /// A condition that holds has a reason only to warn of something.
+  var warning: String? { status == .isTrue && !reason.isEmpty ? reason : nil }
 }

@@ -51,4 +51,17 @@ enum Limits {
   static let serviceDrainTime = TimeSpan.milliseconds(50)
   /// How late the kernel may remove an address whose lifetime has ended.
   static let lifetimeOverrun = TimeSpan.milliseconds(1300)
+
+  /// How long a probe waits for a connection. It allows one retransmission of the SYN.
+  static let probeConnection = TimeSpan.milliseconds(1200)
+
+  /// When a probe that vipguard has not answered ends without a result. Its check takes 2.4 s.
+  static let probeRound = TimeSpan.milliseconds(3500)
+
+  /// How many backends are tried before a load balancer in NAT mode counts as unreachable.
+  static let probedBackends = 8
+
+  /// More paths than one address can have at a time, so that those of old definitions are
+  /// forgotten.
+  static let rememberedPaths = 4096
 }

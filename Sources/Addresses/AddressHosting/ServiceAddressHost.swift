@@ -85,7 +85,7 @@ package struct ServiceAddressHost: HostReconciler, Sendable {
       case .pin, .forcePin:
         context.report(
           .service(address, .pinFinished(failure: "this node does not serve \(address)")))
-      case .renew, .release, .unpin: break
+      case .renew, .release, .unpin, .probe: break
       }
     }
     step(address, at: now) { $0.perform(action, &$1) }

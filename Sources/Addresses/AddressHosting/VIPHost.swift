@@ -18,6 +18,7 @@ package struct VIPHost: HostReconciler, Sendable {
   private var channel: GuardClient
   private var context: HostingContext
   private var drain: Drain?
+  private var probe = AddressProbe(PathReport.vip)
   /// Whether connections are kept although the lease has expired. The replica ends this with a
   /// claim or a release.
   private var isPaused = false
@@ -44,7 +45,7 @@ package struct VIPHost: HostReconciler, Sendable {
     let release = isReleasing ? kernelExpiry : nil
     return min(
       channel.nextDeadline(after: context.now), startDeadline ?? .distantFuture,
-      release ?? .distantFuture)
+      release ?? .distantFuture, probe.nextDeadline)
   }
 
   /// When the kernel ends a lease whose release vipguard has not confirmed. Without a fence, the
@@ -65,6 +66,7 @@ package struct VIPHost: HostReconciler, Sendable {
     context.now = now
     switch action {
     case .probe: channel.send(.probe, &context)
+    case .checkPath: probe.start(through: channel, &context)
     case .claim(let term, let until): claim(term, until: until)
     case .renew(let term, let until): channel.renew(term, until: until, &context)
     case .release:
@@ -99,6 +101,7 @@ package struct VIPHost: HostReconciler, Sendable {
       channel.register(.vip(term), &context)
     }
     if let change = channel.handle(event, &context) { apply(change) }
+    probe.handle(event, &context)
     reconcile()
   }
 
@@ -110,6 +113,7 @@ package struct VIPHost: HostReconciler, Sendable {
 
   private mutating func reconcile() {
     let now = context.now
+    probe.reconcile(&context)
     if isReleasing, now >= kernelExpiry ?? now { isReleasing = false }
     if let deadline = startDeadline {
       guard now >= deadline || channel.readiness(.addressUsable, at: now).status != .unknown else {

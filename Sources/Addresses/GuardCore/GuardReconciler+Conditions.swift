@@ -57,7 +57,7 @@ extension GuardReconciler {
   private func checkTraffic(of channel: GuardChannel) -> (HostCondition.Status, String) {
     if let reason = channel.health.queryFailure { return (.unknown, reason) }
     guard channel.hasCarrier else { return (.isFalse, usability(of: channel).reason) }
-    let check = TrafficCheck(kernel: kernel, host: host, queries: queries)
+    let check = TrafficCheck(kernel: kernel, host: host, queries: queries, settings: settings)
     do throws(HostNetworkError) {
       if channel.isMultiplexed {
         let backends = try check.backends(of: channel)
@@ -80,7 +80,8 @@ extension GuardReconciler {
         }
         queries.invalidate()
       }
-      return try check.problem(of: channel).map { (.isFalse, $0) } ?? (.isTrue, "")
+      if let problem = try check.problem(of: channel) { return (.isFalse, problem) }
+      return (.isTrue, try check.warning(for: channel) ?? "")
     } catch {
       return (.unknown, error.description)
     }
@@ -129,7 +130,7 @@ extension GuardReconciler {
     -> Bool
   {
     guard old?.status != new.status || old?.reason != new.reason else { return false }
-    if new.status != .isTrue { log.writeOnce(channel.logPrefix + new.reason) }
+    if !new.reason.isEmpty { log.writeOnce(channel.logPrefix + new.reason) }
     return true
   }
 }

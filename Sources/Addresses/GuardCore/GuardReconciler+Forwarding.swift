@@ -51,6 +51,7 @@ extension GuardReconciler {
 
   /// Has the flows of a standby's load balancers deleted, behind the full fence.
   func deleteStaleFlows(of channel: GuardChannel) {
+    guard channel.health.foreignCopy == nil else { return }
     for address in channel.translatedAddresses {
       released.insert(address, on: nil, hasFlows: true, fenceUntil: kernel.now())
     }

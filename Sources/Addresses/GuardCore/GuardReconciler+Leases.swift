@@ -150,11 +150,12 @@ extension GuardReconciler {
   ) {
     for placement in placements {
       relay.recordRelease(of: placement.address)
+      formerHolds.insert(placement.address, at: kernel.now())
       let hasFlows = lease.translated.contains(placement.address)
       released.insert(
         placement.address, on: placement.link.index,
         forwarding: placement.address == channel.addresses[0] ? lease.forwarding : [],
-        hasFlows: hasFlows,
+        hasFlows: hasFlows, wasHeld: true,
         fenceUntil: kernel.now() + (hasFlows ? Limits.balancerFenceDelay : Limits.cleanupDelay))
     }
     rules.scheduleUpdate(at: kernel.now() + Limits.cleanupDelay)

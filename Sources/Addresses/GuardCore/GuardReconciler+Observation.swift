@@ -35,7 +35,9 @@ extension GuardReconciler {
     try commit()
     reconcileRules()
     try commit()
-    listener.update(for: channels.all, relaying: relay.placements, in: kernel)
+    updateListener()
+    paths.retain { [channels] in channels[$0] != nil }
+    formerHolds.retain(where: { [channels] in channels[$0] != nil }, at: now)
     for channel in channels.all { probeUpdate(of: channel) }
     flowCopies.removeExpired(at: now)
   }
@@ -132,7 +134,10 @@ extension GuardReconciler {
       let copies = host.copies(of: address)
       if !copies.contains(where: { $0.isManaged && $0.link == wanted }) { missing = address }
       for copy in copies where !copy.isManaged || copy.link != wanted {
-        foreignCopy = removeUnwanted(copy) ?? foreignCopy
+        guard let reason = removeUnwanted(copy) else { continue }
+        foreignCopy = reason
+        // A copy that a guard added must not answer, whereas another program's is its own affair.
+        if copy.isManaged { formerHolds.insert(address, at: kernel.now()) }
       }
     }
     if foreignCopy != channel.health.foreignCopy { rules.scheduleUpdate() }

@@ -83,8 +83,9 @@ extension GuardReconciler {
     observations.request()
     // An inherited pin may have no placements yet.
     for address in channel.addresses where !releases.addresses.contains(address) {
+      formerHolds.insert(address, at: kernel.now())
       released.insert(
-        address, on: nil, hasFlows: lease.translated.contains(address),
+        address, on: nil, hasFlows: lease.translated.contains(address), wasHeld: true,
         fenceUntil: kernel.now() + Limits.balancerFenceDelay)
       releases.addresses.append(address)
     }

@@ -13,6 +13,7 @@ extension GuardReconciler {
     case .hello, .serve: reject(channel, because: "protocol error: duplicate handshake")
     case .probe: if channel.lease == nil { probeBeforeClaim(channel) }
     case .detect: channel.detection = (Limits.detectionProbes, kernel.now())
+    case .checkPath: beginPathCheck(of: channel)
     case .forward(let balancers): forward(balancers, on: channel)
     case .flows(let chunk): receiveFlows(chunk, on: channel)
     case .update(let hello): beginUpdate(to: hello, on: channel)
@@ -80,6 +81,10 @@ extension GuardReconciler {
     }
     let isFirst = channel.forwarding.isEmpty
     channel.forwarding = balancers
+    // Ending the channel would also stop what else the address serves.
+    for (index, rule) in balancers.enumerated() where rule.isDirect && !settings.allowsDirectMode {
+      channel.forwarding[index].buckets = []
+    }
     updatePinRecord(of: channel)
     if isFirst, channel.lease == nil, channel.isFenced, !rules.isAbsent,
       !released.hasFlows(channel.addresses[0])

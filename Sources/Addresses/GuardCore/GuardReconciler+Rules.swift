@@ -10,7 +10,8 @@ extension GuardReconciler {
     }
     for channel in channels.all where channel.isFenced {
       let isFull = channel.lease != nil || channel.health.foreignCopy != nil
-      for (index, address) in channel.addresses.enumerated() {
+      for (index, address) in channel.addresses.enumerated()
+      where channel.lease != nil || released.contains(address) || formerHolds.contains(address) {
         let forwarding =
           if let lease = channel.lease {
             index == 0 ? lease.forwarding : []

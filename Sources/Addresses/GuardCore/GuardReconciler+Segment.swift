@@ -59,6 +59,29 @@ extension GuardReconciler {
     }
   }
 
+  /// A host that could not take the address has nothing to say about its path.
+  func beginPathCheck(of channel: GuardChannel) {
+    guard channel.isMultiplexed, usability(of: channel).status == .isTrue else { return }
+    let known = paths.watched
+    do throws(HostNetworkError) { try paths.begin(channel, in: host) } catch {
+      log.writeOnce(error.description)
+    }
+    if !known.elementsEqual(paths.watched, by: ==) { updateListener() }
+  }
+
+  func advancePathChecks() {
+    let known = paths.watched
+    for (channel, result) in paths.step(in: host, canHear: listener.failure == nil) {
+      send(.path(result), on: channel)
+    }
+    if !known.elementsEqual(paths.watched, by: ==) { updateListener() }
+  }
+
+  func updateListener() {
+    listener.update(
+      for: channels.all, relaying: relay.placements, neighbors: paths.watched, in: kernel)
+  }
+
   /// The prober may have just released a rejected pin, and its clients must find this host. The
   /// kernel answers an ARP probe only to its sender, whereas it answers an IPv6 probe to all nodes.
   func handleProbe(for address: IPAddress) {

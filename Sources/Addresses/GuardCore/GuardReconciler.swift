@@ -12,6 +12,7 @@ import NetworkTypes
 /// - A fence is open only under a lease, and never past its deadline.
 /// - An address is added, announced or forwarded only under a lease, behind the full fence.
 /// - The full fence stays while the host may have the address, its rules or its tracked flows.
+/// - A host that has not recently held an address has no fence for it.
 /// - No reply or release notice leaves before the kernel has stopped the traffic of ended leases.
 /// - A closed fence opens only after all load balancers and copied flows are in the kernel.
 /// - A claim with a lower term than an earlier claim is rejected.
@@ -38,6 +39,8 @@ package final class GuardReconciler<Kernel: HostNetwork> {
   let queries: HostQueries
   let rules: InstalledRules
   var released: ReleasedAddresses
+  var formerHolds = FormerHolds()
+  var paths: PathProber
   var sysctls: ForwardingSysctls
   var flowCopies = FlowCopies()
   var scans = ScanSchedule()
@@ -60,6 +63,7 @@ package final class GuardReconciler<Kernel: HostNetwork> {
     rules = InstalledRules(kernel, isEnabled: settings.enforcesLeases)
     released = ReleasedAddresses(kernel)
     relay = SYNRelay(kernel, log: log)
+    paths = PathProber(kernel, log: log)
     sysctls = ForwardingSysctls(kernel, families: settings.forwarding, log: log)
     adoptPins()
   }
@@ -69,7 +73,7 @@ package final class GuardReconciler<Kernel: HostNetwork> {
     guard checkQueue.isEmpty else { return .immediately }
     return min(
       channelDeadline, observations.deadline, released.deadline, rules.updateAt, scans.deadline,
-      relay.deadline)
+      relay.deadline, paths.deadline)
   }
 
   /// The socket to read first, because the VIP has the shortest lease.
@@ -129,8 +133,10 @@ package final class GuardReconciler<Kernel: HostNetwork> {
   package func handle(_ event: HostNetworkEvent) {
     switch event {
     case .changed: observations.request()
-    case .claimed(let address, let other):
+    case .claimed(let address, let other), .answered(let address, let other):
       relay.recordAnnouncement(of: address, by: other)
+      paths.record(address, at: other, isAnswer: event == .answered(address, by: other))
+      if formerHolds.recordClaim(of: address, at: kernel.now()) { rules.scheduleUpdate() }
       handleConflict(on: address, with: other)
     case .probed(let address): handleProbe(for: address)
     }
@@ -147,6 +153,7 @@ package final class GuardReconciler<Kernel: HostNetwork> {
       announcePeriodically()
     }
     if kernel.now() >= relay.deadline { relay.step() }
+    if kernel.now() >= paths.deadline { advancePathChecks() }
     if kernel.now() >= observations.deadline {
       try observe()
     } else if kernel.now() >= released.deadline {

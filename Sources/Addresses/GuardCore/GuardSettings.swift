@@ -10,6 +10,11 @@ package struct GuardSettings: Hashable, Sendable {
   package var vipNetworks: [IPNetwork]?
   /// The IP versions whose forwarding sysctls the guard keeps enabled for load balancers.
   package var forwarding: [IPAddress.Family]
+  /// Whether load balancers may use direct mode, which bypasses other firewalls.
+  package var allowsDirectMode = true
+  /// Whether a backend on one of this host's addresses may be registered through the store. It
+  /// could expose any local port. kvnode enforces this, because only it knows a backend's origin.
+  package var allowsLocalRegistrations = true
   /// False only in negative controls, which check that a test detects an unsafe guard. It disables
   /// the fence, address expiry and conflict probes without informing kvnode.
   package var enforcesLeases: Bool

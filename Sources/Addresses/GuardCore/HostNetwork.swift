@@ -18,6 +18,17 @@ package protocol HostNetwork: AnyObject {
   func sysctl(_ key: String) throws(HostNetworkError) -> Int?
   /// The interface by which a packet to `address` would leave, or nil if there is no route.
   func route(to address: IPAddress) throws(HostNetworkError) -> Int32?
+  /// The route that packets from `source` take to other networks, or nil if there is none.
+  func defaultRoute(from source: IPAddress) throws(HostNetworkError) -> DefaultRoute?
+
+  /// The hosts that the kernel has resolved on the link, the most recently confirmed first.
+  func neighbors(_ family: IPAddress.Family, on link: Link) throws(HostNetworkError) -> [(
+    IPAddress, HardwareAddress
+  )]
+
+  /// What the kernel cannot do as designed, as a phrase about the host. It stops no traffic.
+  var limitation: String? { get }
+
   /// Whether this guard's rules are exactly as it installed them. Cheap enough for every claim.
   func areRulesIntact() throws(HostNetworkError) -> Bool
   /// How another firewall blocks the traffic, with the rule to add. Nil if none is seen to.
@@ -31,7 +42,7 @@ package protocol HostNetwork: AnyObject {
   /// - Parameter replacing: whether to assume nothing and rewrite everything. Every fence is then
   ///   closed.
   func install(_ rules: [AddressRules], replacing: Bool) throws(HostNetworkError)
-  /// Opens the fences until their deadlines, in one transaction. Throws if the rules are missing.
+  /// Opens the fences until their deadlines. Throws if the rules are missing.
   /// - Returns: the addresses whose deadline was too near. Their fences are closed.
   func openFences(_ leases: [(address: IPAddress, until: Instant)]) throws(HostNetworkError)
     -> [IPAddress]
@@ -42,8 +53,11 @@ package protocol HostNetwork: AnyObject {
   func remove(_ address: IPAddress, from link: Int32) throws(HostNetworkError)
   /// Deletes the connection tracking entries that the addresses' load balancers have translated.
   /// The kernel keeps forwarding by them after the rules are gone.
+  /// - Parameter held: those of the addresses for which other programs' translations go too.
   /// - Returns: false if some may remain, because one call does a bounded amount of work.
-  func deleteTrackedFlows(of addresses: [IPAddress]) throws(HostNetworkError) -> Bool
+  func deleteTrackedFlows(of addresses: [IPAddress], held: [IPAddress]) throws(HostNetworkError)
+    -> Bool
+
   /// Removes what no running guard owns: addresses first, then tracked flows, then tables. Such
   /// things come from a killed guard or a saved ruleset. Cheap if there are none.
   /// Pinned addresses stay, and so do their load balancers until this guard calls `addPinned`.
@@ -83,10 +97,23 @@ package protocol HostNetwork: AnyObject {
   func announce(_ address: IPAddress, on link: Link) throws(HostNetworkError)
   /// Sends one conflict probe (RFC 5227), even through a closed fence.
   func probe(_ address: IPAddress, on link: Link) throws(HostNetworkError)
+  /// Sends an ARP request or a neighbor solicitation, by broadcast if `destination` is nil.
+  func solicit(
+    _ address: IPAddress, at destination: HardwareAddress?, from source: IPAddress, on link: Link
+  ) throws(HostNetworkError)
+
   /// Resets this host's TCP connections on the addresses.
   func resetConnections(of addresses: [IPAddress]) throws(HostNetworkError)
   /// Sends tickle ACKs to the previous holder's clients.
   func tickle(_ flows: [Flow]) throws(HostNetworkError)
+}
+
+package struct DefaultRoute: Hashable, Sendable {
+  let link: Int32
+  /// Nil if the route has no next hop of its own IP version.
+  let gateway: IPAddress?
+
+  package init(link: Int32, gateway: IPAddress?) { (self.link, self.gateway) = (link, gateway) }
 }
 
 /// A failed network operation, with a message and remedy for the operator.
@@ -107,6 +134,8 @@ package enum HostNetworkEvent: Hashable, Sendable {
   case changed
   /// An ARP or neighbor discovery frame shows that another host uses the address.
   case claimed(IPAddress, by: HardwareAddress)
+  /// Like `claimed`, in a reply to this host, which shows that frames pass both ways.
+  case answered(IPAddress, by: HardwareAddress)
   /// Another host has sent an ARP probe for the address.
   case probed(IPAddress)
 }

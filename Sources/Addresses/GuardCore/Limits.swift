@@ -113,4 +113,28 @@ enum Limits {
   static let emptyCopyRepeats = 5
   /// How long restoring some clients' connections may keep the address from all clients.
   static let restoreTimeout = TimeSpan.seconds(1)
+
+  // MARK: Former holds and paths
+
+  /// How long another host must have answered for an address before its former holder removes the
+  /// fence. Neighbor entries that missed every announcement have failed by then.
+  static let formerHold = TimeSpan.seconds(120)
+
+  /// The longest silence that does not interrupt that time. A holder of 256 addresses announces
+  /// each every 77 s.
+  static let claimGap = TimeSpan.seconds(100)
+
+  /// The requests of one check of a path, and the wait after each.
+  static let pathAttempts = 4
+  static let pathAttemptInterval = TimeSpan.milliseconds(600)
+
+  /// With the periodic announcements, this stays under ten broadcast frames a second.
+  static let pathBroadcasts = RepairBudget(repairs: 1, per: .milliseconds(500))
+
+  /// How many other hosts one check tries, and how many such hosts' replies are listened for.
+  static let pathWitnesses = 4
+  static let watchedNeighbors = 32
+
+  /// How long a gateway's reply counts for later checks. Routers limit the rate of ARP.
+  static let gatewayMemory = TimeSpan.milliseconds(1500)
 }

@@ -6,7 +6,8 @@ internal import RaftTypes
 extension GuardReply {
   private enum WireTag: UInt8 {
     case ready = 1, unusable, claimed, refused, released, lost, announced, conflict, carrier,
-      detected, renewed, condition, backends, flows, flowCopyProblem, updated, draining, pinned
+      detected, renewed, condition, backends, flows, flowCopyProblem, updated, draining, pinned,
+      path
   }
 
   package var bytes: [UInt8] {
@@ -40,6 +41,7 @@ extension GuardReply {
       writer.write(UInt32(backends.count))
       for backend in backends { backend.write(to: &writer) }
       writer.write(at.nanoseconds)
+    case .path(let observation): observation.write(to: &writer)
     case .flows(let chunk): writer.write(flowChunk: chunk)
     case .flowCopyProblem(let reason), .updated(let reason):
       writer.write(optional: reason) { $0.write(message: $1) }
@@ -74,6 +76,7 @@ extension GuardReply {
     case .flowCopyProblem: .flowCopyProblem
     case .updated: .updated
     case .pinned: .pinned
+    case .path: .path
     }
   }
 
@@ -118,6 +121,7 @@ extension GuardReply {
         try reader.readBool()
         ? PinRecord(decoding: reader.readSized(limit: Limits.packetBytes)) : nil
       self = .pinned(record, rejection: try reader.readOptionalMessage())
+    case .path: self = .path(try PathObservation(from: &reader))
     case .carrier: self = .carrier(try reader.readBool())
     case .detected: self = .detected(try reader.readBool() ? try reader.readHardwareAddress() : nil)
     case .conflict:

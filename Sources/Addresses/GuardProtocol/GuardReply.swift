@@ -28,6 +28,8 @@ package enum GuardReply: Hashable, Sendable {
   case conflict(IPAddress, HardwareAddress)
   /// The result of `detect`: the MAC address of a conflicting host, or nil if there is none.
   case detected(HardwareAddress?)
+  /// The result of `checkPath`.
+  case path(PathObservation)
   /// The lease now lasts until the given time.
   case renewed(Term, until: Instant)
   /// Sent after the handshake, on every change, and every `HostCondition.reportInterval`.

@@ -18,6 +18,9 @@ extension GuardRequest {
     switch self {
     case .hello(let hello), .serve(let hello), .update(let hello): hello.write(to: &writer)
     case .probe, .detect, .close: break
+    // An announcement for a term that nobody holds. An older vipguard ignores it, whereas an
+    // unknown tag would make it close the socket.
+    case .checkPath: writer.write(Term.zero.number)
     case .forward(let rules) where kind == .forward:
       writer.write(optional: rules.first) { $1.writeVersion1(to: &$0) }
     case .forward(let rules): rules.write(to: &writer)
@@ -59,7 +62,7 @@ extension GuardRequest {
     case .drain: .drain
     case .resume: .resume
     case .release: .release
-    case .announce: .announce
+    case .announce, .checkPath: .announce
     case .tickle: .tickle
     case .releaseNotice: .releaseNotice
     }
@@ -98,7 +101,9 @@ extension GuardRequest {
     case .unpin:
       self = .unpin(try reader.readTerm(), until: Instant(nanoseconds: try reader.readUInt64()))
     case .release: self = .release(try reader.readTerm())
-    case .announce: self = .announce(try reader.readTerm())
+    case .announce:
+      let term = try reader.readTerm()
+      self = term == .zero ? .checkPath : .announce(term)
     case .releaseNotice:
       self = .releaseNotice(Array(try reader.readSized(limit: Limits.releaseNoticeBytes)))
     case .tickle:

@@ -48,6 +48,9 @@ package enum GuardRequest: Hashable, Sendable {
   case tickle([Flow])
   /// Run RFC 5227 conflict detection. The reply is `detected`, unless a claim arrives first.
   case detect
+  /// Resolve the addresses, unless this host holds them, and the gateway. The reply is `path`, or
+  /// nothing if the check is inconclusive or vipguard is too old.
+  case checkPath
   /// Replace all load balancers of the first address in the handshake, also on a standby. Forwarded
   /// traffic is still subject to the nftables fence. The replies are `backends` and the condition
   /// `trafficPasses`, observed with the new rules.
@@ -67,7 +70,7 @@ extension GuardRequest {
     switch self {
     case .hello(let hello), .serve(let hello): hello
     case .probe, .claim, .renew, .release, .announce, .releaseNotice, .tickle, .detect, .forward,
-      .flows, .update, .close, .drain, .resume, .forceClaim, .pin, .unpin:
+      .flows, .update, .close, .drain, .resume, .forceClaim, .pin, .unpin, .checkPath:
       nil
     }
   }

@@ -6,9 +6,12 @@ package enum Limits {
   static let multiplexedVersion: UInt8 = 2
   /// Two conditions for each of 256 service addresses fit in one packet.
   static let messagesPerPacket = 512
-  /// Maximum number of addresses in one handshake. A cluster typically has one VIP, or one per IP
-  /// version; eight allows for several networks and keeps replies small.
-  package static let addresses = 8
+  /// Maximum number of addresses in one handshake: a service address and its group.
+  package static let addresses = 33
+
+  /// Maximum number of VIPs. A cluster typically has one, or one per IP version.
+  package static let vips = 8
+
   /// Maximum length of an interface name in bytes: IFNAMSIZ (16, linux/if.h) minus the NUL
   /// terminator.
   static let interfaceBytes = 15

@@ -7,6 +7,7 @@ extension [PortForwardingRule] {
   package var inVersion1: [PortForwardingRule]? {
     guard var rule = first else { return [] }
     guard count == 1, !rule.isDirect, !rule.hasClientAffinity, rule.source == nil,
+      !rule.resetsConnections,
       rule.targets.count <= Limits.version1Targets
     else { return nil }
     rule.evicted = []
@@ -19,7 +20,7 @@ extension [PortForwardingRule] {
     for rule in self {
       rule.writeVersion1(to: &writer)
       writer.write(rule.isDirect)
-      writer.write(rule.hasClientAffinity)
+      writer.write(UInt8((rule.hasClientAffinity ? 1 : 0) | (rule.resetsConnections ? 2 : 0)))
       writer.write(optional: rule.source) { $1.write(to: &$0) }
       // A backend that is no target needs no eviction, so indexes suffice.
       let evicted = rule.evicted.compactMap { rule.targets.firstIndex(of: $0) }
@@ -34,7 +35,10 @@ extension [PortForwardingRule] {
       guard !contains(where: { $0.listener == rule.listener }) else {
         throw .inconsistent("two load balancers on \(rule.listener)")
       }
-      (rule.isDirect, rule.hasClientAffinity) = (try reader.readBool(), try reader.readBool())
+      rule.isDirect = try reader.readBool()
+      let flags = try reader.readUInt8()
+      guard flags <= 3 else { throw .unknown("flag", value: UInt64(flags)) }
+      (rule.hasClientAffinity, rule.resetsConnections) = (flags & 1 != 0, flags & 2 != 0)
       rule.source = try reader.readBool() ? try IPAddress(from: &reader) : nil
       for index in try reader.readSized(limit: Limits.targets) {
         guard index < rule.targets.count else { throw .unknown("backend", value: UInt64(index)) }

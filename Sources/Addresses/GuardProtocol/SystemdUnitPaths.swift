@@ -41,4 +41,7 @@ package enum SystemdUnitPaths {
   package static func supervisor(of unit: String) -> String {
     "quoin-hold-" + String(unit.dropLast(".service".count).map { $0 == "@" ? "_" : $0 })
   }
+
+  /// The drop-in whose presence says that root accepts mounts among a managed unit's members.
+  package static let mountsDropIn = "50-quoin-allow-mounts.conf"
 }

@@ -87,4 +87,28 @@ enum Limits {
   /// Maximum attempts to open the fence. An attempt that took too long is retried with a fresh
   /// clock reading; after three, the host is considered too slow to enforce the deadline.
   static let openAttempts = 3
+
+  /// The timeouts from which a renewal by packet chooses. It gives up at most one step of a lease.
+  static let renewalSteps: UInt64 = 32
+
+  /// Some kernels round a timeout of less than a jiffy to zero, which selects the set's default.
+  static let longestJiffy = TimeSpan.milliseconds(10)
+
+  /// The size of a lease's set. Expired keys count until they are collected, once a second.
+  static let renewalKeys = 4096
+
+  /// How often, and at what interval, a renewal's receipt is looked up.
+  static let receiptAttempts = 4
+  static let receiptMicroseconds: UInt32 = 100
+
+  /// After this many unconfirmed renewals in a row, transactions are used for a while.
+  static let renewalFailures = 3
+  static let renewalPause = TimeSpan.seconds(60)
+
+  /// Connections per set that rules record for a scan or for a retransmission, and for how long.
+  static let retriedFlows = 1024
+  static let retriedFlowMilliseconds: UInt64 = 3000
+
+  /// The source ports chosen for a probe of a load balancer, in case some are in use.
+  static let probePorts = 4
 }

@@ -46,4 +46,7 @@ package enum Limits {
   static let sliceDepth = 128
   /// Words of an inline shell script that are searched for a launcher such as `docker run`.
   static let commandWords = 256
+
+  /// A process that a oneshot leaves behind counts as its daemon once it has lived this long.
+  static let helperLifetime = TimeSpan.seconds(30)
 }

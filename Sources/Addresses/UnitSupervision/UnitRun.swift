@@ -2,7 +2,19 @@ internal import Determinism
 
 /// Follows a unit from its start under one lease, and tells a restart from a failure.
 struct UnitRun: Sendable {
+  /// The processes of one start of a service that systemd knows no main process of.
+  private struct Daemon: Sendable {
+    let invocation: String
+    let seenAt: Instant
+    /// False until its processes have outlived a mere helper, and nil if they never will.
+    var isEstablished: Bool? = false
+    var goneSince: Instant?
+    /// It is no oneshot, and yet has had no process.
+    var isAbsent = false
+  }
+
   private let unit: String
+  private var daemons = SortedMap<String, Daemon>()
   private let began: Instant
   private var restartLimit = Limits.restart
   private var previous: [UnitStatus]
@@ -21,7 +33,43 @@ struct UnitRun: Sendable {
     (self.unit, previous, began, changingSince) = (unit, units, now, now)
   }
 
+  /// Not a failure, because an init script need not have a daemon.
+  var warning: String? {
+    daemons.first { $1.isAbsent }.map { Self.failure($0.0, "is active without a process") }
+  }
+
   mutating func noteChange(at now: Instant) { changingSince = changingSince ?? now }
+
+  /// Judges an active unit by its cgroup, because an init script's unit stays active after its
+  /// daemon has died. Returns the failure, if any.
+  /// - Parameter observedAt: when `status` was requested.
+  mutating func observeProcesses(
+    of status: UnitStatus, exist: Bool, observedAt: Instant, at now: Instant
+  ) -> String? {
+    var daemon =
+      daemons[status.name].flatMap { $0.invocation == status.invocation ? $0 : nil }
+      ?? Daemon(invocation: status.invocation, seenAt: now)
+    defer { daemons[status.name] = daemon }
+    guard !exist else {
+      (daemon.goneSince, daemon.isAbsent) = (nil, false)
+      if daemon.isEstablished == false,
+        !status.runsToCompletion || now >= daemon.seenAt + Limits.helperLifetime
+      {
+        daemon.isEstablished = true
+      }
+      return nil
+    }
+    guard daemon.isEstablished == true else {
+      daemon.isAbsent = !status.runsToCompletion
+      if status.runsToCompletion { daemon.isEstablished = nil }
+      return nil
+    }
+    let since = daemon.goneSince ?? now
+    daemon.goneSince = since
+    noteChange(at: now)
+    return observedAt >= since + Limits.stoppedGrace
+      ? Self.failure(status.name, "has no process left") : nil
+  }
 
   /// The failure, if a start or restart has exceeded its time limit.
   func timeout(at now: Instant, stopTimeout: TimeSpan) -> String? {

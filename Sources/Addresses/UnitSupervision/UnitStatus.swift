@@ -27,6 +27,8 @@ package struct UnitStatus: Hashable, Sendable {
   package var isEssential = true
   /// The unit is a oneshot that does nothing itself, and so serves only while a member runs.
   package var isOneshot = false
+  /// Whether it is a oneshot or no service, and so may leave a daemon, a helper or nothing behind.
+  package var runsToCompletion = false
   /// `TimeoutStartSec=`, or nil if it is infinite.
   package var startTimeout: TimeSpan?
   /// The path of the cgroup within its hierarchy, or nil if this type of unit has none.

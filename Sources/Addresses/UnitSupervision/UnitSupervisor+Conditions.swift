@@ -29,12 +29,12 @@ extension UnitSupervisor {
 
   func conditions(remnants: [String], at now: Instant) -> [HostCondition] {
     let manageable =
-      if let rejection = snapshot?.rejection {
+      if let rejection = snapshot?.rejection ?? (isRunning ? nil : snapshot?.obstacle) {
         observed(.unitManageable, .isFalse, rejection, at: now)
       } else if snapshot?.needsReload == true, !isRunning {
         observed(.unitManageable, .unknown, "waiting for systemctl daemon-reload", at: now)
       } else {
-        observed(.unitManageable, .isTrue, at: now)
+        observed(.unitManageable, .isTrue, warning ?? "", at: now)
       }
     var contained = HostCondition(.unitContained, .isTrue, at: now)
     var active = HostCondition(.unitActive, .unknown, "\(unit) is not started", at: now)
@@ -57,6 +57,11 @@ extension UnitSupervisor {
       }
     }
     return [manageable, contained, active]
+  }
+
+  private var warning: String? {
+    guard case .running(let run) = phase else { return snapshot?.warning }
+    return snapshot?.obstacle ?? run.warning ?? snapshot?.warning
   }
 
   var isRunning: Bool { if case .running = phase { true } else { false } }

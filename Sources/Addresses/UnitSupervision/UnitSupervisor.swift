@@ -112,7 +112,8 @@ package struct UnitSupervisor: Sendable {
       if pin == nil { endLease(at: now) }
     case .update(let hello):
       replies.append(.updated(rejection: setStopTimeout(.seconds(UInt64(hello.lifetimeSeconds)))))
-    case .probe, .announce, .releaseNotice, .tickle, .detect, .forward, .flows, .drain, .resume:
+    case .probe, .announce, .releaseNotice, .tickle, .detect, .forward, .flows, .drain, .resume,
+      .checkPath:
       break
     }
   }
@@ -216,12 +217,19 @@ package struct UnitSupervisor: Sendable {
 
   private mutating func watch(_ run: UnitRun, on host: some UnitHost, at now: Instant) {
     var run = run
+    var failure: String?
     for status in units where status.isEssential && status.state == .active {
-      guard let main = status.mainProcess else { continue }
-      if host.processes(of: status)?.contains(main) == false { run.noteChange(at: now) }
+      guard let processes = host.processes(of: status) else { continue }
+      if let main = status.mainProcess {
+        if !processes.contains(main) { run.noteChange(at: now) }
+      } else if isSnapshotCurrent, status.job == nil {
+        let found = run.observeProcesses(
+          of: status, exist: !processes.isEmpty, observedAt: observedAt, at: now)
+        failure = failure ?? found
+      }
     }
     phase = .running(run)
-    if let failure = run.timeout(at: now, stopTimeout: stopTimeout) {
+    if let failure = failure ?? run.timeout(at: now, stopTimeout: stopTimeout) {
       return fail(failure, at: now)
     }
     guard run.hasStarted, let held = lease, !held.isConfirmed else { return }

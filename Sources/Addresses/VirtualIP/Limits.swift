@@ -25,4 +25,33 @@ enum Limits {
   static let rejectedPinWarning = TimeSpan.seconds(3600)
   /// How long the VIP's connections are kept after its lease has lapsed.
   static let vipPause = TimeSpan.seconds(2)
+
+  // MARK: Probes
+
+  /// How often each address is probed, as long as the budget allows.
+  static let probePeriod = TimeSpan.seconds(4)
+
+  /// The budget of a host: 4 probes, and 50 frames or connections, a second.
+  static let probeSpacing = TimeSpan.milliseconds(250)
+  static let probeCost = TimeSpan.milliseconds(20)
+
+  /// How soon after a move or a change the address is probed.
+  static let probeDelay = TimeSpan.milliseconds(500)
+
+  /// A probe that fails takes 2.4 s.
+  static let probeDuration = TimeSpan.seconds(3)
+
+  /// How late a member's next result may be.
+  static let probeSlack = TimeSpan.milliseconds(3500)
+
+  /// How long after an outage is seen a probe must fail again before the holder gives way.
+  static let pathConfirmation = TimeSpan.seconds(2)
+
+  /// How often expired results are looked for while some probe fails.
+  static let pathJudgment = TimeSpan.milliseconds(250)
+
+  /// How long a node that has given way is no standby. It doubles each time, so an address that
+  /// fails on every node moves ever less often.
+  static let pathBackoff = TimeSpan.seconds(30)...TimeSpan.seconds(960)
+  static let workedPaths = 256
 }

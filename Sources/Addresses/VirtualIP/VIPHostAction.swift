@@ -22,6 +22,8 @@ package enum VIPHostAction: Hashable, Sendable {
   /// Send tickle ACKs so that clients of the previous holder reconnect. The flows must fit in one
   /// vipguard message. There is no response.
   case tickle([Flow])
+  /// Probe the VIP from outside, or on its holder only the gateway. The result is a `PathReport`.
+  case checkPath
 }
 
 /// Why this node's attempt to acquire the virtual IP was rejected.

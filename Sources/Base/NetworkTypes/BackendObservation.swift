@@ -4,7 +4,8 @@ package struct BackendObservation: Hashable, Sendable {
   package let backend: PortForwardingRule.Target
   /// Nil on a standby, and while the traffic is unknown.
   package var traffic: BackendTraffic?
-  /// Why this host cannot forward to the backend.
+  /// Why this host cannot forward to the backend. For a local backend in NAT mode, it applies only
+  /// if the backend is registered through the store.
   package var problem: String?
   /// Whether the backend's address belongs to this host.
   package var isLocal = false

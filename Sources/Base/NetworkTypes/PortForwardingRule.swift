@@ -24,15 +24,18 @@ package struct PortForwardingRule: Hashable, Sendable {
   package let targets: [Target]
   /// Maps each of the `bucketCount` hash buckets to an index in `targets`. If it is empty, new
   /// connections are rejected.
-  package let buckets: [UInt8]
+  package var buckets: [UInt8]
   /// Whether only the MAC address is rewritten, so that backends reply directly to the clients.
   package var isDirect = false
   /// Whether the hash leaves out the client's port.
   package var hasClientAffinity = false
   /// The source address of translated packets, if it is not the service address.
   package var source: IPAddress?
-  /// The targets that UDP flows must leave, as they leave a backend that is no target at all.
+  /// The targets that are down. UDP flows must leave them, as they leave a backend that is no
+  /// target at all.
   package var evicted: [Target] = []
+  /// Whether TCP connections must leave those targets too, which resets them.
+  package var resetsConnections = false
 
   package init(port: UInt16, isUDP: Bool, seed: UInt32, targets: [Target], buckets: [UInt8]) {
     (self.port, self.isUDP, self.seed) = (port, isUDP, seed)
@@ -40,4 +43,13 @@ package struct PortForwardingRule: Hashable, Sendable {
   }
 
   package var listener: ListenerPort { ListenerPort(port, isUDP: isUDP) }
+
+  /// The targets that get new connections.
+  package var activeTargets: [Target] {
+    targets.indices.filter { buckets.contains(UInt8($0)) }.map { targets[$0] }
+  }
+
+  package func evicts(_ target: Target) -> Bool {
+    (isUDP || resetsConnections) && evicted.contains(target)
+  }
 }

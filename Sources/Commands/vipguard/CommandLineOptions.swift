@@ -63,6 +63,14 @@ struct CommandLineOptions: Equatable {
       case "--vip-networks":
         let text = try Self.value(of: argument, in: &rest)
         settings.vipNetworks = text == "none" ? [] : try Self.networks(text, of: argument)
+      case "--deny":
+        for name in try Self.value(of: argument, in: &rest).split(separator: ",") {
+          switch name {
+          case "direct": settings.allowsDirectMode = false
+          case "local-backends": settings.allowsLocalRegistrations = false
+          case _: throw SystemError(message: "--deny \(name): use direct, local-backends or both")
+          }
+        }
       case "--forwarding":
         settings.forwarding = try Self.families(Self.value(of: argument, in: &rest))
       case _ where wantsClean && IPAddress(argument) != nil:
@@ -134,7 +142,7 @@ extension CommandLineOptions {
     vipguard: hold virtual IPs for one kvnode, and release them if it stops renewing
 
     usage: vipguard --socket PATH [--uid USER] [--networks LIST]
-                    [--vip-networks LIST] [--forwarding LIST]
+                    [--vip-networks LIST] [--forwarding LIST] [--deny LIST]
            vipguard --clean [ADDRESS ...]
            vipguard [--socket PATH] --unpin ADDRESS ... | all
            vipguard --hold UNIT    used by the units that kvctl setup --unit writes
@@ -152,6 +160,8 @@ extension CommandLineOptions {
       --forwarding LIST
                        Keep the sysctls that load balancers need enabled, for
                        ipv4, ipv6 or ipv4,ipv6. Default: change no sysctl.
+      --deny LIST      Forbid direct (load balancers in direct mode) or local-backends
+                       (registered backends on this host's addresses). Default: neither.
       --clean          Remove the addresses and nftables rules that a killed
                        vipguard left behind (default: all), and exit. Those of a
                        running vipguard, and pinned addresses, are skipped.

@@ -21,6 +21,7 @@ package enum FrameKind: UInt8, Sendable, CaseIterable {
   case lastWord = 33
   case balancer = 34
   case probe = 35
+  case path = 36
 }
 
 /// The framing of messages on a peer connection.
@@ -98,6 +99,7 @@ extension PeerFrame {
       FrameFormat.write(.holdReleased, to: &writer) { $0.write(number) }
     case .balancer(let update): FrameFormat.write(.balancer, to: &writer) { update.write(to: &$0) }
     case .probe(let probe): FrameFormat.write(.probe, to: &writer) { probe.write(to: &$0) }
+    case .path(let report): FrameFormat.write(.path, to: &writer) { report.write(to: &$0) }
     case .flows(let update): FrameFormat.write(.flows, to: &writer) { update.write(to: &$0) }
     }
   }
@@ -126,6 +128,7 @@ extension PeerFrame {
     case .addressReleased: self = .addressReleased(try Self.term(raw))
     case .holdReleased: self = .assignmentReleased(try Self.term(raw).number)
     case .flows: self = .flows(try Self.read(raw, VIPConnectionUpdate.init(from:)))
+    case .path: self = .path(try Self.read(raw, PathReport.init(from:)))
     case .balancer: self = .balancer(try Self.read(raw, BalancerUpdate.init(from:)))
     case .probe: self = .probe(try Self.read(raw, PeerProbe.init(from:)))
     }
@@ -179,7 +182,8 @@ extension PeerFrame {
     }
   }
 
-  /// Bytes that `write` will append; exact except for memberships, balancer updates and probes.
+  /// Bytes that `write` will append; exact except for memberships, balancer updates, probes and
+  /// paths.
   package var estimatedSize: Int {
     switch self {
     case .forward(let call), .forwardReply(let call), .statusRequest(let call),
@@ -188,6 +192,7 @@ extension PeerFrame {
     case .addressReleased, .assignmentReleased: return FrameFormat.headerSize + 8
     case .flows(let update): return FrameFormat.headerSize + update.size
     case .balancer(let update): return FrameFormat.headerSize + update.encodedSize
+    case .path(let report): return FrameFormat.headerSize + report.encodedSize
     case .probe(let probe): return FrameFormat.headerSize + probe.encodedSize
     case .chunkRequest: return FrameFormat.headerSize + SnapshotChunkRequest.size
     case .chunkReply(let chunk):

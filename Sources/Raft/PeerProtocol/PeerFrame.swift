@@ -28,6 +28,8 @@ package enum PeerFrame: Hashable, Sendable {
   indirect case balancer(BalancerUpdate)
   /// May be dropped. Requires feature level 6.
   indirect case probe(PeerProbe)
+  /// May be dropped. Requires feature level 6.
+  indirect case path(PathReport)
 }
 
 /// A request or reply between peers, with an ID and an opaque body.
@@ -74,7 +76,8 @@ extension PeerFrame {
     case .probe(.report): .messages
     case .chunkReply, .probe: .snapshot
     case .addressReleased, .assignmentReleased: .guarded
-    case .forward, .forwardReply, .statusRequest, .statusReply, .chunkRequest, .flows, .balancer:
+    case .forward, .forwardReply, .statusRequest, .statusReply, .chunkRequest, .flows, .balancer,
+      .path:
       .messages
     }
   }
@@ -82,7 +85,7 @@ extension PeerFrame {
   package var frameClass: FrameTrafficClass {
     switch self {
     case .forward, .forwardReply, .statusRequest, .statusReply: .call
-    case .chunkRequest, .addressReleased, .assignmentReleased, .probe: .priority
+    case .chunkRequest, .addressReleased, .assignmentReleased, .probe, .path: .priority
     case .chunkReply, .flows, .balancer: .bulk
     case .raft(let envelope):
       switch envelope.message {

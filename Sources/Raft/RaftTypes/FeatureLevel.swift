@@ -23,6 +23,9 @@ public struct FeatureLevel: Comparable, Hashable, Sendable, CustomStringConverti
   package static let peerProbes = FeatureLevel(6)
   /// The first level whose address histories show a loss of quorum, and exclude idle time.
   package static let outageHistory = FeatureLevel(6)
+  /// The first level at which members probe each other's addresses, and with large weights and
+  /// groups.
+  package static let pathProbes = FeatureLevel(6)
   package static let quotas = FeatureLevel(6)
 
   @inlinable public static func < (a: FeatureLevel, b: FeatureLevel) -> Bool { a.number < b.number }

@@ -23,6 +23,7 @@ package struct Replica: Sendable {
   private var members = PeerTracker()
   private var statuses = ClusterStatusCollector()
   private var address: VIPController
+  private var paths: PathController
   private var services: ServiceAddressController
   private var permissions = AuthChangePublisher()
   private var maintenance: StoreMaintenance
@@ -71,6 +72,7 @@ package struct Replica: Sendable {
       cluster: settings.cluster ?? recovered.snapshot?.cluster,
       readFloor: MonotonicReadBarrier(recovered.commit, at: now), now: now)
     state.core.defersOwnRemoval = true
+    paths = PathController(state.settings)
     address.publishClaim(&state)
     state.setSupersession(settings.supersession)
     if let snapshot = state.core.snapshot {
@@ -97,6 +99,7 @@ package struct Replica: Sendable {
     handleDeadlines()
     if now >= historyDue { prepareHistory() }
     repeat { stepCore() } while hasInputs
+    if paths.reconcile(address, services, &state) { applyPathVerdicts() }
     if services.reconcile(&requests, members, &state) { while hasInputs { stepCore() } }
     address.reconcile(mayClaim: shutdown.acceptsClients, &state)
     reconcileFitness()
@@ -125,7 +128,8 @@ package struct Replica: Sendable {
 
   private mutating func nextDeadline() -> Instant {
     var next = min(state.core.nextDeadline, requests.nextDeadline, address.nextDeadline)
-    next = min(next, fitness.nextDeadline(after: state.now), slowness.nextDeadline)
+    next = min(
+      next, fitness.nextDeadline(after: state.now), slowness.nextDeadline, paths.nextDeadline)
     next = min(next, watches.nextDeadline(after: state.now))
     next = min(next, statuses.nextDeadline, handover.nextDeadline, shutdown.nextDeadline)
     next = min(next, snapshots.nextDeadline(&state), permissions.nextDeadline)
@@ -146,6 +150,16 @@ package struct Replica: Sendable {
     if state.now >= slowness.nextDeadline {
       slowness.tick(&handover, &state)
       fitness.isProbeHung = slowness.host.isDiskHung
+    }
+  }
+
+  private mutating func applyPathVerdicts() {
+    services.setPaths(paths.verdicts, at: state.now)
+    (address.outage, fitness.pathProblem) = (nil, nil)
+    switch paths.verdicts[PathReport.vip] {
+    case .down(let reason): address.outage = reason
+    case .unfit(let reason): fitness.pathProblem = reason
+    case .unverified, nil: break
     }
   }
 
@@ -210,7 +224,8 @@ package struct Replica: Sendable {
     case .flows(let opened, let closed):
       address.flowsChanged(opened: opened, closed: closed, &state)
     case .addressLeasePolicy(let terms): address.leasePolicyChanged(terms, &state)
-    case .service(let address, let event): services.handle(event, to: address, at: state.now)
+    case .service(let address, let event): handle(event, to: address)
+    case .path(let result): paths.probed(result, &state)
     case .balancer(let update): services.balancers.handle(update, from: state.settings.id, &state)
     case .serviceExpiryMargin(let slack): services.setExpiryMargin(slack)
     case .timePassed: break
@@ -218,6 +233,11 @@ package struct Replica: Sendable {
     case .addressDrained: handover.drained(at: state.now)
     case .clientsDrained: shutdown.clientsDrained(&state)
     }
+  }
+
+  private mutating func handle(_ event: ServiceAddressEvent, to address: IPAddress) {
+    services.handle(event, to: address, at: state.now)
+    paths.hostChanged(address, services, at: state.now)
   }
 
   private mutating func handleMeasurement(_ input: ReplicaInput) {
@@ -268,6 +288,7 @@ package struct Replica: Sendable {
     case .assignmentReleased(let number): services.wasReleased(number, by: peer)
     case .flows(let update): address.receive(update)
     case .balancer(let update): services.balancers.handle(update, from: peer, &state)
+    case .path(let report): paths.receive(report, from: peer, at: state.now)
     case .probe(let probe): slowness.receive(probe, from: peer, &state)
     }
   }
@@ -647,6 +668,7 @@ extension Replica {
       state, vip: address.condition(fitness.addressProblem, at: state.now))
     if let condition = address.standbyCondition(state) { status.conditions.append(condition) }
     status.conditions += services.pinConditions(state)
+    status.conditions += [paths.condition, services.riskCondition].compactMap(\.self)
     slowness.addMeasurements(to: &status, isAvoided: isAvoided)
     return status
   }
@@ -656,6 +678,7 @@ extension Replica {
   /// Whether this node holds the virtual IP and knows of nothing that keeps clients from it.
   package var isServingVIP: Bool {
     address.isHeld && fitness.addressProblem == nil && address.unverifiedReason == nil
+      && address.outage == nil
   }
 
   /// Whether this node is the healthy holder of a service address, or of the group that has it.

@@ -101,6 +101,8 @@ package enum ReplicaInput: Sendable {
   case serviceExpiryMargin(TimeSpan)
   /// This host's update on the load balancers of an address that it holds.
   indirect case balancer(BalancerUpdate)
+  /// The result of this host's probe of an address.
+  indirect case path(PathReport)
   /// A timer tick that makes the replica check its deadlines.
   case timePassed
   /// Hands over service addresses and leadership, drains the clients, and then stops.

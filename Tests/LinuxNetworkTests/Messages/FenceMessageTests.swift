@@ -15,10 +15,12 @@ struct FenceMessageTests {
     let sizes = [1, 256].map { count in
       var (leases, batch) = (FenceLeases(rules), NFTablesBatch(rules.inet))
       let addresses = Set(vip.series(count))
-      let (lease, unassigned) = leases.renew(addresses, to: limits, closingAt: end, in: &batch)
+      let (lease, unassigned) = leases.renew(
+        addresses, until: end, to: limits, closingAt: end, usesPackets: true, in: &batch)
       for address in unassigned { leases.assign(address, to: lease, in: &batch) }
       batch = NFTablesBatch(rules.inet)
-      let renewal = leases.renew(addresses, to: limits, closingAt: end, in: &batch)
+      let renewal = leases.renew(
+        addresses, until: end, to: limits, closingAt: end, usesPackets: true, in: &batch)
       #expect(renewal == (lease, []))
       #expect(batch.messages.filter(\.requestsAcknowledgement).count == 1)
       return batch.byteCount

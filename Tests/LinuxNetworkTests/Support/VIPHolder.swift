@@ -72,6 +72,7 @@ final class VIPHolder {
     let rules = FenceRules(of: ruleset.id)
     var batch = NFTablesBatch(rules.inet)
     rules.setLease(1, to: deadlines, isNew: false, in: &batch)
+    rules.setRenewals([], deleting: nil, in: &batch)
     try socket.opened().request(batch.messages, "renew")
   }
 

@@ -167,6 +167,7 @@ struct ServiceAddressTestCluster {
       replicas.step(node, .service(address, .claimed(number)))
     case .pin(let number): pin(node, address, number, isForced: false)
     case .forcePin(let number): pin(node, address, number, isForced: true)
+    case .probe: break
     case .unpin(_, let until):
       leases[node]?[address]?.until = until
       reportPin(node, address)

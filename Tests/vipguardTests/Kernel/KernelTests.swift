@@ -80,6 +80,12 @@ struct KernelTests {
       }
     }
 
+    /// Makes this host a former holder, because other standbys have no fence.
+    func holdAndRelease() throws {
+      try #require(try claim(1, for: .seconds(2)))
+      _ = try send(.release(Term(1))) + runIteration()
+    }
+
     /// Runs one iteration of the guard's event loop.
     func runIteration() throws -> [GuardReply] {
       for event in host.events() { reconciler.handle(event) }
@@ -142,13 +148,14 @@ struct KernelTests {
       let harness = try KernelHarness(Self.address, in: network)
       var until = BootClock.now() + .seconds(2)
       var isHeld = try !whileHolding || harness.claim(1, for: .seconds(2))
+      if !whileHolding { try harness.holdAndRelease() }
       try IsolatedNetwork.shell(command)
       if whileHolding {
         until = until + .milliseconds(100)
         isHeld = try isHeld && harness.send(.renew(Term(1), until: until)).isEmpty
       } else {
         until = BootClock.now() + .seconds(1)
-        isHeld = try harness.claim(1, for: .seconds(1))
+        isHeld = try harness.claim(2, for: .seconds(1))
       }
       let during = try harness.isAnswered
       // The guard is frozen from here on, and the address outlives the lease.
@@ -159,11 +166,12 @@ struct KernelTests {
   }
 
   @Test(
-    "a holder restores its load balancer rules by itself, and a standby its closed fence",
+    "a holder restores its load balancer rules by itself, and a former holder its closed fence",
     arguments: [
-      "nft flush ruleset", "nft flush ruleset inet", "nft flush $(nft list tables inet)",
+      "nft flush ruleset", "nft flush ruleset inet",
+      "nft flush $(nft list tables inet | grep guard)",
       // Another table of the same name.
-      "t=$(nft list tables inet) && nft \"delete $t; $t { chain c { counter; }; }\"",
+      "t=$(nft list tables inet | grep guard) && nft \"delete $t; $t { chain c { counter; }; }\"",
     ], [false, true])
   func restoresRules(_ command: String, isHolder: Bool) async throws {
     let outcome = try await IsolatedNetwork.run { network in
@@ -175,7 +183,11 @@ struct KernelTests {
         port: 80, isUDP: false, seed: 1, targets: [backend],
         buckets: Array(repeating: 0, count: PortForwardingRule.bucketCount))
       _ = try harness.send(.forward([rules]))
-      if isHolder { _ = try harness.claim(1, for: .seconds(30)) }
+      if isHolder {
+        _ = try harness.claim(1, for: .seconds(30))
+      } else {
+        try harness.holdAndRelease()
+      }
       try IsolatedNetwork.shell(command)
       let isRestored = try harness.run(
         until: "nft list ruleset inet | grep \(isHolder ? "dnat" : "drop") >/dev/null")

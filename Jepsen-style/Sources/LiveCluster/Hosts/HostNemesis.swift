@@ -38,7 +38,9 @@ struct HostNemesis {
     defer { cluster.observer.update { $0.endFault() } }
     switch kind {
     case .flushRules, .flushFamily, .dropForwarded, .sysctl, .renameLink, .recreateLink, .relabel,
-      .changeMAC, .removeAddress, .backendNetwork, .backendMAC:
+      .changeMAC, .removeAddress, .backendNetwork, .backendMAC, .dropPath, .defaultRoute,
+      .foreignNAT:
+      if kind.needsProbes { try await awaitProbes() }
       let change = NetworkInterference.variants(of: kind, on: victim).pick(&random)
       steps.append(change.name)
       if change.cutsTraffic { excuse(victim.number, ownTraffic: true) }
@@ -62,11 +64,19 @@ struct HostNemesis {
     }
   }
 
+  /// Lets every path work once, and allows status the time that probes need.
+  private func awaitProbes() async throws {
+    try await Task.sleep(for: .seconds(5))
+    observer.update { $0.statusLag = Limits.probeLag }
+  }
+
   /// Keeps the fault until the cluster has dealt with it, or has had the time allowed. Sometimes
   /// it then tests whether a victim that is still reported as a standby really is one.
   private mutating func hold() async throws {
-    let lagEnd = ContinuousClock.now + Limits.statusLag
+    let lagEnd = ContinuousClock.now + observer.state.statusLag
     try await waitForReaction()
+    // Nothing can show which connections a standby would not get.
+    guard !kind.needsProbes else { return try await Task.sleep(until: lagEnd) }
     guard random.chance(1, in: isOnHolder ? 8 : 2) else { return }
     try await Task.sleep(until: lagEnd)
     guard let status = observer.state.reported[target], let holder = status.holder,
@@ -118,21 +128,10 @@ struct HostNemesis {
   private mutating func loadSavedRules() async throws {
     let flushes = random.chance(2, in: 3)
     steps.append(flushes ? "after a flush" : "over the present rules")
-    // Each attempt writes a new file, which a listing that timed out cannot reach.
     let save = """
-      rm -f saved.nft
       (echo '\(flushes ? "flush ruleset" : "")'; timeout 8 nft list ruleset) >saved.nft
       """
-    let isSaved = (try? runScript(save)) != nil
-    observer.update { $0.exemptions.record(.guardPausedForListing, if: !isSaved) }
-    if !isSaved {
-      // nft starts over after each renewal, so a slow listing never ends (FIREWALLS.md).
-      steps.append("saved with vipguard paused")
-      excuse(victim.number, ownTraffic: false)
-      cluster.deployment.signal(SIGSTOP, to: "vipguard", on: victim.number)
-      defer { cluster.deployment.signal(SIGCONT, to: "vipguard", on: victim.number) }
-      try runScript(save)
-    }
+    try runScript(save)
     try await move()
     // A new namespace stands for a host that boots, before its interfaces exist.
     for load in ["unshare --net nft -f saved.nft", "nft -f saved.nft"] {

@@ -11,6 +11,8 @@ struct HostPropertyChecker: Sendable {
   /// The excused paths that were really cut during the current fault.
   private var cutByFault: Set<ClientPath> = []
   var exemptions = LiveExemptionTally()
+  /// How long status may be wrong during the current fault.
+  var statusLag = Limits.statusLag
   private(set) var holders = HolderProbe.Sweep()
   private(set) var reachable: Set<ClientPath> = []
   private(set) var evidenceSeen: [TestAddress: Set<HolderProbe.Evidence>] = [:]
@@ -58,7 +60,7 @@ struct HostPropertyChecker: Sendable {
   /// Withdraws the excuses of the fault that has ended, and counts those that it needed.
   mutating func endFault() {
     exemptions.record(.pathCutByFault, cutByFault.count, in: 1)
-    (excused, cutByFault) = ([], [])
+    (excused, cutByFault, statusLag) = ([], [], Limits.statusLag)
   }
 
   /// The only host on which the address is active, if a client reaches it there.
@@ -101,7 +103,7 @@ struct HostPropertyChecker: Sendable {
     var found: [(String, Duration)] = []
     if !reachable.contains(.client(address)) {
       if status.isHealthy {
-        found.append(("is reported healthy, but unreachable", Limits.statusLag))
+        found.append(("is reported healthy, but unreachable", statusLag))
       }
       if !status.standbys.isEmpty {
         found.append(("is unreachable, and no reported standby takes over", Limits.takeoverTime))

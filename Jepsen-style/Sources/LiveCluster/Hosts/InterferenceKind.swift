@@ -12,6 +12,9 @@ package enum InterferenceKind: String, CaseIterable, Sendable {
   case removeAddress = "remove-address"
   case backendNetwork = "backend-network"
   case backendMAC = "backend-mac"
+  case dropPath = "drop-path"
+  case defaultRoute = "default-route"
+  case foreignNAT = "foreign-nat"
   case hangGuard = "hang-guard"
   case hangService = "hang-service"
   case killHolder = "kill-holder"
@@ -21,11 +24,15 @@ package enum InterferenceKind: String, CaseIterable, Sendable {
 
   package var needsSystemd: Bool { [.reexecSystemd, .slowStop, .restartUnit].contains(self) }
 
+  /// Whether only other members' probes can show the fault.
+  package var needsProbes: Bool { self == .dropPath }
+
   /// The addresses whose holder or standby is a useful victim.
   var targets: [TestAddress] {
     if needsSystemd { return [.unit] }
     if self == .hangService { return [.plain, .unit] }
     if self == .dropForwarded { return [.tcpBalancer, .udpBalancer, .site, .directIPv4] }
+    if self == .foreignNAT { return [.tcpBalancer, .site] }
     if self == .backendNetwork { return [.site] }
     if self == .backendMAC { return [.directIPv4, .directIPv6] }
     return TestAddress.allCases.filter { $0.primary == $0 }

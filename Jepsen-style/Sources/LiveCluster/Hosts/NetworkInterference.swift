@@ -58,6 +58,14 @@ struct NetworkInterference {
         let set = "ip -n \($0.namespace) link set eth0 address "
         return Self(name: "of \($0.namespace)", inject: set + $0.otherMAC, undo: set + $0.mac)
       }
+    case .dropPath: silentDrops(toward: host)
+    case .defaultRoute:
+      [
+        Self(
+          name: "deleted", inject: "ip -6 route delete default", undo: host.configure(),
+          cutsTraffic: true)
+      ]
+    case .foreignNAT: foreignNAT
     case .loadSavedRules, .hangGuard, .hangService, .killHolder, .reexecSystemd, .slowStop,
       .restartUnit:
       []
@@ -76,6 +84,34 @@ struct NetworkInterference {
       sysctl("ipv4/conf/eth2/forwarding", 0, on: host),
       sysctl("ipv4/conf/eth2/arp_ignore", 8, on: host),
     ]
+  }
+
+  /// A container's published port, and a gateway's masquerading.
+  private static var foreignNAT: [Self] {
+    [
+      "prerouting priority dstnat; tcp dport \(BackendHost.port) iifname eth0 dnat to 172.17.0.2",
+      "postrouting priority srcnat; oifname { eth0, eth2 } ct status dnat masquerade",
+    ].map {
+      Self(
+        name: $0, inject: "nft 'table ip other { chain nat { type nat hook \($0); }; }'",
+        undo: "nft delete table ip other")
+    }
+  }
+
+  /// The switch drops something that it sends to the host, which sees no change at all.
+  private static func silentDrops(toward host: SharedHost) -> [Self] {
+    let nft = "ip netns exec \(TestNetworkTopology.bridgeNamespace) nft"
+    let balancers = [TestAddress.tcpBalancer, .site, .directIPv4].map {
+      "ip daddr \($0.rawValue) tcp dport \($0.port)"
+    }
+    return (["", "ether type arp", "icmpv6 type nd-neighbor-solicit"] + balancers).map { match in
+      let rule = "oifname \(TestNetworkTopology.publicPort(host.number)) \(match) drop"
+      let chain = "chain c { type filter hook forward priority 0; \(rule); }"
+      return Self(
+        name: match.isEmpty ? "everything" : match,
+        inject: "\(nft) 'table bridge silent { \(chain); }'",
+        undo: "\(nft) delete table bridge silent", cutsTraffic: true)
+    }
   }
 
   private static func flush(_ family: String) -> Self {

@@ -91,8 +91,10 @@ final class GuardDaemon {
   }
 
   private func deliver(_ event: HostNetworkEvent) {
-    if case .claimed(let address, _) = event, run?.network.isListening(for: address) != true {
-      return
+    switch event {
+    case .claimed(let address, _), .answered(let address, _):
+      guard run?.network.isListening(for: address) == true else { return }
+    case .changed, .probed: break
     }
     process?.schedule(within: Limits.socketDelay) { [unowned self] in step { $0.handle(event) } }
   }

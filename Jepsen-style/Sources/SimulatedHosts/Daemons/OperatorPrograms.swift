@@ -53,6 +53,8 @@ package final class OperatorPrograms {
         // The check times out.
         return
       }
+    case .probeBalancer(let address, let rule, let target):
+      guard segment.connects(kernel, to: address, rule.listener, target: target) else { return }
     case .hook(let action, let hook):
       begin(action, hook)
       return process.schedule(within: .milliseconds(100)) { [self] in

@@ -74,11 +74,6 @@ struct FlowTable {
 }
 
 extension PortForwardingRule {
-  /// The targets that get new connections.
-  var activeTargets: [Target] {
-    targets.indices.filter { buckets.contains(UInt8($0)) }.map { targets[$0] }
-  }
-
   /// Any hash serves in place of the kernel's, as long as all hosts agree.
   fileprivate func backend(for client: IPAddress, port: UInt16) -> Target? {
     guard !buckets.isEmpty else { return nil }

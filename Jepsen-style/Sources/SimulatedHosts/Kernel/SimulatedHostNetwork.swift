@@ -52,6 +52,23 @@ package final class SimulatedHostNetwork: HostNetwork {
     return ownNetworks.contains { $0.contains(address) } ? kernel.link.index : nil
   }
 
+  package func defaultRoute(from source: IPAddress) throws(HostNetworkError) -> DefaultRoute? {
+    try beginQuery()
+    guard kernel.hasDefaultRoute, !ownNetworks.isEmpty else { return nil }
+    return DefaultRoute(link: kernel.link.index, gateway: SimulatedSegment.gateway(source.family))
+  }
+
+  package func neighbors(_ family: IPAddress.Family, on link: Link) throws(HostNetworkError) -> [(
+    IPAddress, HardwareAddress
+  )] {
+    try beginQuery()
+    return segment.kernels.filter { $0 !== kernel }.compactMap { other in
+      other.link.hardware.map { (other.ownNetworks[family == .v4 ? 0 : 1].address, $0) }
+    }
+  }
+
+  package var limitation: String? { nil }
+
   package func areRulesIntact() throws(HostNetworkError) -> Bool {
     try beginQuery()
     return ownIndex.map { kernel.tables[$0].isIntact } ?? own.fences.isEmpty
@@ -158,7 +175,9 @@ package final class SimulatedHostNetwork: HostNetwork {
     if link == kernel.link.index { kernel.addressExpiry[address] = nil }
   }
 
-  package func deleteTrackedFlows(of addresses: [IPAddress]) throws(HostNetworkError) -> Bool {
+  package func deleteTrackedFlows(of addresses: [IPAddress], held: [IPAddress])
+    throws(HostNetworkError) -> Bool
+  {
     try beginChange()
     guard addresses.contains(where: kernel.flows.translates) else { return true }
     // A large table takes several calls.
@@ -264,6 +283,13 @@ package final class SimulatedHostNetwork: HostNetwork {
   package func probe(_ address: IPAddress, on link: Link) throws(HostNetworkError) {
     try beginChange(on: link)
     segment.probe(address, from: kernel)
+  }
+
+  package func solicit(
+    _ address: IPAddress, at destination: HardwareAddress?, from source: IPAddress, on link: Link
+  ) throws(HostNetworkError) {
+    try beginChange(on: link)
+    segment.solicit(address, at: destination, from: kernel)
   }
 
   // The host's own connections are not modeled, so these two can only fail.

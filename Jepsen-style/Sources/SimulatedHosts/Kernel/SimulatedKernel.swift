@@ -37,6 +37,12 @@ package final class SimulatedKernel {
   /// A negative control for the observers: the host secretly answers for every address it ever had.
   package var neverReleases = false
   var addressesEverAdded: [IPAddress] = []
+  /// Faults that nothing on the host shows: a switch port in the wrong VLAN, and a rule or device
+  /// that drops the packets of load balancers' clients.
+  var isCutOff = false
+  var dropsClients = false
+  var hasDefaultRoute = true
+
   var failsQueries = false
   var failsChanges = false
   var losesEvents = false
@@ -57,6 +63,7 @@ package final class SimulatedKernel {
   // MARK: Packets
 
   var isConnected: Bool { hasLink && link.hasCarrier }
+  var isOnSegment: Bool { isConnected && !isCutOff }
   package var addresses: [IPAddress] { addressExpiry.keys.filter(has) }
 
   func has(_ address: IPAddress) -> Bool {

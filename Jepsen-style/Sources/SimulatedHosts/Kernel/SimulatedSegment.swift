@@ -43,14 +43,52 @@ package final class SimulatedSegment {
       && destination(of: source) === kernel
   }
 
+  static func gateway(_ family: IPAddress.Family) -> IPAddress {
+    network(host: 254, family).address
+  }
+
+  func solicit(_ address: IPAddress, at hardware: HardwareAddress?, from sender: SimulatedKernel) {
+    guard sender.isOnSegment else { return }
+    if hardware == nil { sender.framesSent += 1 }
+    if address == Self.gateway(address.family),
+      let router = HardwareAddress(bytes: [2, 0, 0, 0, 0, 254])
+    {
+      return sender.onEvent(.answered(address, by: router))
+    }
+    for kernel in kernels where kernel !== sender && kernel.isOnSegment {
+      guard let own = kernel.link.hardware, hardware ?? own == own,
+        kernel.resolves(address) || kernel.ownNetworks.contains(where: { $0.address == address })
+      else { continue }
+      sender.onEvent(.answered(address, by: own))
+    }
+  }
+
+  /// Whether a member's connection through a load balancer is accepted by the backend.
+  func connects(
+    _ client: SimulatedKernel, to address: IPAddress, _ listener: ListenerPort,
+    target: PortForwardingRule.Target?
+  ) -> Bool {
+    guard client.isOnSegment, client.hasOwnAddresses,
+      let holder = kernels.first(where: { $0.resolves(address) }),
+      !holder.isCutOff, !holder.dropsClients,
+      let rule = holder.workingRules(of: address).first(where: { $0.listener == listener }),
+      let backend = rule.activeTargets.first(where: { $0 == target }) ?? rule.activeTargets.first
+    else { return false }
+    return !holder.unreachableBackends.contains(backend.address)
+      && (rule.isDirect
+        || returnsReplies(of: backend.address, to: rule.source ?? address, at: holder))
+  }
+
+  func forgetNeighbors() { neighbors = SortedMap() }
+
   func forgetNeighbor(_ address: IPAddress) { neighbors[address] = nil }
 
   func announce(_ address: IPAddress, as hardware: HardwareAddress, from sender: SimulatedKernel) {
-    guard sender.isConnected else { return }
+    guard sender.isOnSegment else { return }
     sender.framesSent += address.family == .v4 ? 2 : 1
     neighbors[address] = hardware
     onAnnouncement()
-    for kernel in kernels where kernel !== sender && kernel.isConnected {
+    for kernel in kernels where kernel !== sender && kernel.isOnSegment {
       kernel.onEvent(.claimed(address, by: hardware))
     }
   }
@@ -58,8 +96,8 @@ package final class SimulatedSegment {
   func probe(_ address: IPAddress, from sender: SimulatedKernel) {
     guard sender.isConnected else { return }
     sender.framesSent += 1
-    guard !losesProbes else { return }
-    for kernel in kernels where kernel !== sender && kernel.resolves(address) {
+    guard !losesProbes, !sender.isCutOff else { return }
+    for kernel in kernels where kernel !== sender && kernel.resolves(address) && !kernel.isCutOff {
       if let hardware = kernel.link.hardware { sender.onEvent(.claimed(address, by: hardware)) }
     }
   }

@@ -14,4 +14,6 @@ package enum HostFault: CaseIterable, Hashable, Sendable {
   // systemd and the services.
   case reexecuteSystemd, restartUnit, stopUnit, crashUnit, hangUnit, slowStops, unkillableUnit
   case loseBackends, loseReturnPath
+  // The clients' path. Only other hosts' probes can show the first two.
+  case wrongVLAN, dropClients, loseDefaultRoute
 }

@@ -130,9 +130,26 @@ package final class HostNemesis {
       host.definitions.contains { $0.unitCheck != nil } ? enableInUnits(\.isHung, of: host) : nil
     case .slowStops: enableInUnits(\.stopsSlowly, of: host)
     case .unkillableUnit: makeUnitUnkillable(on: host)
+    case .wrongVLAN: cutOff(host)
+    case .dropClients: enable(\.dropsClients)
+    case .loseDefaultRoute: removeDefaultRoute(of: kernel)
     case .loseBackends: loseBackends(of: host) { kernel.unreachableBackends = $0 }
     case .loseReturnPath: loseBackends(of: host) { host.segment.backendsWithoutReturnPath = $0 }
     }
+  }
+
+  private func cutOff(_ host: SimulatedHost) -> Undo {
+    host.kernel.isCutOff = true
+    return {
+      host.kernel.isCutOff = false
+      // The client has missed announcements, and its entries have failed meanwhile.
+      host.segment.forgetNeighbors()
+    }
+  }
+
+  private func removeDefaultRoute(of kernel: SimulatedKernel) -> Undo {
+    kernel.hasDefaultRoute = false
+    return { kernel.hasDefaultRoute = true }
   }
 
   private func disableForwarding(in kernel: SimulatedKernel) -> Undo? {

@@ -103,7 +103,8 @@ package final class ReachabilityObserver {
       guard host.kernel.resolves(member), host.kernel.accepts(member) else {
         return "it does not answer for \(member)"
       }
-      guard segment.destination(of: member) === host.kernel else {
+      // `checkSilentFault` covers a host whose announcements are lost.
+      guard segment.destination(of: member) === host.kernel || host.kernel.isCutOff else {
         return "the client sends to another MAC address"
       }
     }

@@ -65,8 +65,9 @@ extension SimulatedCluster {
     if parameters.hasServiceOptions, !parameters.staysAtLevel4, clientRandom.chance(1, in: 3) {
       return try checkRedefinitionAtRest()
     }
-    // A new holder repeats its announcement for some seconds.
-    try run(until: now + .seconds(6))
+    // A new holder repeats its announcement for some seconds, and a new guard resolves each
+    // address.
+    try run(until: now + .seconds(14))
     let (claims, frames) = (fleet.hosts.map(\.serviceClaims), fleet.hosts.map(\.kernel.framesSent))
     let term = leader?.process?.view.term
     for fault in [HostFault.restartUnit, .reexecuteSystemd] {
@@ -85,6 +86,46 @@ extension SimulatedCluster {
           + "frames in 6 s at rest")
     }
     reach(.hostsAtRest)
+  }
+
+  /// Breaks the clients' path to a holder in a way that only probes can show. Status must admit it
+  /// within 10 s, and a standby must then take over.
+  /// - Returns: whether the run allows this. The holder's backoff then outlasts other checks.
+  func checkSilentFault() throws(SimulationViolation) -> Bool {
+    guard let fleet, parameters.lossPerMille == 0,
+      leader?.process?.replica.state.store.level ?? .first >= .pathProbes
+    else { return false }
+    // Every path has worked by then.
+    try run(until: now + .seconds(5))
+    func line(of address: IPAddress) -> ServiceAddressOverview.AddressStatus? {
+      leader?.process?.replica.serviceOverview?.lines.first { $0.entry.service.address == address }
+    }
+    let covered = serviceAddresses.compactMap { line(of: $0.address) }
+      .filter { $0.condition?.standbys.isEmpty == false && $0.condition?.state == .serving }
+    guard let target = covered.shuffled(&clientRandom).first, let holder = target.entry.hold?.node,
+      let host = node(holder).host
+    else { return false }
+    let service = target.entry.service
+    let hasTCP = service.options.balancers.contains { !$0.isUDP }
+    let faults: [HostFault] =
+      [.wrongVLAN, .loseDefaultRoute] + (hasTCP ? [.dropClients, .dropClients] : [])
+    let fault = faults[Int(clientRandom.below(UInt64(faults.count)))]
+    note("!!", "\(fault) on \(holder), which holds \(service.address)")
+    fleet.nemesis.inject(fault, on: host, for: .seconds(30))
+    defer { fleet.nemesis.stop() }
+    var hasMoved: Bool { line(of: service.address)?.entry.hold.map { $0.node != holder } ?? false }
+    var isAdmitted: Bool { hasMoved || line(of: service.address)?.condition?.state == .down }
+    guard try poll(until: now + .seconds(10), for: { isAdmitted }) else {
+      throw SimulationViolation(
+        "untrue status: \(service.address) is served 10 s after \(fault) on \(holder)")
+    }
+    let moves = try poll(until: now + .seconds(15), for: { hasMoved })
+    guard moves == (service.policy != .follow) else {
+      throw SimulationViolation(
+        "wrong reaction: \(service.address) \(moves ? "moves" : "stays") after \(fault)")
+    }
+    reach(.silentFaultFound)
+    return true
   }
 
   /// Cuts the power of a holder for which status names a standby, and expects a takeover. The

@@ -125,6 +125,7 @@ extension SimulatedCluster: HostScheduler, SimulatedHostDelegate {
     case .service(let address, let event): enqueue(.service(address, event), to: node)
     case .serviceExpiryMargin(let margin): enqueue(.serviceExpiryMargin(margin), to: node)
     case .balancer(let update): enqueue(.balancer(update), to: node)
+    case .path(let report): enqueue(.path(report), to: node)
     case .vip(let event): enqueue(.address(event), to: node)
     case .vipTier(let tier): enqueue(.addressLeasePolicy(leasePolicy(tier)), to: node)
     case .vipProblem(let problem): enqueue(.addressProblem(problem), to: node)

@@ -26,7 +26,7 @@ extension SimulatedCluster {
         enqueue(.addressDrained, to: node)
       }
     case .resume: node.process?.services.vipListener.resume()
-    case .renew, .probe, .announce, .tickle: break
+    case .renew, .probe, .announce, .tickle, .checkPath: break
     }
     return false
   }

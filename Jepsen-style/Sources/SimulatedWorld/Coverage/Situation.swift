@@ -22,6 +22,7 @@ package enum Situation: String, CaseIterable, Sendable {
   case vipClaimed, serviceAddressClaimed, unitStarted, hookFailed, hostFault, moveInterrupted
   case flappingCheckIgnored, hostsAtRest, redefinitionAtRest, stopHandedOver, standbyTookOver
   case connectionKept, pinRequested, pinMetOutage, pinKept, forcedPinAdopted, pinnedHostRebooted
+  case silentFaultFound
 
   /// How many of `runs` runs with three or more voters must reach the situation.
   ///
@@ -92,6 +93,7 @@ package enum Situation: String, CaseIterable, Sendable {
     case .flappingCheckIgnored: (120, 425)
     case .hostsAtRest: (0, 245)
     case .redefinitionAtRest: (0, 20)
+    case .silentFaultFound: (0, 50)
     case .stopHandedOver: (8, 160)
     case .standbyTookOver: (19, 280)
     case .connectionKept: (19, 40)
@@ -157,6 +159,7 @@ package enum Situation: String, CaseIterable, Sendable {
     case .flappingCheckIgnored: "A flapping health check moves no address."
     case .hostsAtRest: "Hosts at rest are silent, and a restart of the unit moves nothing."
     case .redefinitionAtRest: "A group and a stop timeout change without an interruption."
+    case .silentFaultFound: "Probes find a fault of the clients' path that no host can see."
     case .stopHandedOver: "A holder that stops hands its addresses over."
     case .standbyTookOver: "A standby that status named takes over after a power loss."
     case .connectionKept: "A balanced connection survives a failover."

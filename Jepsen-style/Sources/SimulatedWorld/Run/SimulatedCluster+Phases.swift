@@ -113,6 +113,7 @@ extension SimulatedCluster {
     try checkHostsAtRest()
     try checkStopHandsOver()
     try requireServiceAddressesSettled(of: &quorum)
+    if clientRandom.chance(1, in: 3), try checkSilentFault() { return }
     try checkStandbyTakesOver()
     if let span = fleet?.nemesis.injectLastingFaults() { try run(until: now + span) }
   }

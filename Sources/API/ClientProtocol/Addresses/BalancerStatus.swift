@@ -25,7 +25,7 @@ package struct BalancerStatus: Hashable, Sendable {
 
   package struct Backend: Hashable, Sendable {
     package let target: PortForwardingRule.Target
-    package var weight: UInt8
+    package var weight: UInt16
     package var verdict: Verdict
     /// The reason for the verdict, or a warning about a backend that is up.
     package var remark = ""
@@ -34,7 +34,7 @@ package struct BalancerStatus: Hashable, Sendable {
     /// Nil while unknown. Never older than the last change of the weights.
     package var traffic: BackendTraffic?
 
-    package init(_ target: PortForwardingRule.Target, weight: UInt8, _ verdict: Verdict) {
+    package init(_ target: PortForwardingRule.Target, weight: UInt16, _ verdict: Verdict) {
       (self.target, self.weight, self.verdict) = (target, weight, verdict)
     }
 
@@ -95,13 +95,13 @@ extension [BalancerStatus] {
 
 extension BalancerStatus.Backend {
   fileprivate var encodedSize: Int {
-    12 + target.address.bytes.count + remark.utf8.count + (traffic == nil ? 0 : 24)
+    14 + target.address.bytes.count + remark.utf8.count + (traffic == nil ? 0 : 24)
   }
 
   fileprivate func write(to writer: inout ByteWriter) {
     target.address.write(to: &writer)
     writer.write(target.port)
-    writer.write(weight)
+    writer.write(weight: weight)
     verdict.write(to: &writer)
     writer.write(text: remark)
     writer.write(isRegistered)
@@ -116,7 +116,7 @@ extension BalancerStatus.Backend {
   fileprivate init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     self.init(
       .init(try IPAddress(from: &reader), port: try reader.readUInt16()),
-      weight: try reader.readUInt8(), try BalancerStatus.Verdict(from: &reader))
+      weight: try reader.readWeight(), try BalancerStatus.Verdict(from: &reader))
     remark = try reader.readText(limit: Limits.name)
     (isRegistered, isFallback) = (try reader.readBool(), try reader.readBool())
     guard try reader.readBool() else { return }

@@ -10,18 +10,21 @@ package struct LoadBalancerConfig: Hashable, Sendable {
     package let address: IPAddress
     package let port: UInt16
     /// A weight of 0 drains the backend: it keeps its connections and gets no new ones.
-    package var weight: UInt8 = 1
+    package var weight: UInt16 = 1
     /// The weight to restore when the drain ends, or 0. Requires feature level 5.
-    package var drainedWeight: UInt8 = 0
+    package var drainedWeight: UInt16 = 0
 
     package init?(_ text: some StringProtocol) {
       let parts = text.split(separator: "=", maxSplits: 2, omittingEmptySubsequences: false)
       guard parts.count <= 2, let hostPort = HostPort(Substring(parts[0])),
-        let address = IPAddress(hostPort.host), let weight = parts.count == 2 ? UInt8(parts[1]) : 1,
+        let address = IPAddress(hostPort.host),
+        let weight = parts.count == 2 ? UInt16(parts[1]) : 1,
         weight <= Limits.backendWeight
       else { return nil }
       (self.address, port, self.weight) = (address, hostPort.port, weight)
     }
+
+    package var needsLevel6: Bool { max(weight, drainedWeight) > Limits.backendWeightAtLevel5 }
 
     package var target: PortForwardingRule.Target { .init(address, port: port) }
     package var endpoint: String { "\(target)" }
@@ -57,6 +60,8 @@ package struct LoadBalancerConfig: Hashable, Sendable {
   package var checkTimeout = TimeSpan.seconds(1)
   package var checkRise: UInt8 = 2
   package var checkFall: UInt8 = 3
+  /// Whether connections to a backend are reset when it goes down. Requires feature level 6.
+  package var resetsConnections = false
 
   package static var maxBackends: Int { Limits.backends }
 
@@ -75,6 +80,8 @@ extension LoadBalancerConfig {
   var needsLevel5: Bool {
     var level4 = LoadBalancerConfig(port: port, isUDP: isUDP, seed: seed)
     (level4.backends, level4.prefix, level4.check) = (backends, prefix, check)
+    // `ServiceAddressOptions` encodes this one.
+    level4.resetsConnections = resetsConnections
     return self != level4 || backends.contains { $0.drainedWeight != 0 }
   }
 
@@ -86,7 +93,7 @@ extension LoadBalancerConfig {
     for backend in backends { writer.write(text: "\(backend)") }
     for text in [prefix, check] { writer.write(optional: text) { $0.write(text: $1) } }
     guard atLevel5 else { return }
-    for backend in backends { writer.write(backend.drainedWeight) }
+    for backend in backends { writer.write(weight: backend.drainedWeight) }
     for text in [name, checkHost, fallback?.description] {
       writer.write(optional: text) { $0.write(text: $1) }
     }
@@ -104,7 +111,7 @@ extension LoadBalancerConfig {
     }
     (prefix, check) = (try reader.readOptionalText(), try reader.readOptionalText())
     guard atLevel5 else { return }
-    for index in backends.indices { backends[index].drainedWeight = try reader.readUInt8() }
+    for index in backends.indices { backends[index].drainedWeight = try reader.readWeight() }
     (name, checkHost) = (try reader.readOptionalText(), try reader.readOptionalText())
     fallback = try reader.readBool() ? try Self.backend(from: &reader) : nil
     (isDirect, hasClientAffinity) = (try reader.readBool(), try reader.readBool())
@@ -121,5 +128,23 @@ extension LoadBalancerConfig {
       throw .inconsistent("a backend is not a valid address and port")
     }
     return backend
+  }
+}
+
+extension ByteWriter {
+  /// One byte, as below feature level 6, or 255 and two more.
+  mutating func write(weight: UInt16) {
+    write(UInt8(clamping: weight))
+    if weight >= UInt8.max { write(weight) }
+  }
+}
+
+extension ByteReader {
+  mutating func readWeight() throws(BinaryDecodingError) -> UInt16 {
+    let byte = try readUInt8()
+    guard byte == .max else { return UInt16(byte) }
+    let weight = try readUInt16()
+    guard weight >= byte else { throw .unknown("weight", value: UInt64(weight)) }
+    return weight
   }
 }

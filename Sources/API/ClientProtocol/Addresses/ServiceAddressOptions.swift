@@ -25,6 +25,8 @@ package struct ServiceAddressOptions: Hashable, Sendable {
   /// How long after its start a unit may fail its network check, unless it has passed once. If nil,
   /// `defaultStartGrace` applies. Requires feature level 5.
   package var startGrace: TimeSpan?
+  /// Whether other members probe the address. Turning that off requires feature level 6.
+  package var isProbed = true
 
   package static let defaultStartGrace = TimeSpan.seconds(30)
   package static let defaultHookTimeout = TimeSpan.seconds(10)
@@ -61,6 +63,21 @@ extension ServiceAddressOptions {
   /// A flag bit that is set if the load balancers have the format of feature level 5.
   private static let hasBalancerList: UInt8 = 0x40
 
+  /// A flag bit that is set if the settings of feature level 6 come last.
+  private static let hasLevel6Settings: UInt8 = 0x20
+
+  private var hasLevel6Settings: Bool {
+    !isProbed || balancers.contains(where: \.resetsConnections)
+  }
+
+  /// The definition field that requires feature level 6, if any.
+  package var level6Field: String? {
+    if !isProbed { return "probe" }
+    if balancers.contains(where: \.resetsConnections) { return "on_backend_down" }
+    if group.count + (source == nil ? 0 : 1) > Limits.groupedAddressesAtLevel5 { return "group" }
+    return balancers.contains { $0.backends.contains(where: \.needsLevel6) } ? "backends" : nil
+  }
+
   private var needsBalancerList: Bool {
     source != nil || balancers.count > 1 || balancers.contains(where: \.needsLevel5)
   }
@@ -76,7 +93,13 @@ extension ServiceAddressOptions {
     var flags: UInt8 = hookFailureCounts ? 1 : 0
     if startGrace != nil { flags |= Self.hasStartGrace }
     if isList { flags |= Self.hasBalancerList }
+    if hasLevel6Settings { flags |= Self.hasLevel6Settings }
     writer.write(flags)
+    defer {
+      for flag in hasLevel6Settings ? [isProbed] + balancers.map(\.resetsConnections) : [] {
+        writer.write(flag)
+      }
+    }
     if let startGrace { writer.write(startGrace.nanoseconds) }
     for span in [hookTimeout, verifyInterval] {
       writer.write(optional: span) { $0.write($1.nanoseconds) }
@@ -97,7 +120,7 @@ extension ServiceAddressOptions {
 
   init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let flags = try reader.readUInt8()
-    guard flags & ~(Self.hasStartGrace | Self.hasBalancerList) <= 1 else {
+    guard flags & ~(Self.hasStartGrace | Self.hasBalancerList | Self.hasLevel6Settings) <= 1 else {
       throw .unknown("flag", value: UInt64(flags))
     }
     hookFailureCounts = flags & 1 != 0
@@ -112,6 +135,16 @@ extension ServiceAddressOptions {
     for _ in 0..<(try reader.readCount(limit: Limits.groupedAddresses)) {
       group.append(try IPAddress(from: &reader))
     }
+    try readBalancers(from: &reader, flags: flags)
+    guard flags & Self.hasLevel6Settings != 0 else { return }
+    isProbed = try reader.readBool()
+    for index in balancers.indices { balancers[index].resetsConnections = try reader.readBool() }
+    guard hasLevel6Settings else { throw .unknown("flag", value: UInt64(flags)) }
+  }
+
+  private mutating func readBalancers(from reader: inout ByteReader, flags: UInt8)
+    throws(BinaryDecodingError)
+  {
     guard flags & Self.hasBalancerList != 0 else {
       if try reader.readBool() {
         balancers = [try LoadBalancerConfig(from: &reader, atLevel5: false)]

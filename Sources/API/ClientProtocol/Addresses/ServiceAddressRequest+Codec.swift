@@ -22,7 +22,7 @@ extension ServiceAddressRequest {
       writer.write(report.servesAddresses)
       writer.write(report.isLeaving)
       for health in report.health.values {
-        writer.write(health.isReconfiguring)
+        writer.write(UInt8((health.isReconfiguring ? 1 : 0) | (health.isUnreachable ? 2 : 0)))
         writer.write(health.servedPorts)
       }
       writer.write(UInt32(report.pins.count))
@@ -48,9 +48,14 @@ extension ServiceAddressRequest {
         report.servesAddresses = try reader.readBool()
         report.isLeaving = try reader.readBool()
         for address in report.health.keys {
-          let details = (try reader.readBool(), try reader.readUInt8())
-          guard details != (false, 0) else { continue }
-          _ = report.health.update(address) { ($0.isReconfiguring, $0.servedPorts) = details }
+          let (flags, ports) = (try reader.readUInt8(), try reader.readUInt8())
+          guard flags <= 3 else { throw .unknown("flag", value: UInt64(flags)) }
+          guard (flags, ports) != (0, 0) else { continue }
+          _ = report.health.update(address) {
+            ($0.isReconfiguring, $0.isUnreachable, $0.servedPorts) = (
+              flags & 1 != 0, flags & 2 != 0, ports
+            )
+          }
         }
         // A host may also have pins of addresses that were removed.
         for _ in 0..<(try reader.readCount(limit: 2 * Limits.services)) {

@@ -59,6 +59,11 @@ public struct ServiceHealth: Hashable, Sendable {
   /// If the node is failing only because some load balancers have no backend, the number of the
   /// others. Sent only in reports.
   package var servedPorts: UInt8 = 0
+  /// Whether probes show that clients are not served, although `state` is unknown so that the
+  /// address stays. Sent only in reports, from feature level 6.
+  package var isUnreachable = false
+  /// What endangers the address on this host without stopping it. The node reports it itself.
+  package var warning: String?
 
   public init(_ state: State, _ remark: String = "") {
     self.state = state

@@ -56,6 +56,8 @@ package enum HealthCode: String, CaseIterable, Comparable, Sendable {
   case vipUnable = "vip_unable"
   case vipUnverified = "vip_unverified"
   case vipNoStandby = "vip_no_standby"
+  case pathUnverified = "path_unverified"
+  case addressAtRisk = "address_at_risk"
   case backendsDown = "backends_down"
   case addressNoFailover = "address_no_failover"
   case addressPinned = "address_pinned"
@@ -113,6 +115,9 @@ package enum HealthCode: String, CaseIterable, Comparable, Sendable {
       "run kvctl vip doctor on the node's host"
     case .vipDown, .vipNoStandby: "see kvctl vip status"
     case .addressDown, .addressUnknown, .addressNoFailover: "see kvctl address ls"
+    case .pathUnverified:
+      "let the members reach the address as clients do, or run kvctl address set --probe off"
+    case .addressAtRisk: "correct that on the node's host; kvctl address ls has the details"
     case .backendsDown: "see kvctl balancer ls"
     case .addressPinned: "run kvctl address unpin once the cluster has a quorum"
     case .pinRejected: "check the service's data on both hosts"

@@ -30,7 +30,7 @@ extension DefinitionField {
     }
     schema["$maxItems"] = maxItems.map { .literal("\($0)") }
     // Not the keyword `default`: generated clients would send the value where it is not allowed.
-    let notes = [defaultText.map { "Default: \($0)." }, needsLevel5 ? "Feature level 5." : nil]
+    let notes = [defaultText.map { "Default: \($0)." }, level.map { "Feature level \($0)." }]
     schema["$description"] = .string(([help] + notes.compactMap(\.self)).joined(separator: " "))
     return (isRequired ? key : key + "?", schema)
   }

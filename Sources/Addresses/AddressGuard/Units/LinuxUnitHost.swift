@@ -11,6 +11,7 @@ final class LinuxUnitHost: UnitHost {
   private let inspector: UnitInspector
   /// The unit's name in the latest snapshot. An alias may have been removed since setup.
   private var canonicalName: String
+  private var sockets: [String] = []
   private var isRequestInProgress = false
   /// Whether a reload has ended during the request, whose result may therefore predate it.
   private var hasReloaded = false
@@ -36,7 +37,9 @@ final class LinuxUnitHost: UnitHost {
     do throws(SystemError) {
       switch request {
       case .query: break
-      case .start: job = try SystemctlCommand(["start", "--no-block", "--", canonicalName])
+      // systemd does not start a socket whose service already runs.
+      case .start:
+        job = try SystemctlCommand(["start", "--no-block", "--"] + sockets + [canonicalName])
       case .stop(let names): job = try SystemctlCommand(["stop", "--no-block", "--"] + names)
       }
     } catch { jobError = error.description }
@@ -110,6 +113,7 @@ final class LinuxUnitHost: UnitHost {
     var snapshot = inspection.snapshot
     canonicalName = snapshot.units.first?.name ?? unit
     snapshot.jobError = jobError
+    sockets = snapshot.sockets
     snapshot.isPackageManagerRunning = Self.isPackageManagerRunning
     do throws(SystemError) {
       if let hierarchy = inspector.hierarchy {

@@ -65,6 +65,13 @@ struct BackendPool: Sendable {
       holderVerdicts = members.map(\.status).filter { $0.verdict == .noReturnPath }
       holderVerdictsExpiry = context.now + Limits.verdictMemory
     }
+    if newRole.isHostSound, !role.isHostSound {
+      // These failures may have been the host's own, so the checks start again.
+      for index in members.indices where members[index].monitor?.verdict == .noReturnPath {
+        members[index].monitor?.cancel(&context)
+        members[index].monitor = nil
+      }
+    }
     if new.seed != config.seed { weights = nil }
     (config, role) = (new, newRole)
     updateMembers(&context)
@@ -181,14 +188,18 @@ struct BackendPool: Sendable {
   /// that it has, so any observation counts.
   var isChecked: Bool {
     registry?.isRead != false && members.allSatisfy { $0.monitor?.verdict != .pending }
-      && (!config.isDirect || members.isEmpty || !observations.isEmpty)
+      && (!observations.isEmpty || !members.contains { config.isDirect || $0.status.isRegistered })
   }
 
   private func verdict(of member: Member) -> (BalancerStatus.Verdict, String) {
     let (target, source) = (member.status.target, role.source ?? address)
     guard isAllowed(target) else { return (.down, ServiceHealth.outsideNetworks) }
     let observation = observations.first { $0.backend == target }
-    if let problem = observation?.problem { return (.down, problem) }
+    let isListedLocal =
+      observation?.isLocal == true && !config.isDirect && !member.status.isRegistered
+    if let problem = observation?.problem, !isListedLocal { return (.down, problem) }
+    // Until vipguard has seen it, a registered backend may be any port of this host.
+    if member.status.isRegistered, observation == nil { return (.pending, "not checked yet") }
     if config.isDirect, observation == nil { return (.pending, "not resolved yet") }
     let checked = member.monitor?.verdict ?? .up
     let remedy =
@@ -245,11 +256,10 @@ struct BackendPool: Sendable {
       buckets: buckets)
     (next.isDirect, next.hasClientAffinity) = (config.isDirect, config.hasClientAffinity)
     next.source = config.isDirect ? nil : role.source
-    if config.isUDP {
-      next.evicted = usable.map(\.status).filter {
-        [.down, .noReturnPath].contains($0.verdict) || $0.isFallback && !needsFallback
-      }.map(\.target)
-    }
+    next.resetsConnections = config.resetsConnections
+    next.evicted = usable.map(\.status).filter {
+      [.down, .noReturnPath].contains($0.verdict) || config.isUDP && $0.isFallback && !needsFallback
+    }.map(\.target)
     rule = next
   }
 

@@ -9,9 +9,9 @@ package import NetworkTypes
 package enum LoadBalancerHashTable {
   package struct Entry: Equatable, Sendable {
     let target: PortForwardingRule.Target
-    let weight: UInt8
+    let weight: UInt16
 
-    package init(_ target: PortForwardingRule.Target, weight: UInt8) {
+    package init(_ target: PortForwardingRule.Target, weight: UInt16) {
       (self.target, self.weight) = (target, weight)
     }
   }
@@ -30,13 +30,42 @@ package enum LoadBalancerHashTable {
       var best: (score: UInt64, index: UInt8)?
       for (index, backend) in backends.enumerated() {
         var random = SeededRandom(seed: mixed(backendHashes[index] ^ bucket))
-        for _ in 0..<backend.weight {
-          let score = random.next()
-          if score >= best?.score ?? 0 { best = (score, UInt8(index)) }
-        }
+        guard backend.weight > 0 else { continue }
+        let score = maximum(of: UInt64(backend.weight), &random)
+        if score >= best?.score ?? 0 { best = (score, UInt8(index)) }
       }
       return best?.index
     }
+  }
+
+  /// The greatest of `count` random numbers. The first 32 are drawn, as in every release. After
+  /// those it skips from each new maximum to the next, of which there are about three up to 1,000.
+  private static func maximum(of count: UInt64, _ random: inout SeededRandom) -> UInt64 {
+    var (drawn, best) = (min(count, 32), UInt64(0))
+    for _ in 0..<drawn { best = max(best, random.next()) }
+    while drawn < count {
+      drawn += draws(exceeding: best, limit: count, random.next())
+      if drawn <= count { best += product(.max - best, random.next()) }
+    }
+    return best
+  }
+
+  /// How many draws it takes to exceed `best`: the least k for which best^k is below `uniform`,
+  /// both read as fractions. Integers give every host the same result, which a logarithm might not.
+  private static func draws(exceeding best: UInt64, limit: UInt64, _ uniform: UInt64) -> UInt64 {
+    var (power, exponent) = (UInt64.max, UInt64(0))
+    while exponent < limit, product(power, best) >= uniform {
+      var (factor, step) = (best, UInt64(1))
+      while step < limit, product(power, product(factor, factor)) >= uniform {
+        (factor, step) = (product(factor, factor), step * 2)
+      }
+      (power, exponent) = (product(power, factor), exponent + step)
+    }
+    return exponent + 1
+  }
+
+  private static func product(_ a: UInt64, _ b: UInt64) -> UInt64 {
+    a.multipliedFullWidth(by: b).high
   }
 
   private static func mixed(_ value: UInt64) -> UInt64 {

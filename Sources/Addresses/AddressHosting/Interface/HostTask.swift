@@ -7,6 +7,9 @@ package enum HostTask: Hashable, Sendable {
   case check(HealthCheck.Probe)
   /// Like `check`, with a Host header and a local address to connect from.
   case checkBackend(HealthCheck.Probe, host: String?, source: IPAddress?)
+  /// Like `check`: connects through another host's load balancer, from a port that leads to the
+  /// target if one is given.
+  case probeBalancer(IPAddress, PortForwardingRule, target: PortForwardingRule.Target?)
   /// Ends by the hook's timeout, and is never canceled.
   case hook(AddressHookScheduler.Action, AssignmentHook)
   /// Fails unless the named hook can be run.

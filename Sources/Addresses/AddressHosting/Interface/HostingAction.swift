@@ -39,6 +39,8 @@ package enum HostingReport: Hashable, Sendable {
   /// How long this host may answer for a service address after its lease, for lack of a fence.
   case serviceExpiryMargin(TimeSpan)
   case balancer(BalancerUpdate)
+  /// The result of a probe, without its assignment.
+  case path(PathReport)
   case vip(VIPOwnershipEvent)
   case vipTier(FencingTier)
   /// Why this host cannot serve the VIP, or nil if it can.

@@ -35,6 +35,7 @@ struct HostedAddress: Sendable {
   var guarded: GuardedAddresses?
   var unit: ManagedUnit?
   private var check = ServiceCheck()
+  private var probe: AddressProbe
   var balancers: AddressBalancers
   var hooks: AddressHooks
   var hold: Hold?
@@ -55,6 +56,7 @@ struct HostedAddress: Sendable {
     balancers = AddressBalancers(address, networks: settings.networks)
     hooks = AddressHooks(firstRetry: settings.firstHookRetry, unreleased: unreleased)
     pinning = PinProgress(marker: marker)
+    probe = AddressProbe(address)
     if marker != nil { guarded = GuardedAddresses(placeholder, settings) }
   }
 
@@ -121,6 +123,10 @@ struct HostedAddress: Sendable {
     case .renew(let number, let until):
       guarded?.channel.renew(Term(number), until: until, &context)
       unit?.renew(Term(number), until: until, &context)
+    case .probe:
+      guard let channel = guarded?.channel else { return }
+      probe.start(
+        through: channel, rules: balancers.rules, isAssigned: entry?.hold != nil, &context)
     case .pin(let number): requestPin(Term(number), isForced: false, at: context.now)
     case .forcePin(let number): requestPin(Term(number), isForced: true, at: context.now)
     case .unpin(let number, let until): requestUnpin(to: Term(number), until: until, &context)
@@ -168,12 +174,24 @@ struct HostedAddress: Sendable {
 
   mutating func handle(_ event: HostingEvent, _ context: inout HostingContext) {
     if case .peersChanged = event { return registerNotice(&context) }
+    let wasUnusable = isAwaitingHandover(at: context.now)
     if let change = guarded?.handle(event, &context) { apply(change, &context) }
+    // Other software has just removed the address here. A move to this node says that none of its
+    // other hosts will take over, so the address need not be silent for seconds first.
+    if wasUnusable, guarded?.channel.condition(.addressUsable, at: context.now).status == .isTrue {
+      guarded?.conflicts.clear()
+    }
     unit?.handle(event, &context)
     check.handle(event, &context)
+    probe.handle(event, &context)
     balancers.handle(event, &context)
     hooks.handle(event, &context)
     pinning.handle(event, &context)
+  }
+
+  private func isAwaitingHandover(at now: Instant) -> Bool {
+    entry?.wish == settings.node
+      && guarded?.channel.condition(.addressUsable, at: now).status == .isFalse
   }
 
   private mutating func apply(_ change: GuardClient.Change, _ context: inout HostingContext) {
@@ -250,6 +268,7 @@ struct HostedAddress: Sendable {
     if hold == nil { replaceOutdatedParts(&context) }
     check.reconcile(entry?.service, unitRuns: unit?.activity(at: now)?.status == .isTrue, &context)
     hooks.reconcile(mayRelease: !isAwaitingPinReport, &context)
+    if entry == nil { probe.cancel(&context) } else { probe.reconcile(&context) }
     // The health goes first, so that the leader does not hand the address back to a failed host.
     if entry != nil, case let health = health(at: now), health != reportedHealth {
       reportedHealth = health
@@ -260,7 +279,7 @@ struct HostedAddress: Sendable {
       min(
         guarded?.nextDeadline(after: now) ?? .distantFuture, check.nextDeadline,
         balancers.nextDeadline),
-      min(unit?.nextDeadline(after: now) ?? .distantFuture, hooks.nextDeadline),
+      min(unit?.nextDeadline(after: now) ?? .distantFuture, hooks.nextDeadline, probe.nextDeadline),
       min(penalty?.until ?? .distantFuture, noticeSentBy.ifAfter(now)),
       hold?.drainEnd?.ifAfter(now) ?? .distantFuture, pinning.request?.deadline ?? .distantFuture)
   }
@@ -377,6 +396,7 @@ struct HostedAddress: Sendable {
       summary.add(balancing)
     }
     var health = summary.health
+    health.warning = guarded?.traffic(at: now).warning ?? unit?.warning(at: now)
     let isFirst = entry?.hold == nil && entry?.past.isEmpty == true
     health.blocksTakeover = unit?.blocksTakeover(isFirstTakeover: isFirst, at: now) ?? false
     if hold == nil, unit?.mayBePinned == true { health.blocksTakeover = true }

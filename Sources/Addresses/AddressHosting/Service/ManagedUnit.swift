@@ -72,6 +72,8 @@ struct ManagedUnit: Sendable {
     return manageable.status == .isTrue ? channel.condition(.unitContained, at: now) : manageable
   }
 
+  func warning(at now: Instant) -> String? { channel.condition(.unitManageable, at: now).warning }
+
   /// Nil unless the unit should be running.
   func activity(at now: Instant) -> HostCondition? {
     switch channel.phase {

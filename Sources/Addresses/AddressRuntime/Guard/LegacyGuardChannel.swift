@@ -44,7 +44,7 @@ final class LegacyGuardChannel {
 
   func send(_ request: GuardRequest) {
     switch request {
-    case .flows, .resume: break
+    case .flows, .resume, .checkPath: break
     // That vipguard relays no SYN, so clients that connect during a handover wait a second.
     case .drain(let term): onReply(.draining(term))
     case .pin, .unpin: onReply(.pinned(nil, rejection: Self.lack(of: "pin an address")))
@@ -54,6 +54,10 @@ final class LegacyGuardChannel {
     case .forward(let rules):
       guard let plain = rules.inVersion1 else { return end(lacking: "run these load balancers") }
       transmit(.forward(plain))
+      for rule in plain where !rule.targets.isEmpty {
+        let backends = rule.targets.map { BackendObservation(rule.listener, $0) }
+        onReply(.backends(backends, at: NodeRuntime.BootClock.now()))
+      }
     case .hello, .serve, .probe, .claim, .renew, .release, .announce, .releaseNotice, .tickle,
       .detect, .close:
       transmit(request)

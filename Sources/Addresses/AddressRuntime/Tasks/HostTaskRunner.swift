@@ -4,6 +4,7 @@ internal import ClientProtocol
 package import Determinism
 internal import Glibc
 internal import GuardProtocol
+internal import LinuxNetwork
 package import Logging
 package import NIOCore
 package import NetworkTypes
@@ -48,6 +49,13 @@ package final class HostTaskRunner {
       let check = NetworkCheck(host: host, source: source, completion: finish)
       cancellations[id] = check.cancel
       check.start(probe, on: loop)
+    case .probeBalancer(let address, let rule, let target):
+      guard let client = rule.client(of: address, reaching: target, ports: Limits.checkPorts) else {
+        return finish("there is no route to \(address)")
+      }
+      let check = NetworkCheck(source: client.address, ports: client.ports, completion: finish)
+      cancellations[id] = check.cancel
+      check.start(.tcp(address, port: rule.port), on: loop)
     case .hook(let action, let hook): hooks.run(action, hook, completion: finish)
     case .markPinned(let address, let marker): hooks.mark(address, marker, completion: finish)
     case .findHook(let name): hooks.find(name, completion: finish)

@@ -11,14 +11,19 @@ final class NetworkCheck {
   private var channel: (any Channel)?
   private let host: String?
   private let source: IPAddress?
+  private let ports: [Int]
   private var portAttempts = 0
 
   /// - Parameters:
   ///   - host: the Host header and TLS server name, if not the address.
   ///   - source: the local address, if not the kernel's choice.
+  ///   - ports: the ports to try with `source`, if not any.
   ///   - completion: called once, with the reason for a failure or nil, unless canceled.
-  init(host: String? = nil, source: IPAddress? = nil, completion: @escaping (String?) -> Void) {
-    (self.host, self.source, self.completion) = (host, source, completion)
+  init(
+    host: String? = nil, source: IPAddress? = nil, ports: [Int] = [],
+    completion: @escaping (String?) -> Void
+  ) {
+    (self.host, self.source, self.ports, self.completion) = (host, source, ports, completion)
   }
 
   func start(_ probe: HealthCheck.Probe, on loop: any EventLoop) {
@@ -62,7 +67,7 @@ final class NetworkCheck {
     let this = NIOLoopBound(self, eventLoop: loop)
     var bootstrap = ClientBootstrap(group: loop)
     if let source {
-      let port = Int.random(in: Limits.checkPorts)
+      let port = ports.isEmpty ? .random(in: Limits.checkPorts) : ports[portAttempts % ports.count]
       do {
         bootstrap = bootstrap.bind(to: try SocketAddress(ipAddress: "\(source)", port: port))
       } catch {

@@ -44,8 +44,8 @@ final class GuardChannel {
   /// One for each address, from the latest observation that had a usable interface for all.
   var placements: [AddressPlacement] = []
   var health = ChannelHealth()
-  /// False until the host is seen without a foreign copy of the addresses. A fence would cut off
-  /// the software that still uses them, such as keepalived before a migration.
+  /// False until the host is seen without a foreign copy of the addresses. Until then, a fence
+  /// would cut off the software that uses them, such as keepalived before a migration.
   var isFenced = false
   /// When the latest conflict probe was sent, unless it has been answered or used by a claim.
   var probedAt: Instant?

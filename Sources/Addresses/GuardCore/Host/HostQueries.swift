@@ -5,9 +5,10 @@ import NetworkTypes
 final class HostQueries {
   typealias Link = HostObservation.Link
 
-  /// A sysctl that exists for each interface and for `all`.
+  /// A sysctl. All but `looseTracking` exist for each interface and for `all`.
   enum Setting: Comparable {
     case forwardingV4, forwardingV6, arpIgnore, arpFilter, reversePathFilter, disableIPv6, acceptRA
+    case looseTracking
 
     func key(on link: Link?) -> String {
       let scope = link?.name ?? "all"
@@ -18,6 +19,7 @@ final class HostQueries {
       case .arpFilter: "net/ipv4/conf/\(scope)/arp_filter"
       case .reversePathFilter: "net/ipv4/conf/\(scope)/rp_filter"
       case .disableIPv6: "net/ipv6/conf/\(scope)/disable_ipv6"
+      case .looseTracking: "net/netfilter/nf_conntrack_tcp_loose"
       case .acceptRA: "net/ipv6/conf/\(scope)/accept_ra"
       }
     }

@@ -30,6 +30,12 @@ struct HostSnapshot {
     subnets(of: address).filter { $0.link == link }.map(\.network).max { $0.length < $1.length }
   }
 
+  /// One of the host's own addresses on `link`, in the subnet of `address` if it has one.
+  func source(for address: IPAddress, on link: Int32) -> IPAddress? {
+    let own = ownAddresses.first { $0.link == link && $0.network.address.family == address.family }
+    return (subnet(of: address, on: link) ?? own?.network)?.address
+  }
+
   /// Chooses the interface for an address.
   /// - Parameter present: the index of the interface chosen last time.
   func link(for entry: GuardHello.InterfaceAddress, present: Int32?) throws(HostNetworkError)

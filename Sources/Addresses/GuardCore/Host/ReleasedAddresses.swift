@@ -10,6 +10,8 @@ struct ReleasedAddresses {
     /// The load balancers that are still installed. Removing one takes a transaction of its own.
     var forwarding: [PortForwardingRule]
     var hasFlows: Bool
+    /// Whether other programs' translations may still send from the address.
+    var hasForeignFlows: Bool
     var fenceUntil: Instant
   }
 
@@ -43,11 +45,12 @@ struct ReleasedAddresses {
 
   mutating func insert(
     _ address: IPAddress, on link: Int32?, forwarding: [PortForwardingRule] = [], hasFlows: Bool,
-    fenceUntil: Instant
+    wasHeld: Bool = false, fenceUntil: Instant
   ) {
     let old = remainders[address]
     remainders[address] = Remainder(
       link: link ?? old?.link, forwarding: forwarding, hasFlows: hasFlows || old?.hasFlows == true,
+      hasForeignFlows: wasHeld || old?.hasForeignFlows == true,
       fenceUntil: max(fenceUntil, old?.fenceUntil ?? fenceUntil))
     deadline = min(deadline, fenceUntil, kernel.now() + Limits.cleanupDelay)
   }
@@ -90,19 +93,27 @@ struct ReleasedAddresses {
     }
     if isRemoved, configured.count > Limits.addressesPerStep { return expedite() }
     if remainders.values.contains(where: { !$0.forwarding.isEmpty }) { return expedite() }
-    let tracked = remainders.filter { $1.hasFlows && !inUse.contains($0) }.map(\.0)
-    var delay = Limits.cleanupDelay
+    let tracked = remainders.filter { ($1.hasFlows || $1.hasForeignFlows) && !inUse.contains($0) }
+    let held = tracked.filter { $0.1.hasForeignFlows }.map(\.0)
+    var (delay, hasForeignFlows) = (Limits.cleanupDelay, true)
     do throws(HostNetworkError) {
-      if !tracked.isEmpty, try !kernel.deleteTrackedFlows(of: tracked) {
+      if !tracked.isEmpty, try !kernel.deleteTrackedFlows(of: tracked.map(\.0), held: held) {
         delay = Limits.timeSlice
-      } else if isFenced {
-        for address in tracked { remainders[address]?.hasFlows = false }
+      } else {
+        hasForeignFlows = false
+        for (address, _) in tracked where isFenced { remainders[address]?.hasFlows = false }
       }
     } catch {
-      log.writeOnce("a released load balancer stays blocked for this host's containers: \(error)")
-      if error.isUnsupported { delay = Limits.repairPause }
+      // Most kernels that cannot list connections track none, but one with a load balancer does.
+      if error.isUnsupported { (delay, hasForeignFlows) = (Limits.repairPause, false) }
+      if hasForeignFlows || tracked.contains(where: \.1.hasFlows) {
+        log.writeOnce("a released address stays blocked for this host's containers: \(error)")
+      }
     }
-    remainders.removeAll { $1.link == nil && !$1.hasFlows && $1.fenceUntil <= time }
+    for address in held { remainders[address]?.hasForeignFlows = hasForeignFlows }
+    remainders.removeAll {
+      $1.link == nil && !$1.hasFlows && !$1.hasForeignFlows && $1.fenceUntil <= time
+    }
     deadline = remainders.isEmpty ? .distantFuture : kernel.now() + delay
   }
 }

@@ -7,6 +7,7 @@ struct TrafficCheck {
   let kernel: any HostNetwork
   let host: HostSnapshot
   let queries: HostQueries
+  let settings: GuardSettings
 
   /// An interface that does not forward the packets of the load balancer's clients or backends.
   func linkWithoutForwarding(for channel: GuardChannel) throws(HostNetworkError)
@@ -54,6 +55,15 @@ struct TrafficCheck {
     return nil
   }
 
+  /// What does not stop the traffic now, but can break it later.
+  func warning(for channel: GuardChannel) throws(HostNetworkError) -> String? {
+    guard channel.forwarding.contains(where: { !$0.isDirect && !$0.isUDP }),
+      try queries.value(of: .looseTracking, on: nil) == 0
+    else { return kernel.limitation }
+    return "breaks balanced connections when it takes over; set "
+      + "net.netfilter.nf_conntrack_tcp_loose to 1"
+  }
+
   /// One list for each rule that has targets, without their traffic.
   func backends(of channel: GuardChannel) throws(HostNetworkError) -> [[BackendObservation]] {
     var lists: [[BackendObservation]] = []
@@ -71,10 +81,19 @@ struct TrafficCheck {
     var seen = BackendObservation(rule.listener, target)
     seen.isLocal = !host.copies(of: target.address).isEmpty
     if seen.isLocal {
-      guard rule.isDirect else { return seen }
+      guard rule.isDirect else {
+        if !settings.allowsLocalRegistrations {
+          seen.problem =
+            "\(target.address) is this host's own address; list the backend in the "
+            + "definition, or run kvctl setup --local-backends on"
+        }
+        return seen
+      }
       seen.problem =
         "\(target.address) is on a host of the load balancer, which direct mode cannot serve; "
         + "move the backend, or use --mode nat"
+    } else if rule.isDirect, !settings.allowsDirectMode {
+      seen.problem = "direct mode is not allowed on this host; run kvctl setup --balancer"
     } else if rule.isDirect {
       seen.problem = try kernel.directProblem(of: target, on: channel.placements[0].link)
     } else if let route = try queries.route(to: target.address) {
@@ -90,11 +109,11 @@ struct TrafficCheck {
   {
     for target in rule.targets where try queries.route(to: target.address) != nil {
       // A backend that gets no new connections may be blocked on purpose.
-      let active = rule.targets.indices.filter { rule.buckets.contains(UInt8($0)) }
+      let active = rule.activeTargets
       return try firewallProblem(
         ServiceTraffic(
           to: first.address, port: rule.port, isUDP: rule.isUDP, on: first.link.name,
-          backends: active.isEmpty ? rule.targets : active.map { rule.targets[$0] },
+          backends: active.isEmpty ? rule.targets : active,
           source: rule.source))
     }
     return

@@ -40,6 +40,41 @@ package final class InterfaceAddresses {
     return attribute.flatMap { ByteOrder.host($0, at: 0) }
   }
 
+  /// The route to addresses that have no route of their own, or nil if there is none.
+  package func defaultRoute(from source: IPAddress) throws(NetworkError) -> (
+    interface: Int32, gateway: IPAddress?
+  )? {
+    // Documentation addresses (RFC 5737, RFC 3849). Attribute 5 is RTA_GATEWAY.
+    guard let remote = IPAddress(source.family == .v4 ? "203.0.113.253" : "2001:db8:ffff::fffd"),
+      let attributes = try route(to: remote, from: source.isLinkLocal ? nil : source)?.attributes(
+        after: 12),
+      let interface: Int32 = attributes[payload: 4].flatMap({ ByteOrder.host($0, at: 0) })
+    else { return nil }
+    return (interface, attributes[payload: 5].flatMap(IPAddress.init(bytes:)))
+  }
+
+  /// The resolved entries of the kernel's neighbor table, those that are known to be reachable
+  /// first.
+  package func neighbors(_ family: IPAddress.Family, on interface: Int32) throws(NetworkError) -> [(
+    IPAddress, HardwareAddress
+  )] {
+    // RTM_GETNEIGH. A `struct ndmsg` has the interface at offset 4, and the state at 8.
+    let header = [RTNetlinkMessages.code(of: family)] + [UInt8](repeating: 0, count: 11)
+    let entries = try socket.dump(NetlinkMessage(30, .dump, header: header), "list neighbors")
+      .filter { ByteOrder.host($0.payload, at: 4) == interface }
+    // NUD_REACHABLE, then NUD_STALE, _DELAY, _PROBE and _PERMANENT.
+    return ([0x02, 0x9c] as [UInt16]).flatMap { states in
+      entries.compactMap { entry -> (IPAddress, HardwareAddress)? in
+        let attributes = entry.attributes(after: 12)
+        guard (ByteOrder.host(entry.payload, at: 8) ?? 0) & states != 0,
+          let address = attributes[payload: 1].flatMap(IPAddress.init(bytes:)),
+          let hardware = attributes[payload: 2].flatMap(HardwareAddress.init(bytes:))
+        else { return nil }
+        return (address, hardware)
+      }
+    }
+  }
+
   /// Adds the address or restarts its lifetime. The kernel may expire it up to 0.7 s late. Throws
   /// `addressTaken` instead of replacing another program's address, which would then expire.
   /// - Parameter seconds: nil pins the address: it never expires, and is never a leftover.

@@ -30,7 +30,7 @@ struct DirectBalancer {
     var seen: Set<PortForwardingRule.Target> = []
     let targets = (new.targets + (new.isUDP ? [] : inUse + others))
       .filter { seen.insert($0).inserted }.prefix(new.targets.count + Limits.Direct.removedBackends)
-    let evicted = new.isUDP ? Set(new.evicted).subtracting(rule.evicted) : []
+    let evicted = new.evicted.filter { new.evicts($0) && !rule.evicts($0) }
     let marks = marks
     backends = targets.map {
       Backend(target: $0, mark: (evicted.contains($0) ? nil : marks[$0]) ?? newMark())

@@ -66,7 +66,8 @@ final class DirectFlowScanner {
 
   private func startNext() throws(NetworkError) {
     guard let balancer = queue.popLast().flatMap(ruleset.installedVersion) else { return }
-    try listing.start(query(of: balancer, .dump))
+    try listing.start(
+      ruleset.hooks(of: balancer.address).table.query(.elements, set: balancer.flows))
     current = Progress(
       balancer: balancer, targets: balancer.backends.reduce(into: [:]) { $0[$1.mark] = $1.target },
       unconfirmed: lastOverridden[balancer.id, default: []].union(
@@ -111,12 +112,8 @@ final class DirectFlowScanner {
 
   private func exists(_ flow: DirectFlow, in balancer: DirectBalancer) throws(NetworkError) -> Bool
   {
-    var lookup = query(of: balancer, [])
-    lookup.nest(3) { $0.nest(1) { $0.nest(1) { $0.attribute(1, flow.key) } } }
-    do { _ = try socket.opened().get(lookup, "look up a connection") } catch .refused(_, ENOENT) {
-      return false
-    }
-    return true
+    try ruleset.hooks(of: balancer.address).table
+      .contains(flow.key, in: balancer.flows, by: socket.opened())
   }
 
   /// Nil if the backend's rule is gone.
@@ -132,12 +129,5 @@ final class DirectFlowScanner {
     var traffic = BackendTraffic()
     traffic.bytesToBackend = bytes
     return traffic
-  }
-
-  private func query(of balancer: DirectBalancer, _ flags: NetlinkMessage.Flags) -> NetlinkMessage {
-    var message = ruleset.hooks(of: balancer.address).table
-      .message(NFTable.Listing.elements.rawValue, flags)
-    message.attribute(2, balancer.flows)
-    return message
   }
 }

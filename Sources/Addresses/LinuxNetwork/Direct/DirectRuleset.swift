@@ -54,7 +54,7 @@ final class DirectRuleset {
     }
   }
 
-  /// Ignores the flows of other load balancers, and UDP flows that must leave their backend.
+  /// Ignores the flows of other load balancers, and those that must leave their backend.
   func restore(_ overrides: [FlowOverride], of address: IPAddress, commit: Commit)
     throws(NetworkError)
   {
@@ -63,7 +63,7 @@ final class DirectRuleset {
       let own = overrides.filter {
         $0.listener == rule.listener && $0.client.family == address.family
           && $0.backend.address.family == address.family
-          && !(rule.isUDP && rule.evicted.contains($0.backend))
+          && !rule.evicts($0.backend)
       }
       var marks = balancer.marks
       if !rule.isUDP, own.contains(where: { marks[$0.backend] == nil }) {

@@ -11,9 +11,9 @@ import NetworkTypes
 ///       chain lease_1 { meta time < "…" meta protocol @lease_1 accept; return }
 ///     }
 ///
-/// A table of the arp family has the same structure. A renewal rewrites only the lease. The map
-/// does not point to the lease directly, because a saved ruleset fails to load on top of a map that
-/// has another value for the same key.
+/// A table of the arp family has the same structure. A transaction rewrites only the lease, and
+/// `PacketRenewal` extends it. The map does not point to the lease directly, because a saved
+/// ruleset fails to load on top of a map that has another value for the same key.
 struct FenceRules {
   /// The sets of all addresses, and of those with the full fence.
   static let fenced = "fenced"
@@ -51,6 +51,7 @@ struct FenceRules {
     batch.addTable()
     batch.addSet(IPAddress.Family.v4.set(Self.fenced), .plain, key: IPAddress.Family.v4.dataType)
     batch.addSet(IPAddress.Family.v4.set(Self.open), .verdictMap, key: IPAddress.Family.v4.dataType)
+    batch.addChain(PacketRenewal.dispatchChain, at: .arpInput, priority: -500)
     batch.addChain("output", at: .arpOutput, priority: -500)
     // The sender's IP address is at offset 14 (RFC 826).
     addCheck(to: "output", [.load(.network, offset: 14, count: 4)], .v4, Self.fenced, in: &batch)
@@ -92,7 +93,10 @@ struct FenceRules {
     batch.addRule(to: "closed_out", [.load(.outputKind), .compare(.equal, Self.bridge), .accept])
     batch.addRule(to: "closed_out", [.count, .drop])
 
-    addHook("prerouting", .prerouting, priority: -500, exceptLoopback: .inputType, in: &batch)
+    batch.addChain(PacketRenewal.dispatchChain)
+    addHook(
+      "prerouting", .prerouting, priority: -500, exceptLoopback: .inputType,
+      then: .go(to: PacketRenewal.dispatchChain), in: &batch)
     addHook("postrouting", .postrouting, priority: 500, exceptLoopback: .outputType, in: &batch)
     for family in IPAddress.Family.both {
       addCheck(
@@ -121,10 +125,11 @@ struct FenceRules {
 
   private func addHook(
     _ chain: String, _ hook: NFTablesBatch.Hook, priority: Int32,
-    exceptLoopback interfaceType: NFTablesExpression.MetaKey, in batch: inout NFTablesBatch
+    exceptLoopback interfaceType: NFTablesExpression.MetaKey,
+    then verdict: NFTablesExpression = .accept, in batch: inout NFTablesBatch
   ) {
     batch.addChain(chain, at: hook, priority: priority)
-    batch.addRule(to: chain, [.load(interfaceType), .compare(.equal, Self.loopback), .accept])
+    batch.addRule(to: chain, [.load(interfaceType), .compare(.equal, Self.loopback), verdict])
   }
 
   private func addCheck(
@@ -156,7 +161,8 @@ struct FenceRules {
   // MARK: Leases
 
   func setLease(
-    _ lease: Int, to deadlines: FenceDeadlines, isNew: Bool, in batch: inout NFTablesBatch
+    _ lease: Int, to deadlines: FenceDeadlines, renewal: PacketRenewal? = nil, isNew: Bool,
+    in batch: inout NFTablesBatch
   ) {
     let name = Self.name(of: lease)
     for table in tables {
@@ -170,6 +176,7 @@ struct FenceRules {
         table.family == .arp ? [[0x08, 0x06]] : [[0x08, 0x00], [0x86, 0xdd]]
       batch.refill(name, with: types, milliseconds: deadlines.timeout)
       batch.flush(chain: name)
+      renewal?.add(acceptingIn: name, in: &batch)
       batch.addRule(
         to: name,
         [
@@ -179,6 +186,17 @@ struct FenceRules {
         ])
       // Loading a saved ruleset appends its own deadline, which must be unreachable.
       batch.addRule(to: name, [.leaveChain])
+    }
+  }
+
+  func setRenewals(
+    _ renewals: [PacketRenewal], deleting old: PacketRenewal?, in batch: inout NFTablesBatch
+  ) {
+    for table in tables {
+      batch.table = table
+      batch.flush(chain: PacketRenewal.dispatchChain)
+      for renewal in renewals { renewal.addDispatch(in: &batch) }
+      old?.delete(in: &batch)
     }
   }
 

@@ -29,6 +29,9 @@ package final class GuardRuleset {
   private(set) var balancers: [LoadBalancerRules.ID: LoadBalancerRules] = [:]
   let direct: DirectRuleset
   private var leases: FenceLeases
+  private let renewals = RenewalSender()
+  private let resets: ResetFilter
+  private var isSupportProven = false
   private var inventories: [NFTable: NFTableInventory] = [:]
   private var blocksSYNs = false
   private var latency = NetlinkLatencyTracker()
@@ -43,6 +46,7 @@ package final class GuardRuleset {
     rules = FenceRules(of: monitor.id)
     leases = FenceLeases(rules)
     direct = DirectRuleset(of: monitor.id)
+    resets = ResetFilter(of: monitor.id)
     var resolution = timespec()
     guard clock_getres(CLOCK_MONOTONIC_COARSE, &resolution) == 0 else {
       throw .system("read the kernel's timer resolution", errno)
@@ -72,6 +76,9 @@ package final class GuardRuleset {
     return matches
   }
 
+  /// What this kernel cannot do as designed, and the consequence.
+  package var limitation: String? { renewals.problem ?? resets.problem }
+
   /// Whether the address has a fence that is closed now.
   package func isClosed(_ address: IPAddress) -> Bool {
     guard !pinned.contains(address) else { return false }
@@ -89,6 +96,8 @@ package final class GuardRuleset {
   /// Makes `entries` the whole of the rules. Each load balancer takes its own transaction because
   /// of its size, in an order that never leaves one without its full fence.
   package func install(_ entries: [Entry], replacing: Bool) throws(NetworkError) {
+    guard replacing || !entries.isEmpty || !fenced.isEmpty else { return }
+    defer { resets.update(to: entries, by: socket) }
     let wanted = entries.flatMap { entry in
       entry.forwarding.filter { !$0.isDirect }
         .map { LoadBalancerRules(address: entry.address, rule: $0) }
@@ -186,14 +195,22 @@ package final class GuardRuleset {
       rules.addTables(in: &batch)
       rules.update(FenceRules.fenced, from: [], to: fenced.subtracting(pinned), in: &batch)
       rules.update(FenceRules.full, from: [], to: full.subtracting(pinned), in: &batch)
+    } else if !isSupportProven {
+      // A standby has no rules, but must know whether it could fence an address.
+      rules.addTables(in: &batch)
+      for table in rules.tables {
+        batch.table = table
+        batch.deleteTable()
+      }
     }
     // Notifications that are queued now concern the old tables.
     monitor.update()
     let operation = "install the nftables fence"
     do { try commit(&batch, operation) } catch .refused(_, ENOENT), .unsupported {
       // The batch refers to no existing object, so the kernel lacks a family or an expression.
-      if !fenced.isEmpty { throw .unsupported(operation) }
+      if !fenced.isEmpty || !isSupportProven { throw .unsupported(operation) }
     }
+    isSupportProven = true
     monitor.state = .untouched
     (self.fenced, self.full, self.pinned) = (fenced, full, pinned)
     (balancers, leases) = ([:], FenceLeases(rules))
@@ -251,18 +268,47 @@ package final class GuardRuleset {
     }
     var pending: [Instant: Set<IPAddress>] = [:]
     for request in requests { pending[request.until, default: []].insert(request.address) }
+    pending = pending.filter { !renewByPacket($0.value, until: $0.key) }
     var allowance = TimeSpan.zero
     for _ in 0..<Limits.openAttempts where !pending.isEmpty {
-      for deadline in try attemptOpening(pending, allowance: &allowance) { pending[deadline] = nil }
+      let usesPackets = renewals.isAvailable(at: BootClock.now())
+      var opened: [Instant]
+      do throws(NetworkError) {
+        opened = try attemptOpening(pending, usesPackets: usesPackets, allowance: &allowance)
+      } catch {
+        guard usesPackets else { throw error }
+        opened = try attemptOpening(pending, usesPackets: false, allowance: &allowance)
+        renewals.pause(because: "the kernel rejects the rules for renewal by packets")
+      }
+      for deadline in opened { pending[deadline] = nil }
     }
     let failed = pending.values.joined().sorted()
     try close(failed)
     return failed
   }
 
+  /// Returns whether the kernel is certain to close the fences by the deadline, and not much
+  /// earlier. Otherwise a transaction must follow, which also revokes the frames.
+  private func renewByPacket(_ addresses: Set<IPAddress>, until deadline: Instant) -> Bool {
+    guard let (lease, renewal) = leases.renewal(of: addresses, until: deadline) else {
+      return false
+    }
+    let start = clocks()
+    guard let limits = FenceDeadlines(until: deadline, at: start, margin: margin),
+      let (frames, timeout, receipt) = renewal.frames(for: limits),
+      renewals.send(frames, receipt: receipt, in: renewal.set, of: rules.tables, by: socket)
+    else { return false }
+    let end = clocks().boot
+    latency.record(end.since(start.boot))
+    leases.recordRenewal(of: lease, until: deadline, closingAt: start.boot + timeout)
+    return end + timeout + tick * 2 <= deadline
+  }
+
   /// Returns the deadlines by which the kernel is certain to close the fences that it has opened.
   /// - Parameter allowance: the call latency to expect. It is raised for the next attempt.
-  private func attemptOpening(_ groups: [Instant: Set<IPAddress>], allowance: inout TimeSpan)
+  private func attemptOpening(
+    _ groups: [Instant: Set<IPAddress>], usesPackets: Bool, allowance: inout TimeSpan
+  )
     throws(NetworkError) -> [Instant]
   {
     let operation = "open the nftables fence"
@@ -282,7 +328,8 @@ package final class GuardRuleset {
       timeouts.append((deadline, timeout))
       if batch.byteCount > Limits.batchBytes { try commit(&batch, next, operation) }
       let (lease, unassigned) = next.renew(
-        addresses, to: limits, closingAt: start.boot + timeout, in: &batch)
+        addresses, until: deadline, to: limits, closingAt: start.boot + timeout,
+        usesPackets: usesPackets, in: &batch)
       for address in unassigned {
         isRenewalOnly = false
         next.assign(address, to: lease, in: &batch)

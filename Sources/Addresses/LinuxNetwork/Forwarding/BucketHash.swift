@@ -1,4 +1,4 @@
-import NetworkTypes
+package import NetworkTypes
 
 /// Chooses a connection's bucket, identically in the kernel and in this process. Connections
 /// survive a failover because every host agrees on it, so it must never change between releases.
@@ -43,4 +43,26 @@ enum BucketHash {
 
   private static let mixRotations: [UInt32] = [4, 6, 8, 16, 19, 4]
   private static let finalRotations: [UInt32] = [14, 11, 25, 16, 4, 14, 24]
+}
+
+extension PortForwardingRule {
+  /// The local address from which this host reaches `address`, and a few random ports from which
+  /// the rule leads to `target`. Any port serves if there is no target, or none leads to it.
+  package func client(of address: IPAddress, reaching target: Target?, ports: Range<Int>)
+    -> (address: IPAddress, ports: [Int])?
+  {
+    // Attribute 7 is RTA_PREFSRC.
+    guard let route = try? InterfaceAddresses(owner: nil).route(to: address),
+      let local = route.attributes(after: 12)[payload: 7].flatMap(IPAddress.init(bytes:))
+    else { return nil }
+    var matching: [Int] = []
+    let start = Int.random(in: ports)
+    for port in [start..<ports.upperBound, ports.lowerBound..<start].joined() {
+      guard target == nil || BucketHash.target(of: local, port: UInt16(port), in: self) == target
+      else { continue }
+      matching.append(port)
+      if matching.count == Limits.probePorts { break }
+    }
+    return (local, matching.isEmpty ? [start] : matching)
+  }
 }

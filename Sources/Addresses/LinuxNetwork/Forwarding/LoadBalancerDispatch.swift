@@ -14,23 +14,38 @@ enum LoadBalancerDispatch {
   }
 
   private static let probes = "untrack_probes"
+  /// The first NAT rule that matches wins, so these precede Docker's, kube-proxy's and
+  /// masquerading. The kernel rejects a priority of -200 or less.
+  private static let natPriority: Int32 = -190
+
+  /// The connections whose SYN went to a backend that is down, or came from a privileged port. A
+  /// key is the client's address and port, then the backend's.
+  static let (retried, privileged) = ("retried", "privileged")
 
   /// These chains switch on connection tracking, so they exist only while a load balancer does.
   static func addHooks(in batch: inout NFTablesBatch) {
     batch.addChain(Stage.screen.rawValue, at: .prerouting, priority: -150)
-    batch.addChain(Stage.toBackend.rawValue, type: "nat", at: .prerouting, priority: -100)
+    batch.addChain(Stage.toBackend.rawValue, type: "nat", at: .prerouting, priority: natPriority)
     batch.addChain(Stage.account.rawValue, at: .prerouting, priority: -90)
-    batch.addChain(Stage.setSource.rawValue, type: "nat", at: .postrouting, priority: 100)
+    batch.addChain(Stage.setSource.rawValue, type: "nat", at: .postrouting, priority: natPriority)
     addProbeExemption(in: &batch)
     for state in [NFTablesExpression.FlowState.established, .untracked] {
       batch.addRule(to: Stage.screen.rawValue, state.match, [.accept])
     }
     for family in IPAddress.Family.both {
-      let endpoint = family.endpointType
+      let key = (
+        family.endpointType.number << 12 | family.endpointType.number,
+        family.endpointType.length * 2
+      )
       for flag in ClosingFlowResumer.Flag.allCases {
         batch.addPacketSet(
-          flag.set(family), key: (endpoint.number << 12 | endpoint.number, endpoint.length * 2),
-          size: Limits.closingFlows, milliseconds: Limits.closingFlowMilliseconds)
+          flag.set(family), key: key, size: Limits.closingFlows,
+          milliseconds: Limits.closingFlowMilliseconds)
+      }
+      for set in [retried, privileged] {
+        batch.addPacketSet(
+          family.set(set), key: key, size: Limits.retriedFlows,
+          milliseconds: Limits.retriedFlowMilliseconds)
       }
       let loadOriginal =
         family.matchPacket + [.load(family == .v4 ? .destinationV4 : .destinationV6)]
@@ -68,6 +83,7 @@ enum LoadBalancerDispatch {
     }
     for family in IPAddress.Family.both {
       for flag in ClosingFlowResumer.Flag.allCases { batch.delete(set: flag.set(family)) }
+      for set in [retried, privileged] { batch.delete(set: family.set(set)) }
     }
   }
 

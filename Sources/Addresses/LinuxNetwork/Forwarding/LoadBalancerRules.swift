@@ -37,9 +37,15 @@ struct LoadBalancerRules: Equatable {
   var id: ID { ID(address: address, listener: rule.listener) }
   var source: IPAddress { rule.source ?? address }
 
-  /// Whether flows must leave the backend. A TCP connection cannot move, so it may always finish.
+  /// Whether flows must leave the backend. A TCP connection cannot move, so it may finish on a
+  /// removed backend.
   func evicts(_ backend: PortForwardingRule.Target) -> Bool {
-    rule.isUDP && (rule.evicted.contains(backend) || !rule.targets.contains(backend))
+    rule.evicts(backend) || rule.isUDP && !rule.targets.contains(backend)
+  }
+
+  /// Whether the backend is neither down nor removed.
+  func isLive(_ backend: PortForwardingRule.Target) -> Bool {
+    rule.targets.contains(backend) && !rule.evicted.contains(backend)
   }
 
   func chain(_ stage: Stage) -> String { name(stage.rawValue) }
@@ -63,6 +69,7 @@ struct LoadBalancerRules: Equatable {
     for stage in Stage.allCases {
       if old == nil { batch.addChain(chain(stage)) } else { batch.flush(chain: chain(stage)) }
     }
+    if !rule.isUDP { addRetryDetection(replacing: old, in: &batch) }
     let (before, after) = (old?.elements ?? [], elements)
     for direction in Direction.allCases {
       let set = counters(direction)
@@ -86,6 +93,21 @@ struct LoadBalancerRules: Equatable {
   func delete(in batch: inout NFTablesBatch) {
     for stage in Stage.allCases { batch.delete(chain: chain(stage)) }
     for direction in Direction.allCases { batch.delete(set: counters(direction)) }
+    if !rule.isUDP { batch.delete(set: name("live")) }
+  }
+
+  /// A client that reconnects from the same port follows its old tracking entry, and each SYN keeps
+  /// that entry alive. `NATFlowScanner` deletes the entries that this rule records.
+  private func addRetryDetection(replacing old: Self?, in batch: inout NFTablesBatch) {
+    let (set, before, after) = (name("live"), old?.liveElements ?? [], liveElements)
+    if old == nil { batch.addSet(set, .plain, key: family.endpointType) }
+    batch.add(Array(after.subtracting(before)), to: set)
+    batch.delete(Array(before.subtracting(after)), from: set)
+    batch.addRule(
+      to: chain(.account), flags(Self.syn, anySet: true),
+      [.load(.direction), .compare(.equal, [0])],
+      family.matchPacket, family.loadEndpoint(ofSource: false), [.notMember(of: set)],
+      loadConnection, [.insert(into: family.set(LoadBalancerDispatch.retried))])
   }
 
   /// An invalid packet bypasses NAT, and would reach this host's own service.
@@ -94,8 +116,7 @@ struct LoadBalancerRules: Equatable {
     for flag in ClosingFlowResumer.Flag.allCases where !rule.isUDP {
       batch.addRule(
         to: chain(.screen), invalid, family.matchPacket, flags(flag.rawValue, anySet: true),
-        family.loadEndpoint(ofSource: true),
-        family.loadEndpoint(ofSource: false, after: family.endpointType.length),
+        loadConnection,
         [.insert(into: flag.set(family))])
     }
     batch.addRule(to: chain(.screen), invalid, [.drop])
@@ -136,15 +157,48 @@ struct LoadBalancerRules: Equatable {
         to: chain(.setSource), translated, flags(Self.syn, anySet: false),
         [
           .load(source.bytes), .load(.transport, offset: 0, count: 2, after: 16),
-          .translateSource(family: family.netfilterNumber, portAfter: 16),
+          .translateSource(family: family.netfilterNumber, portsAfter: [16]),
         ])
     }
+    addPrivilegedSourceChoice(after: translated, in: &batch)
     batch.addRule(
       to: chain(.setSource), translated,
       [.load(source.bytes), .translateSource(family: family.netfilterNumber)])
   }
 
+  /// By default the kernel maps a port below 1024 to one of a few hundred such ports. NFS servers
+  /// require that, so TCP gets any port only once a retransmitted SYN shows that none was free.
+  private func addPrivilegedSourceChoice(
+    after match: [NFTablesExpression], in batch: inout NFTablesBatch
+  ) {
+    let isPrivileged =
+      match + matchProtocol + [
+        .load(.transport, offset: 0, count: 2), .compare(.less, ByteOrder.network(UInt16(1024))),
+      ]
+    if !rule.isUDP {
+      let set = family.set(LoadBalancerDispatch.privileged)
+      batch.addRule(
+        to: chain(.setSource), isPrivileged, loadConnection, [.notMember(of: set)], loadConnection,
+        [.insert(into: set), .load(source.bytes), .translateSource(family: family.netfilterNumber)])
+    }
+    batch.addRule(
+      to: chain(.setSource), isPrivileged,
+      [
+        .load(source.bytes), .load([0, 1], after: 16), .load([0xff, 0xff], after: 32),
+        .translateSource(family: family.netfilterNumber, portsAfter: [16, 32]),
+      ])
+  }
+
   private var family: IPAddress.Family { address.family }
+
+  private var loadConnection: [NFTablesExpression] {
+    family.loadEndpoint(ofSource: true)
+      + family.loadEndpoint(ofSource: false, after: family.endpointType.length)
+  }
+
+  private var liveElements: Set<NFTablesBatch.Element> {
+    Set(rule.targets.filter(isLive).map { .init(key: $0.address.key(port: $0.port)) })
+  }
 
   private var elements: Set<NFTablesBatch.Element> {
     Set(rule.targets.map { .init(key: $0.address.key(port: $0.port)) })

@@ -13,6 +13,8 @@ package final class NATFlowScanner {
     var scans: [IPAddress: FlowScan] = [:]
     var connections: [ID: [PortForwardingRule.Target: UInt64]] = [:]
     var overrideCount = 0
+    /// The keys of `LoadBalancerDispatch.retried`.
+    var retried: Set<[UInt8]> = []
     /// These get the room that TCP leaves, because most UDP flows are finished exchanges.
     var udpOverrides: [(address: IPAddress, flow: FlowOverride)] = []
   }
@@ -63,24 +65,47 @@ package final class NATFlowScanner {
     try listing.start(TrackedFlow.listRequest(onlyDNAT: !hasNewUDP))
     pass = Pass(balancers: balancers, unmeasured: balancers.sorted { $0.listener > $1.listener })
     for id in balancers { pass?.scans[id.address] = FlowScan(id.address) }
+    for family in Set(balancers.filter { !$0.listener.isUDP }.map(\.address.family)) {
+      let set = family.set(LoadBalancerDispatch.retried)
+      let keys = try ruleset.rules.inet.elements(of: set, by: socket.opened()).map(\.key)
+      pass?.retried.formUnion(keys)
+    }
   }
 
   private func readFlows(into pass: inout Pass) throws(NetworkError) {
     var deletions = 0
     for _ in 0..<Limits.flowDatagramsPerCall
     where listing.isActive && deletions < Limits.flowChangesPerStep {
-      for reply in try TrackedFlow.next(in: listing) where TrackedFlow.isOpen(reply) {
-        guard let flow = TrackedFlow(reply) else { continue }
+      for reply in try TrackedFlow.next(in: listing) {
+        let isOpen = TrackedFlow.isOpen(reply)
+        guard isOpen || !pass.retried.isEmpty, let flow = TrackedFlow(reply) else { continue }
         let id = ID(address: flow.service.address, listener: flow.listener)
         let balancer = ruleset.balancers[id]
-        if mustEnd(flow, of: balancer) {
+        if isOpen && mustEnd(flow, of: balancer) || isStuck(flow, of: balancer, in: pass) {
           try flow.delete(by: socket)
           deletions += 1
-        } else if let balancer {
+          if isOpen, !flow.isUDP, balancer?.rule.evicts(flow.backend) == true { try reset(flow) }
+        } else if isOpen, let balancer {
           record(flow, of: balancer, in: &pass)
         }
       }
     }
+  }
+
+  private func isStuck(_ flow: TrackedFlow, of balancer: LoadBalancerRules?, in pass: Pass) -> Bool
+  {
+    guard !pass.retried.isEmpty, balancer?.isLive(flow.backend) == false else { return false }
+    return pass.retried.contains(
+      [flow.client, flow.backend].flatMap { $0.address.key(port: $0.port) })
+  }
+
+  /// The client's reply to a tickle ACK goes to another backend, which resets the connection.
+  private func reset(_ flow: TrackedFlow) throws(NetworkError) {
+    try TCPConnections.tickle([
+      Flow(
+        local: flow.service.address, localPort: flow.service.port, remote: flow.client.address,
+        remotePort: flow.client.port)
+    ])
   }
 
   private func mustEnd(_ flow: TrackedFlow, of balancer: LoadBalancerRules?) -> Bool {

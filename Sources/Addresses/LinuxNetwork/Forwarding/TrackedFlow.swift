@@ -22,6 +22,12 @@ struct TrackedFlow {
   /// Whether it has DNAT and SNAT, as a load balancer's flow to another host does.
   var isFullyTranslated: Bool { ~status & (Self.sourceNAT | Self.destinationNAT) == 0 }
 
+  /// Whether a translation gives some of its packets one of the addresses as their source.
+  func sends(from addresses: Set<IPAddress>) -> Bool {
+    status & Self.destinationNAT != 0 && addresses.contains(service.address)
+      || status & Self.sourceNAT != 0 && addresses.contains(source.address)
+  }
+
   /// IPCTNL_MSG_CT_GET. Older kernels ignore the filter (CTA_STATUS).
   static func listRequest(onlyDNAT: Bool = true) -> NetlinkMessage {
     var message = NetlinkMessage(1 << 8 | 1, .dump, header: [0, 0, 0, 0])

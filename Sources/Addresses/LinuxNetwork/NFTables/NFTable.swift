@@ -1,3 +1,5 @@
+import Glibc
+
 /// Identifies an nf_tables table, and lists its contents.
 struct NFTable: Hashable, CustomStringConvertible {
   /// The NFPROTO_ numbers of the families that Quoin uses or has used.
@@ -68,6 +70,18 @@ struct NFTable: Hashable, CustomStringConvertible {
         key: Array(attributes[nested: 1][payload: 1] ?? []),
         chain: attributes[nested: 2][nested: 2][text: 2])
     }
+  }
+
+  func contains(_ key: [UInt8], in set: String, by socket: NetlinkSocket) throws(NetworkError)
+    -> Bool
+  {
+    var lookup = message(Listing.elements.rawValue, [])
+    lookup.attribute(2, set)
+    lookup.nest(3) { $0.nest(1) { $0.nest(1) { $0.attribute(1, key) } } }
+    do { _ = try socket.get(lookup, "look up an element of \(set)") } catch .refused(_, ENOENT) {
+      return false
+    }
+    return true
   }
 
   func message(_ type: UInt16, _ flags: NetlinkMessage.Flags) -> NetlinkMessage {

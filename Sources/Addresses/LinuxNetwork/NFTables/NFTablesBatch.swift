@@ -17,13 +17,14 @@ struct NFTablesBatch {
     case expiring = 0x10
   }
 
-  /// `enum nf_inet_hooks`, and NF_ARP_OUT.
+  /// `enum nf_inet_hooks`, NF_ARP_IN and NF_ARP_OUT.
   struct Hook {
     static let prerouting = Hook(number: 0)
     static let input = Hook(number: 1)
     static let forward = Hook(number: 2)
     static let output = Hook(number: 3)
     static let postrouting = Hook(number: 4)
+    static let arpInput = Hook(number: 0)
     static let arpOutput = Hook(number: 1)
 
     let number: UInt32
@@ -50,13 +51,15 @@ struct NFTablesBatch {
     return messages + [NetlinkMessage(17, [], header: header)]
   }
 
-  /// Never set the table's `owner` flag. The kernel would then delete the table when the netlink
-  /// socket closes, and nothing would block the addresses' traffic.
-  mutating func addTable() { append(0, .create) { _ in } }
+  /// - Parameter isOwned: whether only this netlink socket can change the table, which the kernel
+  ///   then deletes with the socket (Linux 5.12). A fence must outlast its process.
+  mutating func addTable(isOwned: Bool = false) {
+    append(0, .create) { if isOwned { $0.attribute(2, ByteOrder.network(UInt32(2))) } }
+  }
 
   /// Deletes the table and its contents, if it exists.
-  mutating func deleteTable() {
-    addTable()
+  mutating func deleteTable(isOwned: Bool = false) {
+    addTable(isOwned: isOwned)
     append(2, [], .deleteTable) { _ in }
   }
 
@@ -119,12 +122,20 @@ struct NFTablesBatch {
   }
 
   /// Adds a set that rules fill, with up to `size` expiring elements.
-  mutating func addPacketSet(_ name: String, key: DataType, size: Int, milliseconds: UInt64) {
+  /// - Parameter meta: makes nft(8) list the type as `typeof meta …`, if its name would not load.
+  mutating func addPacketSet(
+    _ name: String, key: DataType, size: Int, milliseconds: UInt64,
+    declaredAs meta: NFTablesExpression.MetaKey? = nil
+  ) {
     let id = UInt32(body.count)
     append(9, .create) {
       Self.describeSet(name, id: id, flags: 0x30, key: key, in: &$0)  // NFT_SET_TIMEOUT, _EVAL
       $0.nest(9) { $0.attribute(1, ByteOrder.network(UInt32(size))) }
       $0.attribute(11, ByteOrder.network(milliseconds))
+      guard let meta else { return }
+      // NFTNL_UDATA_SET_KEYBYTEORDER, and _KEY_TYPEOF with EXPR_META and its key.
+      func number(_ value: UInt32) -> [UInt8] { [0, 4] + ByteOrder.host(value) }
+      $0.attribute(13, number(1) + [3, 14] + number(9) + [1, 6] + number(meta.rawValue))
     }
   }
 

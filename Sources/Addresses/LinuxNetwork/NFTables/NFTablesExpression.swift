@@ -77,6 +77,10 @@ struct NFTablesExpression: Sendable {
     NFTablesExpression("lookup", [(1, text(set)), (2, .bytes(register))])
   }
 
+  static func notMember(of set: String) -> NFTablesExpression {
+    NFTablesExpression("lookup", [(1, text(set)), (2, .bytes(register)), (5, number(1))])
+  }
+
   /// Jumps to the chain that a verdict map has for the register's value, if any.
   static func dispatch(by map: String) -> NFTablesExpression {
     NFTablesExpression("lookup", [(1, text(map)), (2, .bytes(register)), (3, number(0))])
@@ -89,11 +93,19 @@ struct NFTablesExpression: Sendable {
 
   /// Clears the register's bits that are not in `bits`.
   static func mask(_ bits: [UInt8]) -> NFTablesExpression {
+    bitwise(and: bits, xor: bits.map { _ in 0 })
+  }
+
+  static func setBits(_ bits: [UInt8]) -> NFTablesExpression {
+    bitwise(and: bits.map(~), xor: bits)
+  }
+
+  private static func bitwise(and: [UInt8], xor: [UInt8]) -> NFTablesExpression {
     NFTablesExpression(
       "bitwise",
       [
-        (1, .bytes(register)), (2, .bytes(register)), (3, number(UInt32(bits.count))),
-        (4, .nest([(1, .bytes(bits))])), (5, .nest([(1, .bytes(bits.map { _ in 0 }))])),
+        (1, .bytes(register)), (2, .bytes(register)), (3, number(UInt32(and.count))),
+        (4, .nest([(1, .bytes(and))])), (5, .nest([(1, .bytes(xor))])),
       ])
   }
 
@@ -123,8 +135,9 @@ struct NFTablesExpression: Sendable {
     return NFTablesExpression("ct", [(1, .bytes(register)), (2, number(key.rawValue))] + direction)
   }
 
-  static func load(_ value: [UInt8]) -> NFTablesExpression {
-    NFTablesExpression("immediate", [(1, .bytes(register)), (2, .nest([(1, .bytes(value))]))])
+  static func load(_ value: [UInt8], after: Int = 0) -> NFTablesExpression {
+    NFTablesExpression(
+      "immediate", [(1, register(after: after)), (2, .nest([(1, .bytes(value))]))])
   }
 
   /// Replaces the register's first `count` bytes by their Jenkins hash.
@@ -155,10 +168,10 @@ struct NFTablesExpression: Sendable {
   }
 
   /// SNAT to the address in the register. The kernel keeps the source port if it is free.
-  /// - Parameter portAfter: the register offset of the only port that may be used.
-  static func translateSource(family: UInt8, portAfter: Int? = nil) -> NFTablesExpression {
-    var port: [(type: UInt16, value: AttributeValue)] = []
-    if let portAfter { port = [(5, register(after: portAfter))] }
+  /// - Parameter portsAfter: the register offsets of the only port that may be used, or of the
+  ///   first and the last.
+  static func translateSource(family: UInt8, portsAfter: [Int] = []) -> NFTablesExpression {
+    let port = zip([5, 6] as [UInt16], portsAfter).map { (type: $0, value: register(after: $1)) }
     return NFTablesExpression(
       "nat", [(1, number(0)), (2, number(UInt32(family))), (3, .bytes(register))] + port)
   }
@@ -183,13 +196,8 @@ struct NFTablesExpression: Sendable {
   /// `ct status dnat`: the bit IPS_DST_NAT of NFT_CT_STATUS, which is set in both directions.
   static let isDestinationTranslated: [NFTablesExpression] = [
     NFTablesExpression("ct", [(1, .bytes(register)), (2, number(2))]),
-    NFTablesExpression(
-      "bitwise",
-      [
-        (1, .bytes(register)), (2, .bytes(register)), (3, number(4)),
-        (4, .nest([(UInt16(1), .bytes(ByteOrder.host(UInt32(0x20))))])),
-        (5, .nest([(UInt16(1), number(0))])),
-      ]), compare(.unequal, [0, 0, 0, 0]),
+    mask(ByteOrder.host(UInt32(0x20))),
+    compare(.unequal, [0, 0, 0, 0]),
   ]
 
   /// Counts matching packets, for operators who list the ruleset.

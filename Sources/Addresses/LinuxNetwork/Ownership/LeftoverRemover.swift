@@ -171,7 +171,7 @@ package final class LeftoverRemover {
     // A saved table may name an address that a running guard holds now.
     let unheld = candidates.subtracting(try addresses.all().map(\.address))
     do throws(NetworkError) {
-      for _ in 0..<attempts { if try flows.deleteFlows(of: unheld) { return } }
+      for _ in 0..<attempts { if try flows.deleteFlows(of: unheld, held: unheld) { return } }
     } catch .unsupported {
       // Keeping the tables would block their addresses on this host forever.
       return

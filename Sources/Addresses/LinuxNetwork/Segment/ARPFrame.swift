@@ -20,6 +20,8 @@ struct ARPFrame: Equatable {
   /// All zeros in a request.
   let targetHardware: [UInt8]
   let target: IPAddress
+  /// Nil for a broadcast. Not read from received frames.
+  var destination: HardwareAddress?
 
   /// Gratuitous ARP (RFC 5227 §2.3), as both request and reply, because some stacks honor only one.
   static func announcements(of address: IPAddress, at hardware: HardwareAddress) -> [ARPFrame] {
@@ -35,14 +37,24 @@ struct ARPFrame: Equatable {
 
   /// An ARP probe (RFC 5227 §2.1.1). It has no sender IP, so it updates no ARP cache.
   static func probe(for address: IPAddress, from hardware: HardwareAddress) -> ARPFrame {
-    ARPFrame(
-      operation: .request, senderHardware: hardware, sender: .unspecified(.v4),
-      targetHardware: zeroMAC, target: address)
+    request(for: address, from: nil, hardware, to: nil)
   }
 
-  /// The encoded broadcast frame.
+  /// An ordinary request. Without a sender, it is a probe.
+  static func request(
+    for address: IPAddress, from sender: IPAddress?, _ hardware: HardwareAddress,
+    to destination: HardwareAddress?
+  ) -> ARPFrame {
+    var frame = ARPFrame(
+      operation: .request, senderHardware: hardware, sender: sender ?? .unspecified(.v4),
+      targetHardware: zeroMAC, target: address)
+    frame.destination = destination
+    return frame
+  }
+
   var bytes: [UInt8] {
-    Self.broadcast + senderHardware.bytes + ByteOrder.network(Self.etherType) + Self.kind
+    (destination?.bytes ?? Self.broadcast) + senderHardware.bytes
+      + ByteOrder.network(Self.etherType) + Self.kind
       + ByteOrder.network(operation.rawValue) + senderHardware.bytes + sender.bytes
       + targetHardware + target.bytes
   }

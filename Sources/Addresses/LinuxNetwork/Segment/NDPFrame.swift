@@ -16,6 +16,8 @@ struct NDPFrame: Equatable {
   /// Routers decrement the hop limit, so 255 proves an on-link sender (RFC 4861 §7.1).
   private static let hopLimit: UInt8 = 255
   private static let overrides: UInt8 = 0x20
+  private static let router: UInt8 = 0x80
+  private static let sourceOption: UInt8 = 1
   private static let targetOption: UInt8 = 2
   private static let allNodes: [UInt8] = [0xff, 0x02] + [UInt8](repeating: 0, count: 13) + [1]
 
@@ -24,6 +26,11 @@ struct NDPFrame: Equatable {
   let hardware: HardwareAddress
   let source: IPAddress
   let target: IPAddress
+  /// An advertisement without this flag makes hosts drop their default route through the target
+  /// (RFC 4861 section 7.2.5). Neither this nor `unicastTo` is read from received frames.
+  var isRouter = false
+  /// The recipient of a solicitation, if not the solicited-node group.
+  var unicastTo: HardwareAddress?
 
   /// An unsolicited advertisement to all nodes, with the override flag (RFC 4861 §7.2.6).
   static func announcement(of address: IPAddress, at hardware: HardwareAddress) -> NDPFrame {
@@ -44,7 +51,6 @@ struct NDPFrame: Equatable {
     self.target = target
   }
 
-  /// The encoded frame, addressed to the all-nodes or solicited-node group.
   var bytes: [UInt8] {
     let destination: [UInt8]
     var message: [UInt8]
@@ -52,18 +58,21 @@ struct NDPFrame: Equatable {
     case .advertisement:
       destination = Self.allNodes
       message =
-        [kind.rawValue, 0, 0, 0, Self.overrides, 0, 0, 0] + target.bytes
+        [kind.rawValue, 0, 0, 0, Self.overrides | (isRouter ? Self.router : 0), 0, 0, 0]
+        + target.bytes
         + [Self.targetOption, 1] + hardware.bytes
     case .solicitation:
-      destination = SolicitedNodeGroups.group(of: target)
+      destination = unicastTo == nil ? SolicitedNodeGroups.group(of: target) : target.bytes
       message = [kind.rawValue, 0, 0, 0, 0, 0, 0, 0] + target.bytes
+      if !source.isUnspecified { message += [Self.sourceOption, 1] + hardware.bytes }
     }
     let sum = InternetChecksum.ofSegment(
       message, protocolNumber: Self.icmp, source: source.bytes, destination: destination)
     message.replaceSubrange(2..<4, with: ByteOrder.network(sum))
     // The destination MAC is 33:33 followed by the last four bytes of the IPv6 multicast address
     // (RFC 2464 §7).
-    return [0x33, 0x33] + destination[12...] + hardware.bytes + ByteOrder.network(Self.etherType)
+    let recipient: [UInt8] = unicastTo?.bytes ?? [0x33, 0x33] + destination[12...]
+    return recipient + hardware.bytes + ByteOrder.network(Self.etherType)
       + [0x60, 0, 0, 0] + ByteOrder.network(UInt16(message.count)) + [Self.icmp, Self.hopLimit]
       + source.bytes + destination + message
   }

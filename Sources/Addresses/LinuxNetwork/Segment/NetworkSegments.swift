@@ -28,13 +28,19 @@ package final class NetworkSegments {
     watched = entries
   }
 
-  /// The received frames whose sender uses one of the addresses, or probes for one with ARP.
-  package func receive() throws(NetworkError) -> (claims: [Frame], probes: [Frame]) {
-    var (claims, probes) = ([Frame](), [Frame]())
+  /// The received frames whose sender uses one of the addresses, or probes for one with ARP. An
+  /// answer is a reply to this host alone, and is not among the claims.
+  package func receive() throws(NetworkError) -> (
+    claims: [Frame], answers: [Frame], probes: [Frame]
+  ) {
+    var (claims, answers, probes) = ([Frame](), [Frame](), [Frame]())
+    func add(_ frame: Frame, isReply: Bool, _ bytes: [UInt8]) {
+      if isReply, bytes[0] & 1 == 0 { answers.append(frame) } else { claims.append(frame) }
+    }
     for (bytes, interface) in try arp.receive() {
       guard let frame = ARPFrame(bytes) else { continue }
       if watched.contains(.init(frame.sender, on: interface)) {
-        claims.append((frame.sender, frame.senderHardware))
+        add((frame.sender, frame.senderHardware), isReply: frame.operation == .reply, bytes)
       } else if frame.sender.isUnspecified, watched.contains(.init(frame.target, on: interface)) {
         probes.append((frame.target, frame.senderHardware))
       }
@@ -43,17 +49,33 @@ package final class NetworkSegments {
       guard let frame = NDPFrame(bytes), frame.kind == .advertisement,
         watched.contains(.init(frame.target, on: interface))
       else { continue }
-      claims.append((frame.target, frame.hardware))
+      add((frame.target, frame.hardware), isReply: true, bytes)
     }
-    return (claims, probes)
+    return (claims, answers, probes)
+  }
+
+  /// Resolves the address as a client would, by unicast if `destination` is known.
+  package func solicit(
+    _ address: IPAddress, at destination: HardwareAddress?, from source: IPAddress,
+    _ hardware: HardwareAddress, on interface: Int32
+  ) throws(NetworkError) {
+    var solicitation = NDPFrame(
+      kind: .solicitation, hardware: hardware, source: source, target: address)
+    solicitation.unicastTo = destination
+    let frame =
+      address.family == .v6
+      ? solicitation.bytes
+      : ARPFrame.request(for: address, from: source, hardware, to: destination).bytes
+    try socket(for: address).send(frame, on: interface, "resolve \(address)")
   }
 
   /// - Parameter isAllowed: evaluated immediately before each frame is sent.
   package func announce(
-    _ address: IPAddress, at hardware: HardwareAddress, on interface: Int32,
+    _ address: IPAddress, at hardware: HardwareAddress, on interface: Int32, isRouter: Bool = false,
     while isAllowed: () -> Bool
   ) throws(NetworkError) {
-    try socket(for: address).announce(address, at: hardware, on: interface, while: isAllowed)
+    try socket(for: address).announce(
+      address, at: hardware, on: interface, isRouter: isRouter, while: isAllowed)
   }
 
   package func probe(

@@ -53,13 +53,15 @@ final class PacketSocket {
 
   /// - Parameter isAllowed: evaluated immediately before each frame is sent.
   func announce(
-    _ address: IPAddress, at hardware: HardwareAddress, on interface: Int32,
+    _ address: IPAddress, at hardware: HardwareAddress, on interface: Int32, isRouter: Bool = false,
     while isAllowed: () -> Bool = { true }
   ) throws(NetworkError) {
+    var advertisement = NDPFrame.announcement(of: address, at: hardware)
+    advertisement.isRouter = isRouter
     let frames =
       switch family {
       case .v4: ARPFrame.announcements(of: address, at: hardware).map(\.bytes)
-      case .v6: [NDPFrame.announcement(of: address, at: hardware).bytes]
+      case .v6: [advertisement.bytes]
       }
     for frame in frames where isAllowed() { try send(frame, on: interface, "announce the address") }
   }

@@ -1,4 +1,5 @@
 internal import Determinism
+internal import GuardProtocol
 
 extension UnitGraph {
   /// Why the unit cannot be started, or why its processes cannot all be found.
@@ -21,6 +22,27 @@ extension UnitGraph {
       if unit.isWrapper, let problem = problem(ofWrapper: unit) { return problem }
     }
     return nil
+  }
+
+  var obstacle: String? {
+    for unit in members where unit.name == root.name || members.flatMap(\.needs).contains(unit.name)
+    {
+      if let problem = unit.needs.lazy.compactMap({ shown[$0]?.loadProblem }).first {
+        return "\(unit.name) cannot start: \(problem)"
+      }
+    }
+    return nil
+  }
+
+  var mountWarning: String? {
+    guard let mount = members.first(where: { $0.type == "mount" || $0.type == "automount" }),
+      !root.list("DropInPaths").contains(where: {
+        $0.hasSuffix("/" + SystemdUnitPaths.mountsDropIn)
+      })
+    else { return nil }
+    return
+      "cannot unmount \(mount.name) while it is busy, so two hosts may have it mounted; to accept "
+      + "that, run kvctl setup --unit \(managed) --allow-mounts"
   }
 
   private func problem(ofWrapper wrapper: UnitProperties) -> String? {

@@ -66,7 +66,8 @@ package struct UnitGraph: Sendable {
     let names: [String] =
       others + members.flatMap(\.stops) + (shown[managed]?.stops ?? [])
       + others.compactMap(Self.template)
-      + members.filter(\.isWrapper).flatMap(\.wrapped)
+      + members.filter(\.isWrapper).flatMap(\.wrapped) + members.flatMap(\.needs)
+      + members.flatMap(\.sockets)
     let needed = names.filter { $0 != root.name && !Self.isSample($0) }
     return SortedMap(needed.map { ($0, true) }).keys
   }
@@ -103,7 +104,13 @@ package struct UnitGraph: Sendable {
         unit.name == root.name || unit.type == "service" && !unit.isBatchJob && isNeeded
       return status
     }
-    return UnitSnapshot(units: units, rejection: rejection)
+    var snapshot = UnitSnapshot(units: units, rejection: rejection)
+    snapshot.warning = mountWarning
+    snapshot.sockets = members.flatMap(\.sockets).filter {
+      shown[$0]?.isLoaded == true && shown[$0]?["ActiveState"] == "failed"
+    }
+    snapshot.obstacle = obstacle
+    return snapshot
   }
 
   /// A dependency on a removed alias still counts, or `systemctl disable` would free a member.

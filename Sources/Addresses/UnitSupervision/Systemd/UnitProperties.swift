@@ -7,7 +7,7 @@ struct UnitProperties: Sendable {
     "Type", "RemainAfterExit", "TimeoutStartUSec", "ExecStart", "ControlGroup", "Slice",
     "Transient", "RefuseManualStart", "RefuseManualStop", "ConsistsOf", "PartOf", "BoundBy",
     "BindsTo", "PropagatesStopTo", "StopPropagatedFrom", "Wants", "Requires", "Upholds", "After",
-    "TriggeredBy", "Names", "DropInPaths",
+    "TriggeredBy", "Names", "DropInPaths", "Requisite",
   ]
 
   private var values = SortedMap<String, String>()
@@ -55,6 +55,16 @@ struct UnitProperties: Sendable {
   var stops: [String] { units("ConsistsOf", "BoundBy", "PropagatesStopTo") }
   var starts: [String] { units("Wants", "Requires", "BindsTo", "Upholds") }
 
+  /// The units without which this one cannot start, apart from systemd's own.
+  var needs: [String] {
+    units("Requires", "Requisite", "BindsTo").filter { name in
+      [".service", ".socket", ".mount"].contains(where: name.hasSuffix) && name != "-.mount"
+        && !name.hasPrefix("systemd-")
+    }
+  }
+
+  var sockets: [String] { units("TriggeredBy").filter { $0.hasSuffix(".socket") } }
+
   /// The names in dependency lists.
   func units(_ keys: String...) -> [String] { keys.flatMap(list).sorted() }
 
@@ -86,6 +96,7 @@ struct UnitProperties: Sendable {
     status.mainProcess = Int32(self["MainPID"]).flatMap { $0 > 0 ? $0 : nil }
     status.automaticRestarts = Int(UInt32(self["NRestarts"]) ?? 0)
     status.isOneshot = isWrapper
+    status.runsToCompletion = isOneshot || type != "service"
     status.startTimeout = Self.duration(self["TimeoutStartUSec"])
     // Processes get killed there, so only a cgroup that is named after the unit is accepted.
     // A unit that is renamed while it runs stays in the cgroup of its former name.

@@ -46,7 +46,7 @@ struct AddressConditionEvaluator {
       ?? (keepsQuorum ? nil : "the cluster would have no quorum without node \(hold.node.number)")
     var condition = ServiceAddressCondition(.serving, standbys: obstacle == nil ? eligible : [])
     let health = candidates.first { $0.node == hold.node }?.health[service.address] ?? .unreported
-    switch health.state {
+    switch health.isUnreachable ? .failing : health.state {
     case .failing, .unable:
       condition.state = .down
       condition.problem = "is down on its holder, node \(hold.node.number) (\(health.remark))"
@@ -80,7 +80,7 @@ struct AddressConditionEvaluator {
       return ServiceAddressCondition(.unknown, "\(pinned); the pin is from a backup; \(remedy)")
     }
     let health = candidates.first { $0.node == node }?.health[service.address] ?? .unreported
-    return switch health.state {
+    return switch health.isUnreachable ? .failing : health.state {
     case .healthy: ServiceAddressCondition(hasEnded ? .unknown : .serving, pinned)
     case .failing, .unable:
       ServiceAddressCondition(.down, "\(pinned), but is down there (\(health.remark))")

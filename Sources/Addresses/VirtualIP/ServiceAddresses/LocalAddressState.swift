@@ -19,6 +19,9 @@ package enum AddressLeaseAction: Hashable, Sendable {
   case forcePin(UInt64)
   /// Turn the pin back into a lease that ends at the deadline, or extend that lease.
   case unpin(UInt64, until: Instant)
+  /// Probe the address from outside, or on its holder only the gateway. The result is a
+  /// `PathReport`.
+  case probe
 }
 
 /// Tracks whether one service address (a floating IP) is assigned to this node, and whether the

@@ -7,6 +7,10 @@ package import RaftTypes
 package struct ServiceAddressAction: Hashable, Sendable {
   package let address: IPAddress
   package let action: AddressLeaseAction
+
+  package init(address: IPAddress, action: AddressLeaseAction) {
+    (self.address, self.action) = (address, action)
+  }
 }
 
 /// An event for one service address (a floating IP) on this host. The `UInt64` values identify the
@@ -55,6 +59,7 @@ package struct ServiceAddressHolder: Hashable, Sendable {
   private let servesAddresses: Bool
   private var isLeaving = false
   private var health = SortedMap<IPAddress, ServiceHealth>()
+  private var paths = SortedMap<IPAddress, PathVerdict>()
   /// The IDs of the address assignments that this node has given up. Each is kept until the
   /// replicated address table shows that the assignment has ended.
   private var released: [UInt64] = []
@@ -95,7 +100,24 @@ package struct ServiceAddressHolder: Hashable, Sendable {
 
   /// Whether this node holds the address and is healthy for it.
   package func isServing(_ address: IPAddress) -> Bool {
+    isSound(address)
+      && paths[address]?.applied(to: ServiceHealth(.healthy)).state ?? .healthy == .healthy
+  }
+
+  /// Like `isServing`, whatever the probes show.
+  package func isSound(_ address: IPAddress) -> Bool {
     states[address]?.isHolding == true && health[address]?.state == .healthy
+  }
+
+  package mutating func setPaths(_ verdicts: SortedMap<IPAddress, PathVerdict>, at now: Instant) {
+    paths = verdicts
+    reportSoon(at: now)
+  }
+
+  /// The first address that has a warning on this host, and how many have one.
+  package var warning: (address: IPAddress, text: String, count: Int)? {
+    let all = health.compactMap { address, found in found.warning.map { (address, $0) } }
+    return all.first.map { ($0.0, $0.1, all.count) }
   }
 
   // MARK: Address table
@@ -155,6 +177,8 @@ package struct ServiceAddressHolder: Hashable, Sendable {
     let isLagging = unappliedAssignment != nil && now >= laggingSince + Limits.assignmentLag
     for (address, found) in health {
       var current = reportedHealth(found, of: address, leaderLevel: max(level, leaderLevel))
+      if let verdict = paths[address] { current = verdict.applied(to: current) }
+      current.warning = nil
       // The node cannot tell which address it fails to claim, and could claim no other either.
       if isLagging, current.state == .healthy, states[address]?.isHolding != true {
         (current.state, current.remark) = (.failing, "the node has not caught up with the log")

@@ -6,6 +6,7 @@ internal import NodeConfig
 /// The file from which quoin-vipguard.service takes vipguard's options.
 struct GuardEnvironmentFile {
   static let path = "/etc/quoin/vipguard.env"
+  private static let denial = "VIPGUARD_RESTRICTIONS=--deny "
 
   let networks: [IPNetwork]
   private let vips: [IPAddress]
@@ -16,9 +17,9 @@ struct GuardEnvironmentFile {
     vips = usesGuard ? try Self.networks(.vipAddress, in: values).map(\.address) : []
   }
 
-  /// The vipguard of 1b4cc6d rejects the newer options. They have a variable that its unit file
-  /// does not use, so that it starts after a rollback.
-  func text(forwarding families: [IPAddress.Family]) -> String {
+  /// An older vipguard rejects newer options. Those of each release have a variable that earlier
+  /// unit files do not use, so that vipguard starts after a rollback.
+  func text(forwarding families: [IPAddress.Family], denying denied: [String] = []) -> String {
     var permissions = VIPNetworksOption.arguments(vips: vips, serviceNetworks: networks)
     if !families.isEmpty {
       let names = families.map { $0 == .v4 ? "ipv4" : "ipv6" }
@@ -28,6 +29,19 @@ struct GuardEnvironmentFile {
     return ServiceAddressHostSetup.notice
       + (list.isEmpty ? "" : "VIPGUARD_OPTIONS=--networks \(list)\n")
       + "VIPGUARD_PERMISSIONS=\(permissions.joined(separator: " "))\n"
+      + (denied.isEmpty ? "" : Self.denial + denied.joined(separator: ",") + "\n")
+  }
+
+  /// The values for `--deny`. A new host has all; one that was set up before keeps what it may use.
+  static func denied(after old: String?, hasBalancer: Bool, allowsLocalBackends: Bool?) -> [String]
+  {
+    let line = old?.split(separator: "\n").first { $0.hasPrefix(denial) }?.dropFirst(denial.count)
+    func wasDenied(_ name: String) -> Bool {
+      old == nil || line?.split(separator: ",").contains(name[...]) == true
+    }
+    let direct = wasDenied("direct") && !hasBalancer
+    let local = allowsLocalBackends.map { !$0 } ?? wasDenied("local-backends")
+    return (direct ? ["direct"] : []) + (local ? ["local-backends"] : [])
   }
 
   private static func networks(_ key: ConfigurationKey, in values: ConfigurationValues)

@@ -27,6 +27,10 @@ package struct MachineSetup {
     package var enablesForwarding = false
     /// Whether the host may route other traffic than the balancers'. If nil, that is unchanged.
     package var allowsRouting: Bool?
+    /// Whether `units` may have members that are mounts.
+    package var allowsMounts = false
+    /// Whether backends on this host's own addresses may be registered. If nil, that is unchanged.
+    package var allowsLocalBackends: Bool?
     package var guardProgram = "/usr/bin/vipguard"
 
     package init() {}
@@ -65,7 +69,8 @@ package struct MachineSetup {
     hasOwnVIP = options.vip != nil || isWitness
     hosting = ServiceAddressHostSetup(
       units: options.units, enablesForwarding: options.enablesForwarding,
-      allowsRouting: options.allowsRouting, program: options.guardProgram,
+      allowsRouting: options.allowsRouting, allowsMounts: options.allowsMounts,
+      allowsLocalBackends: options.allowsLocalBackends, program: options.guardProgram,
       transaction: transaction, monitor: monitor)
     try AdvertisedAddress.check(client.host)
     var chosen = try NodeConfigFileEditor.virtualAddress(

@@ -8,6 +8,7 @@ internal import UnitSupervision
 struct ManagedUnitSetup {
   /// The path of vipguard.
   let program: String
+  let allowsMounts: Bool
   let transaction: NodeSetupUndoLog
 
   private static let systemd = "/etc/systemd/system"
@@ -17,17 +18,26 @@ struct ManagedUnitSetup {
     access("\(systemd)/\(SystemdUnitPaths.supervisor(of: unit)).socket", F_OK) == 0
   }
 
-  func check(_ units: [String]) async throws(CommandFailure) {
+  /// Returns the warnings. A unit that is already set up keeps working with a mount.
+  func check(_ units: [String]) async throws(CommandFailure) -> [String] {
+    var warnings: [String] = []
     for unit in units {
-      guard let rejection = try await inspect(unit).snapshot.rejection else { continue }
-      throw CommandFailure("--unit \(unit): \(rejection); nothing was changed", status: .usage)
+      let snapshot = try await inspect(unit).snapshot
+      let risk = allowsMounts ? nil : snapshot.warning.map { "this host \($0)" }
+      if let rejection = snapshot.rejection
+        ?? (Self.isAllowed(unit) ? nil : snapshot.obstacle ?? risk)
+      {
+        throw CommandFailure("--unit \(unit): \(rejection); nothing was changed", status: .usage)
+      }
+      if let risk { warnings.append(risk) }
     }
+    return warnings
   }
 
   func allow(_ unit: String) async throws(CommandFailure) {
     let holder = SystemdUnitPaths.supervisor(of: unit)
     let permit = SystemdUnitPaths.permit(of: unit)
-    let files = [
+    var files = [
       "\(holder).socket": """
       [Unit]
       Description=Quoin: lets the cluster run \(unit)
@@ -64,6 +74,10 @@ struct ManagedUnitSetup {
       "\(unit).d/\(SystemdUnitPaths.permitDropIn)":
         "[Unit]\nConditionPathExists=\(permit)\nStartLimitIntervalSec=0",
     ]
+    if allowsMounts {
+      files["\(unit).d/\(SystemdUnitPaths.mountsDropIn)"] =
+        "# Root accepts mounts that stop with this unit."
+    }
     try await install(files, for: unit)
     let installed = try await inspect(unit)
     if let problem = installed.snapshot.rejection ?? installed.permitProblem {

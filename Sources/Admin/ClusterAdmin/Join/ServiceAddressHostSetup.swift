@@ -11,6 +11,9 @@ struct ServiceAddressHostSetup {
   let units: [String]
   let enablesForwarding: Bool
   let allowsRouting: Bool?
+  let allowsMounts: Bool
+  /// Nil leaves it as it is.
+  let allowsLocalBackends: Bool?
   /// The path of vipguard.
   let program: String
   let transaction: NodeSetupUndoLog
@@ -19,7 +22,7 @@ struct ServiceAddressHostSetup {
   static let notice = "# Written by kvctl setup.\n"
 
   private var unitSetup: ManagedUnitSetup {
-    ManagedUnitSetup(program: program, transaction: transaction)
+    ManagedUnitSetup(program: program, allowsMounts: allowsMounts, transaction: transaction)
   }
 
   /// Throws if the host cannot be set up for `configuration` with `values` added to it.
@@ -31,7 +34,7 @@ struct ServiceAddressHostSetup {
       throw CommandFailure("--unit and --balancer require systemd", status: .usage)
     }
     for path in [configuration.path, GuardEnvironmentFile.path] { try Self.checkIsTrusted(path) }
-    try await unitSetup.check(units)
+    for warning in try await unitSetup.check(units) { monitor.warn(warning) }
     let options = try Self.guardOptions(
       from: configuration.original == nil ? nil : configuration.path, with: values)
     if enablesForwarding { try await ForwardingSetup(for: options.networks).check() }
@@ -45,10 +48,12 @@ struct ServiceAddressHostSetup {
     // would enable forwarding again.
     if enablesForwarding { try await enableForwarding(for: options.networks) }
     for unit in units { try await unitSetup.allow(unit) }
-    let text = options.text(forwarding: try ForwardingSetup.enabledFamilies())
-    guard (try? TextFileReader.contents(of: GuardEnvironmentFile.path)) != text else {
-      return false
-    }
+    let old = try? TextFileReader.contents(of: GuardEnvironmentFile.path)
+    let forwarding = try ForwardingSetup.enabledFamilies()
+    let denied = GuardEnvironmentFile.denied(
+      after: old, hasBalancer: !forwarding.isEmpty, allowsLocalBackends: allowsLocalBackends)
+    let text = options.text(forwarding: forwarding, denying: denied)
+    guard old != text else { return false }
     transaction.onUndo {
       try await SystemdController.control("try-restart", SystemdController.guardUnit)
     }

@@ -71,10 +71,15 @@ struct SetupCommand: AsyncParsableCommand {
       address add --unit). Repeatable.
       """, valueName: "name"))
   var unit: [String] = []
-  @Flag(help: "Enable IP forwarding, which balancers need.") var balancer = false
+  @Flag(help: "With --unit: accept mounts that stop with it. A busy one can end up on two hosts.")
+  var allowMounts = false
+  @Flag(help: "Allow balancers: enable IP forwarding, and direct mode.") var balancer = false
   @Option(
     help: "With --balancer: whether the host also routes between its networks. Default: as before.")
-  var routing: Routing?
+  var routing: Switch?
+  @Option(
+    help: "Whether keys under a --backend-prefix may name this host. Default: as before, or off.")
+  var localBackends: Switch?
   @Option(help: ArgumentHelp("Make continuous backups in this directory.", valueName: "dir"))
   var backup: String?
   @Option(
@@ -104,7 +109,7 @@ struct SetupCommand: AsyncParsableCommand {
   var data = "/var/lib/quoin"
   @OptionGroup var output: OutputOptions
 
-  enum Routing: String, ExpressibleByArgument, CaseIterable { case on, off }
+  enum Switch: String, ExpressibleByArgument, CaseIterable { case on, off }
 
   func validate() throws {
     let isHost = host.map { Endpoint(host: $0, port: 1).isUsable && Endpoint($0) == nil }
@@ -131,6 +136,7 @@ struct SetupCommand: AsyncParsableCommand {
         "--unit must be a name such as haproxy.service."
       ),
       (routing == nil || balancer, "--routing needs --balancer."),
+      (!allowMounts || !unit.isEmpty, "--allow-mounts needs --unit."),
       (at == nil || restore != nil, "--at needs --restore."),
       (
         cluster == nil && !ignoreRunning || restore != nil,
@@ -217,6 +223,9 @@ struct SetupCommand: AsyncParsableCommand {
     (options.isWitness, options.networks, options.enablesForwarding) = (witness, networks, balancer)
     options.units = unit.compactMap(ManagedSystemdUnit.fullName)
     options.allowsRouting = routing.map { $0 == .on }
+    (options.allowsMounts, options.allowsLocalBackends) = (
+      allowMounts, localBackends.map { $0 == .on }
+    )
     if balancer || !unit.isEmpty { options.guardProgram = try ProgramLocator.find("vipguard") }
     return try await MachineSetup(
       client: HostPort(host: host, port: clientPort), peer: HostPort(host: host, port: peerPort),

@@ -112,8 +112,8 @@ struct AddressCommand: AsyncParsableCommand {
       }
       guard try await ServiceAddressPoller(client, connection.timeout).until(hasMoved) else {
         throw CommandFailure(
-          "\(address) is not on node \(to) yet; run `kvctl address ls` to see why. A witness, "
-            + "or a node without addresses.networks, holds no address")
+          "\(address) is not on node \(to) yet, and the move stays pending; run `kvctl address "
+            + "ls` to see why. A witness, or a node without addresses.networks, holds no address")
       }
       guard found?.hook != nil || found?.definition?.unit != nil else { return }
       // Check after a second that the address is still on the new node. Its hook or systemd unit

@@ -75,7 +75,7 @@ struct DefinitionOptions<Fields: OptionFields>: ParsableArguments, CustomReflect
     for (key, list) in values where key == "backends" {
       for text in list.split(separator: ",") where LoadBalancerConfig.Backend(text) == nil {
         throw ValidationError(
-          "--backends: '\(text)' is not IP:PORT, or IP:PORT=WEIGHT with a weight from 0 to 32")
+          "--backends: '\(text)' is not IP:PORT, or IP:PORT=WEIGHT with a weight from 0 to 1000")
       }
     }
   }

@@ -97,6 +97,19 @@ struct ServiceAddressController: Sendable {
 
   func isServing(_ address: IPAddress) -> Bool { holder.isServing(address) }
 
+  func isSound(_ address: IPAddress) -> Bool { holder.isSound(address) }
+
+  mutating func setPaths(_ verdicts: SortedMap<IPAddress, PathVerdict>, at now: Instant) {
+    holder.setPaths(verdicts, at: now)
+  }
+
+  var riskCondition: NodeCondition? {
+    holder.warning.map { address, text, count in
+      NodeCondition(
+        .addressAtRisk, "\(text) (\(address)\(count > 1 ? " and \(count - 1) more" : ""))")
+    }
+  }
+
   /// Nil except on the leader.
   func overview(_ node: ReplicaState) -> ServiceAddressOverview? {
     guard node.isEstablishedLeader else { return nil }

@@ -22,6 +22,8 @@ struct VIPController: Sendable {
   /// The latest release of the virtual IP reported by a previous holder or its vipguard helper.
   private var released: VIPRelease?
   var unverifiedReason: String?
+  /// Why the probes show that clients do not reach the VIP, while this node stays fit to lead.
+  var outage: String?
   private var failures = VIPFailureTracker()
   /// Publishes this node's client connections on the virtual IP to its peers.
   private var flowPublisher: VIPConnectionPublisher
@@ -39,6 +41,7 @@ struct VIPController: Sendable {
   }
 
   var isHeld: Bool { ownership.isHolding }
+  var isOnInterface: Bool { leasePolicy?.tier == .gate || leasePolicy?.tier == .lifetime }
 
   var nextDeadline: Instant {
     guard isHeld else { return ownership.nextDeadline }
@@ -208,7 +211,7 @@ struct VIPController: Sendable {
   /// What keeps this node from serving the virtual IP, if anything.
   func condition(_ addressProblem: String?, at now: Instant) -> NodeCondition? {
     guard leasePolicy != nil else { return nil }
-    if isHeld, let addressProblem {
+    if isHeld, let addressProblem = addressProblem ?? outage {
       return NodeCondition(.vipBlocked, "\(ReleasedRemarks.vipBlockedPrefix): \(addressProblem)")
     }
     if isHeld, let reason = unverifiedReason {

@@ -12,7 +12,10 @@ struct LeaderEligibilityTracker: Sendable {
   /// When the pending hard state write began.
   var hardStatePendingSince: Instant?
   /// The reason that this host cannot hold the virtual IP, if any.
-  private(set) var addressProblem: String?
+  var addressProblem: String? { hostProblem ?? pathProblem }
+  private var hostProblem: String?
+  /// The same, as the members' probes show it.
+  var pathProblem: String?
   var isCertificateInvalid = false
   /// Whether the periodic probe of the disk, which also reads, is overdue.
   var isProbeHung = false
@@ -50,7 +53,7 @@ struct LeaderEligibilityTracker: Sendable {
   /// clears the leadership penalty for earlier failures to acquire the address, because the
   /// resolved problem presumably caused those failures.
   mutating func setAddressProblem(_ addressProblem: String?) {
-    self.addressProblem = addressProblem
+    hostProblem = addressProblem
     if addressProblem == nil { clearFailures() }
   }
 

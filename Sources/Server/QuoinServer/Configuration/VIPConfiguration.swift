@@ -104,10 +104,10 @@ enum VIPConfiguration: Hashable, Sendable {
       }
       addresses.append(address)
     }
-    guard (1...GuardProtocol.Limits.addresses).contains(addresses.count) else {
+    guard (1...GuardProtocol.Limits.vips).contains(addresses.count) else {
       throw .invalidValue(
         .vipAddress, list.joined(separator: ", "),
-        "1 to \(GuardProtocol.Limits.addresses) addresses")
+        "1 to \(GuardProtocol.Limits.vips) addresses")
     }
     let port = values[.vipPort] ?? "\(client.port)"
     guard let port = UInt16(port), port > 0 else {

@@ -6,6 +6,7 @@ import Logging
 import NIOCore
 import NodeRuntime
 import RaftCore
+import RaftTypes
 import Replica
 import VirtualIP
 import WriteAheadLog
@@ -41,6 +42,7 @@ final class LocalServiceAddressManager: ServiceAddressDriver {
       case .service(let address, let event): replica?.enqueue(.service(address, event))
       case .serviceExpiryMargin(let margin): replica?.enqueue(.serviceExpiryMargin(margin))
       case .balancer(let update): replica?.enqueue(.balancer(update))
+      case .path(let report): replica?.enqueue(.path(report))
       case .vip, .vipTier, .vipProblem, .vipUnverified, .servesVIP, .drainVIP, .resumeVIP,
         .vipDrained:
         break
@@ -87,6 +89,8 @@ extension Store {
     let query = RangeQuery(
       range: .prefix(Array(prefix.utf8)[...]), limit: UInt32(2 * LoadBalancerConfig.maxBackends),
       maxBytes: 1 << 20)
-    return try? read(query).items.map { BackendRegistration(key: $0.key, value: $0.value) }
+    return try? read(query).items.map {
+      BackendRegistration(key: $0.key, value: $0.value, allowsLargeWeight: level >= .pathProbes)
+    }
   }
 }

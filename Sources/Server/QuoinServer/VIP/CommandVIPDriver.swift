@@ -116,7 +116,7 @@ final class CommandVIPDriver: VIPDriver {
     case .drain: drainer.runAllSteps { self.submit(.addressDrained) }
     case .resume: if term != nil { drainer.resume() }
     // The operator's program is responsible for any announcements.
-    case .probe, .announce, .tickle: break
+    case .probe, .announce, .tickle, .checkPath: break
     }
     return nil
   }

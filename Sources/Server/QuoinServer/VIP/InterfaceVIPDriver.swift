@@ -75,6 +75,7 @@ final class InterfaceVIPDriver: VIPDriver {
   }
 
   func perform(_ action: VIPHostAction) -> EventLoopFuture<Void>? {
+    if action == .checkPath, resetting != nil { return nil }
     if action != .release {
       // The host must see the actions in order.
       finishReset()
@@ -111,6 +112,7 @@ final class InterfaceVIPDriver: VIPDriver {
     case .vipTier(let tier): submit(.addressLeasePolicy(VIPConfiguration.leasePolicy(tier, times)))
     case .vipProblem(let reason): problem.update(reason, log, submit)
     case .vipUnverified(let reason): submit(.addressUnverified(reason))
+    case .path(let report): submit(.path(report))
     case .servesVIP(true): listeners.admitToVirtualAddress()
     case .servesVIP(false):
       drainer.cancel()

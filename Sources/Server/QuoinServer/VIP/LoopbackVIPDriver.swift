@@ -97,7 +97,7 @@ final class LoopbackVIPDriver: VIPDriver {
         submit(.address(.lost(term, .deleted)))
       }
     // A bound loopback socket has no lease and needs no announcements.
-    case .probe, .renew, .announce, .tickle: break
+    case .probe, .renew, .announce, .tickle, .checkPath: break
     }
     return nil
   }

@@ -1,0 +1,119 @@
+package import ClientProtocol
+package import Determinism
+package import NetworkTypes
+package import RaftTypes
+
+/// Schedules this node's probes of the VIP and the service addresses within one budget, and judges
+/// this node by all members' results (decision 86). None of it bears on safety.
+package struct PathMonitor: Sendable {
+  package struct Subject: Hashable, Sendable {
+    package var holder: NodeID?
+    /// The assignment, or the Raft term for the VIP.
+    package var assignment: UInt64
+    /// Changes with the definition.
+    var version: UInt64 = 0
+    /// The frames and connections of one probe.
+    var cost = 1
+    /// False if the address must stay whatever the probes show.
+    var mayMove = true
+
+    package init(holder: NodeID?, assignment: UInt64) {
+      (self.holder, self.assignment) = (holder, assignment)
+    }
+
+    package init(_ entry: ServiceAddressEntry) {
+      self.init(holder: entry.hold?.node, assignment: entry.hold?.number ?? 0)
+      version = entry.service.version
+      mayMove = entry.service.policy != .follow && entry.hold?.pin == nil
+      cost = entry.service.options.balancers.reduce(entry.service.addresses.count) {
+        $0 + ($1.isUDP ? 0 : !$1.isDirect ? 1 : max($1.backends.count, $1.prefix == nil ? 0 : 8))
+      }
+    }
+
+    /// The share of the budget that one probe takes.
+    var share: TimeSpan { max(Limits.probeSpacing, Limits.probeCost * UInt64(cost)) }
+  }
+
+  private let node: NodeID
+  private var paths = SortedMap<IPAddress, PathEvidence>()
+  private var period = Limits.probePeriod
+  private var nextProbe = Instant.distantFuture
+  private var budgetFreeAt = Instant(nanoseconds: 0)
+  /// The addresses with a verdict, or with evidence that may lead to one.
+  private var suspects: [IPAddress] = []
+  private var nextJudgment = Instant.distantFuture
+  package private(set) var verdicts = SortedMap<IPAddress, PathVerdict>()
+
+  package init(node: NodeID) { self.node = node }
+
+  package var nextDeadline: Instant { min(nextProbe, nextJudgment) }
+
+  /// Sets the addresses to probe. A move or a change is probed as soon as it has settled.
+  package mutating func update(_ subjects: SortedMap<IPAddress, Subject>, at now: Instant) {
+    paths.removeAll { address, _ in subjects[address] == nil }
+    for (address, subject) in subjects {
+      if paths[address] == nil { paths[address] = PathEvidence(subject, on: node, at: now) }
+      _ = paths.update(address) { $0.update(subject, at: now) }
+    }
+    period = max(Limits.probePeriod, subjects.values.reduce(.zero) { $0 + $1.share })
+    nextProbe = max(budgetFreeAt, now)
+    if !suspects.isEmpty { nextJudgment = now }
+  }
+
+  /// Records whether this node holds the address and knows of no problem of its own.
+  package mutating func setServing(_ address: IPAddress, _ isServing: Bool, at now: Instant) {
+    _ = paths.update(address) { $0.setServing(isServing, at: now) }
+  }
+
+  /// The address to probe now. Probes take half of the budget, so that urgent ones fit in between.
+  package mutating func takeDueProbe(at now: Instant) -> IPAddress? {
+    guard now >= nextProbe else { return nil }
+    var first: (address: IPAddress, dueAt: Instant, share: TimeSpan)?
+    for (address, path) in paths where path.dueAt < first?.dueAt ?? .distantFuture {
+      first = (address, path.dueAt, path.subject.share)
+    }
+    guard let first, now >= first.dueAt else {
+      nextProbe = first?.dueAt ?? .distantFuture
+      return nil
+    }
+    budgetFreeAt = now + first.share / 2
+    nextProbe = budgetFreeAt
+    _ = paths.update(first.address) { [period] in $0.beginProbe(next: now + period, at: now) }
+    return first.address
+  }
+
+  /// Takes the result of this node's probe, and returns what to send, unless it is outdated.
+  package mutating func complete(_ result: PathReport, at now: Instant) -> PathReport? {
+    guard let assignment = paths.update(result.address, { $0.endProbe() }) ?? nil else {
+      return nil
+    }
+    var report = result
+    report.assignment = assignment
+    receive(report, from: node, at: now)
+    report.newlyWorking = []
+    return report
+  }
+
+  package mutating func receive(_ report: PathReport, from sender: NodeID, at now: Instant) {
+    guard let isSuspect = paths.update(report.address, { $0.record(report, from: sender, at: now) })
+    else { return }
+    if isSuspect, !suspects.contains(report.address) { suspects.append(report.address) }
+    guard suspects.contains(report.address) else { return }
+    nextJudgment = now
+    nextProbe = max(budgetFreeAt, now)
+  }
+
+  /// Updates `verdicts`, and returns whether they have changed.
+  package mutating func judge(at now: Instant) -> Bool {
+    guard now >= nextJudgment else { return false }
+    var found = SortedMap<IPAddress, PathVerdict>()
+    suspects = suspects.filter { address in
+      let result = paths.update(address) { [period] in $0.judge(period: period, at: now) }
+      found[address] = result?.verdict
+      return result?.isSuspect == true
+    }
+    nextJudgment = suspects.isEmpty ? .distantFuture : now + Limits.pathJudgment
+    defer { verdicts = found }
+    return found != verdicts
+  }
+}
