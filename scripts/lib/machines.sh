@@ -30,3 +30,14 @@ download() {
   (cd "$directory.partial" && apt-get download -qq "$@")
   mv "$directory.partial" "$directory"
 }
+
+# download_for_image NAME PACKAGE...: like download, but apt works out the dependencies.
+download_for_image() {
+  local directory=$cache/$1
+  [[ ! -d $directory ]] || return 0
+  mkdir -p "$directory.partial/partial"
+  apt-get -qq install --yes --download-only --no-install-recommends \
+    -o Dir::State::status="$image/var/lib/dpkg/status" -o Dir::Cache::archives="$directory.partial" \
+    "${@:2}" >/dev/null
+  mv "$directory.partial" "$directory"
+}

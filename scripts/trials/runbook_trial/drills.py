@@ -16,6 +16,7 @@ from fault_drill import FaultDrill
 from host_drill import HostDrill
 from interference_drill import InterferenceDrill
 from maintenance_drill import MaintenanceDrill
+from neighbor_drill import NeighborDrill
 from nspawn import Failed, Machine, prepare_network, wait_until
 from pair_drill import PairDrill
 from permission_drill import PermissionDrill
@@ -24,7 +25,7 @@ from placement_drill import PlacementDrill
 from protocol_drill import ProtocolDrill
 from routing_drill import RoutingDrill
 from runbook import PASSWORD, Runbook, expect, rejected
-from service_cluster import ServiceCluster
+from service_cluster import RELEASE, ServiceCluster
 from service_drill import ServiceDrill
 from site_drill import SiteDrill
 from throughput_drill import ThroughputDrill
@@ -44,7 +45,9 @@ _SERVICE_DRILLS: dict[str, Callable[[ServiceCluster, int], None]] = {
     "permissions": lambda cluster, _: PermissionDrill(cluster).run(),
     "routing": lambda cluster, _: RoutingDrill(cluster).run(),
     "pair": lambda cluster, _: PairDrill(cluster).run(),
-    "upgrade": lambda cluster, _: UpgradeDrill(cluster).run(),
+    "upgrade": lambda cluster, _: UpgradeDrill(cluster, RELEASE).run(),
+    "upgrade-0.3": lambda cluster, _: UpgradeDrill(cluster, "7fc41384").run(),
+    "neighbors": lambda cluster, _: NeighborDrill(cluster).run(),
     "basics": lambda cluster, _: ServiceDrill(cluster).run(),
     "units": lambda cluster, _: UnitDrill(cluster).run(),
     "placement": lambda cluster, _: PlacementDrill(cluster).run(),

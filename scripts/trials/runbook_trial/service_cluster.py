@@ -49,9 +49,15 @@ class ServiceCluster:
     def can_install(self, program: str) -> bool:
         return (self._debs / program).is_dir()
 
-    def install(self, machine: Machine, program: str) -> None:
+    def install(self, machine: Machine, program: str, resolves: bool = False) -> None:
+        """With `resolves`, apt finds the order in which the packages must be installed."""
         shutil.copytree(self._debs / program, machine.root / "root" / program)
-        machine.must(f"dpkg --install {program}/*.deb")
+        if not resolves:
+            machine.must(f"dpkg --install {program}/*.deb")
+            return
+        # apt takes a package that its lists name from its cache or the network, not from a path.
+        machine.must(f"cp {program}/*.deb /var/cache/apt/archives")
+        machine.must(f"apt-get install --yes --no-install-recommends ./{program}/*.deb")
 
     def create(self, haproxy: str = "") -> None:
         """Runs the documented setup. `haproxy` is added to Debian's configuration of it."""

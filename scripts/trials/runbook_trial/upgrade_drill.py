@@ -1,4 +1,4 @@
-"""An upgrade from the last release, and a rollback, under a VIP, a managed unit and a balancer."""
+"""An upgrade from a release, and a rollback, under a VIP, a managed unit, a balancer and a pin."""
 
 import contextlib
 import json
@@ -12,7 +12,7 @@ from runbook import expect
 from service_cluster import HOST_NAME_FRONTEND, RELEASE, WEB, ServiceCluster, script
 from testbed.skips import report_skip
 
-_VIP, _BALANCER = "10.0.0.100", "10.0.0.101"
+_VIP, _BALANCER, _PINNED = "10.0.0.100", "10.0.0.101", "10.0.0.102"
 _PROGRAMS = ("kvnode", "vipguard")
 
 
@@ -20,32 +20,34 @@ def _property(machine: Machine, program: str, name: str) -> int:
     return int(machine.must(f"systemctl show -p {name} --value quoin-{program}"))
 
 
-def _is_released(machine: Machine, program: str) -> bool:
+def _is_of(release: str, machine: Machine, program: str) -> bool:
     """Whether the running process, rather than the installed file, is that of the release."""
-    return RELEASE in machine.must(f"/proc/{_property(machine, program, 'MainPID')}/exe --version")
+    return release in machine.must(f"/proc/{_property(machine, program, 'MainPID')}/exe --version")
 
 
 def _tables(machine: Machine) -> set[str]:
+    """The guards' tables. The routing filter's stays until a reboot, as forwarding does."""
     with machine.in_network("nft", "list", "tables") as nft:
-        return set(re.findall(r"quoin\w+", nft.communicate()[0]))
+        return set(re.findall(r"quoin\w+", nft.communicate()[0])) - {"quoin_no_routing"}
 
 
 class UpgradeDrill:
-    def __init__(self, cluster: ServiceCluster) -> None:
-        self._cluster = cluster
+    def __init__(self, cluster: ServiceCluster, release: str) -> None:
+        self._cluster, self._release = cluster, release
+        self._pins = [] if release == RELEASE else [_PINNED]
         self._observers: dict[str, subprocess.Popen[str]] = {}
         self._writes = 0
 
     def run(self) -> None:
         cluster = self._cluster
-        if not cluster.can_install(RELEASE):
-            report_skip(f"the upgrade: needs {RELEASE} in git, and its binaries in QUOIN_RELEASED")
+        if not cluster.can_install(self._release):
+            report_skip(f"the upgrade: needs {self._release} in git and in QUOIN_RELEASED")
             return
         with contextlib.ExitStack() as stack:
             stack.enter_context(cluster.traffic(cluster.server, "serve", 8081))
             self._create()
             lists = [host.unit_processes("haproxy") for host in cluster.hosts]
-            for address in (_VIP, WEB, _BALANCER):
+            for address in (_VIP, WEB, _BALANCER, *self._pins):
                 observer = (*script("overlap_observer.py"), address, cluster.client.address, *lists)
                 self._observers[address] = stack.enter_context(cluster.client.in_network(*observer))
             self._upgrade_and_roll_back()
@@ -55,13 +57,17 @@ class UpgradeDrill:
         cluster = self._cluster
         for node in cluster.nodes:
             node.must("dpkg --purge quoin")
-            cluster.install(node, RELEASE)
+            cluster.install(node, self._release)
         cluster.create(HOST_NAME_FRONTEND)
         for host in cluster.hosts:
             host.must(f"kvctl setup --balancer --vip {_VIP}")
             cluster.wait_for_all_nodes()
         run = cluster.witness.must
         run(f"kvctl balancer add shop {_BALANCER}:80 --backends {cluster.server.address}:8081")
+        for address in self._pins:
+            run(f"kvctl address add {address} --nodes 1,2")
+            cluster.wait_for_standby(address)
+            run(f"kvctl address pin {address}")
         files = "root-password n1/tls/authority.pem"
         cluster.nodes[0].must(f"cd /var/lib/quoin && cp {files} /mnt/offsite")
         self._wait_for_service()
@@ -84,6 +90,9 @@ class UpgradeDrill:
         with self._step("Raise the feature level", n1):
             self._cluster.wait_for("kvctl status", "all nodes support feature level 6")
             expect(n1.must("kvctl cluster upgrade"), "level 6")
+        for address in self._pins:
+            witness.must(f"kvctl address unpin {address}")
+        self._pins = []
         with self._step("A power cut at the new level", n2):
             n2.cut_power()
             self._wait_for_service()
@@ -104,7 +113,7 @@ class UpgradeDrill:
 
     def _roll_back(self, node: Machine) -> None:
         with self._step("Roll back", node, *_PROGRAMS):
-            node.must(f"dpkg --install {RELEASE}/*.deb")
+            node.must(f"dpkg --install {self._release}/*.deb")
 
     @contextlib.contextmanager
     def _step(self, title: str, node: Machine, *released: str) -> Iterator[None]:
@@ -113,8 +122,11 @@ class UpgradeDrill:
         self._move_everything(node)
         yield
         self._wait_for_service()
-        if tuple(name for name in _PROGRAMS if _is_released(node, name)) != released:
-            raise Failed(f"exactly {released} should be of {RELEASE}")
+        if tuple(name for name in _PROGRAMS if _is_of(self._release, node, name)) != released:
+            raise Failed(f"exactly {released} should be of {self._release}")
+        for address in self._pins:
+            expect(self._cluster.witness.must("kvctl address ls"), ", pinned")
+            self._cluster.holder(address)
         self._move_everything(node)
         for host in self._cluster.hosts:
             self._check_tables(host)
@@ -151,15 +163,15 @@ class UpgradeDrill:
         wait_until("a response through the balancer", lambda: run(echo).text == "8081\n")
 
     def _check_tables(self, host: Machine) -> None:
-        """The release names its tables after addresses; later guards after their own run."""
+        """1b4cc6d names its tables after addresses; later guards after their own run."""
         tables = _tables(host)
-        current = {name for name in tables if name.startswith("quoin_guard_")}
-        if _is_released(host, "vipguard"):
+        current = {name for name in tables if name.startswith(("quoin_guard_", "quoin_resets_"))}
+        if _is_of(RELEASE, host, "vipguard"):
             is_clean = bool(tables) and not current
         else:
-            is_clean = len(tables) == len(current) == 1
+            is_clean = tables == current and len({name.split("_")[2] for name in current}) <= 1
         if not is_clean:
-            raise Failed(f"{host.name} has stale or missing nftables tables: {tables}")
+            raise Failed(f"{host.name} has stale nftables tables: {tables}")
 
     def _check_observers(self) -> None:
         for address, observer in self._observers.items():
