@@ -245,6 +245,17 @@ struct HostedPinTests {
     #expect(host.pin == .absent && host.health?.state == .healthy)
   }
 
+  @Test("a new assignment repeats a probe that was answered")
+  func probesAgain() throws {
+    let host = try withoutItsPin()
+    host.reply(.detected(HardwareAddress(bytes: [2, 0, 0, 0, 0, 9])))
+    host.entry.hold?.number = 12
+    host.update()
+    #expect(host.pin == .unknown && host.requests == [.detect, .detect, .detect])
+    host.reply(.detected(nil))
+    #expect(host.pin == .absent && host.health?.state == .healthy)
+  }
+
   @Test("a forced pin probes first", arguments: [nil, HardwareAddress(bytes: [2, 0, 0, 0, 0, 9])])
   func forced(answer: HardwareAddress?) throws {
     let host = try ScriptedHost { $0.hook = "route" }

@@ -165,7 +165,7 @@ package enum SimulatorExemption: String, Exemption {
     case .forcedPinSuperseded:
       "A committed pin that the survivor did not know may win over a forced one."
     case .rejectedPinBlocksHolder:
-      "A rebooted holder's probe finds a forced pin that is then rejected, so it needs a restart."
+      "Below level 6, a holder whose probe has found a rejected pin needs a restart."
     case .noStandbyNamed: "Status names no standby, so no takeover can be demanded."
     case .quorumCannotElect:
       "Only the stopped nodes can repair the survivors' torn or corrupt logs."

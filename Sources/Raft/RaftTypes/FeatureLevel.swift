@@ -26,6 +26,8 @@ public struct FeatureLevel: Comparable, Hashable, Sendable, CustomStringConverti
   /// The first level at which members probe each other's addresses, and with large weights and
   /// groups.
   package static let pathProbes = FeatureLevel(6)
+  /// The first level at which a pinned holder probes again after another member's pin has ended.
+  package static let repeatedPinProbes = FeatureLevel(6)
   package static let quotas = FeatureLevel(6)
 
   @inlinable public static func < (a: FeatureLevel, b: FeatureLevel) -> Bool { a.number < b.number }

@@ -36,6 +36,30 @@ struct PinConfirmationTests {
     #expect(step(.absent, applied: 9, isRestored: true) == .wait)
   }
 
+  @Test(
+    "a blocked holder gets one new assignment when a rejected pin is gone", arguments: [5, 6],
+    [1, 2])
+  func rival(level: UInt8, run: UInt64) {
+    var harness = SchedulerHarness(level: level)
+    let address = harness.entries[0].service.address
+    harness.entries[0].hold = AddressAssignment(
+      number: 5, node: NodeID(1), life: run, linger: .zero, since: .zero, reason: .free)
+    harness.entries[0].hold?.pin = AddressPin(at: LogIndex(9))
+    harness.health[1] = ServiceHealth(.unable, "another host answers")
+    harness.commit()
+    func assignment(whileNode2Reports pin: HostPin) -> UInt64? {
+      harness.editReport = { $1.pins[address] = [1: .unknown, 2: pin][$0] ?? .absent }
+      harness.run(seconds: 20)
+      return harness.entries[0].hold?.number
+    }
+    #expect(assignment(whileNode2Reports: .absent) == 5)
+    #expect(assignment(whileNode2Reports: .present(.init(number: 3, isForced: true))) == 5)
+    #expect(assignment(whileNode2Reports: .unknown) == 5)
+    let renewed = assignment(whileNode2Reports: .absent)
+    #expect((renewed != 5) == (level == 6))
+    #expect(assignment(whileNode2Reports: .absent) == renewed && harness.holder == 1)
+  }
+
   @Test("a holder does not report absence while its request to pin is in flight")
   func inFlight() {
     var pin = LocalPinState()

@@ -78,6 +78,10 @@ struct SchedulerHarness {
     for (i, entry) in entries.enumerated() {
       if case .recall(entry.service.address, _) = operation { entries[i].hold?.isRecalled = true }
       if case .confirm(entry.service.address, _) = operation { entries[i].hold?.retired = nil }
+      if case .pin(entry.service.address, .adopt(_, let next, false)) = operation {
+        entries[i].hold?.number = index.next.number
+        entries[i].hold?.life = next.life
+      }
       guard case .pass(entry.service.address, _, let next) = operation else { continue }
       entries[i].end(at: .zero)
       guard let next else { continue }

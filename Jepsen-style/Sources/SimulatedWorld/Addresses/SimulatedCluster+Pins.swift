@@ -92,7 +92,9 @@ extension SimulatedCluster {
       self.pinState(of: address) == .pinned && self.fleet?.isReachable(address) == true
     }
     try expect("neither pin of \(address) serves") {
-      serves() || blockedHolder(of: address) != nil && fleet?.holders(of: address) == []
+      serves()
+        || blockedHolder(of: address) != nil && fleet?.holders(of: address) == []
+          && leader?.process?.replica.state.store.level ?? .newest < .repeatedPinProbes
     }
     guard let holder = blockedHolder(of: address), !serves() else { return }
     exempt(.rejectedPinBlocksHolder)

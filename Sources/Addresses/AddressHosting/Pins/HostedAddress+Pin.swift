@@ -128,9 +128,8 @@ extension HostedAddress {
   private mutating func checkPreviousHost(_ context: inout HostingContext) {
     // A stopping node has no entry, which must not turn into a confirmation.
     guard let entry else { return }
-    pinning.previousHost.update(
-      isPinnedToNode: entry.hold?.pin != nil && entry.hold?.node == settings.node,
-      isHeld: hold != nil)
+    let isOwn = entry.hold?.pin != nil && entry.hold?.node == settings.node
+    pinning.previousHost.update(pinned: isOwn ? entry.hold?.number : nil, isHeld: hold != nil)
     guard pinning.previousHost.isBlocking else { return }
     let isUsable = guarded?.channel.readiness(.addressUsable, at: context.now).status == .isTrue
     if pinning.previousHost.takeDueProbe(canProbe: isUsable) {

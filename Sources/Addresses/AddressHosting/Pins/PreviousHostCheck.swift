@@ -6,7 +6,8 @@ internal import RaftTypes
 ///
 /// Either the host has rebooted, or the node's data has moved and its previous host still has the
 /// pin. Until the probes go unanswered, the node neither claims the address nor confirms an unpin.
-/// An answer is final, because later silence may be a partition, which a pin outlasts.
+/// An answer is final for the assignment, because later silence may be a partition, which a pin
+/// outlasts. The leader makes a new assignment if the answer may have come from a rejected pin.
 struct PreviousHostCheck: Sendable {
   private enum State: Equatable {
     case unneeded, waiting, probing, passed
@@ -14,15 +15,18 @@ struct PreviousHostCheck: Sendable {
   }
 
   private var state = State.unneeded
+  private var assignment: UInt64?
 
   var isBlocking: Bool { state != .unneeded && state != .passed }
 
-  mutating func update(isPinnedToNode: Bool, isHeld: Bool) {
+  /// - Parameter pinned: the assignment, if it is pinned to this node.
+  mutating func update(pinned: UInt64?, isHeld: Bool) {
+    defer { assignment = pinned }
     if isHeld {
       state = .passed
-    } else if !isPinnedToNode {
+    } else if pinned == nil {
       state = .unneeded
-    } else if state == .unneeded {
+    } else if state == .unneeded || isBlocking && pinned != assignment {
       state = .waiting
     }
   }

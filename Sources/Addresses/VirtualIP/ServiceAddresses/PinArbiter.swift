@@ -15,12 +15,18 @@ struct PinArbiter {
     case adopt(ServiceAddressOperation.Assignment, isForced: Bool, awaitsLease: Bool)
   }
 
+  /// A member that had a pin of its own during another node's pinned assignment.
+  struct Rival: Hashable, Sendable {
+    let node: NodeID
+    let assignment: UInt64
+  }
+
   let reports: SortedMap<NodeID, CandidateHealthRecord>
   let subleases: AddressLeaseExpiryTracker
   let now: Instant
 
   /// Nil if the address is subject to ordinary placement.
-  func step(for entry: ServiceAddressEntry) -> Step? {
+  func step(for entry: ServiceAddressEntry, after rival: Rival? = nil) -> Step? {
     let (address, hold) = (entry.service.address, entry.hold)
     for (node, received) in reports where hold?.pin == nil || hold?.node != node {
       guard let record = pin(of: address, on: node).record, accepts(record, on: node, entry) else {
@@ -31,9 +37,17 @@ struct PinArbiter {
     }
     guard let hold, let committed = hold.pin else { return nil }
     let found = pin(of: address, on: hold.node)
-    guard let report = reports[hold.node]?.report, found != .unknown,
-      found != .absent || !committed.isRestored
+    guard let received = reports[hold.node], found.record != nil || !committed.isRestored
     else { return .wait }
+    let report = received.report
+    guard found != .unknown else {
+      // The holder's probe may have found the rival. A new assignment makes it probe again.
+      guard let rival, rival.assignment == hold.number, pin(of: address, on: rival.node) == .absent,
+        received.state(for: address, at: now) == .unable
+      else { return .wait }
+      return .adopt(
+        assignment(to: hold.node, report), isForced: false, awaitsLease: !isRenewed(hold))
+    }
     // A holder that has not applied the request to unpin may be about to pin. A restarted one
     // probes for its previous host only once it has applied the pin and its assignment.
     let isCurrent = report.appliedIndex ?? .zero >= max(committed.index, LogIndex(hold.number))

@@ -21,6 +21,7 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
   private var proposals = SortedMap<IPAddress, PendingAssignment>()
   /// When each unassigned address began waiting for the candidates' first health results.
   private var unassignedSince = SortedMap<IPAddress, Instant>()
+  private var rivals = SortedMap<IPAddress, PinArbiter.Rival>()
   private var downtimes = AddressDowntimeTracker()
   private var evidence = PlacementEvidence()
   private var takeovers: UnitTakeoverTracker
@@ -47,6 +48,7 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     subleases.retain(entries, through: index.number)
     let isAssigned = SortedMap(entries.map { ($0.service.address, $0.hold != nil) })
     proposals.removeAll { address, _ in isAssigned[address] == nil }
+    rivals.removeAll { address, _ in isAssigned[address] != true }
     downtimes.retain { isAssigned[$0] != nil }
     unassignedSince.removeAll { address, _ in isAssigned[address] != false }
   }
@@ -99,6 +101,11 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     takeovers.handleReport(report, from: node, at: now)
     var allowed: [UInt64] = []
     for entry in entries {
+      if let hold = entry.hold, hold.pin != nil, hold.node != node,
+        report.pins[entry.service.address]?.record != nil
+      {
+        rivals[entry.service.address] = .init(node: node, assignment: hold.number)
+      }
       guard let assignment = entry.hold, assignment.node == node, assignment.life == report.life,
         !assignment.isRecalled
       else { continue }
@@ -189,7 +196,8 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
       isPinned: pins(at: now).isPinnedOnAnyHost)
     return (cluster.level >= .outageHistory ? resumed : [])
       + entries.compactMap { entry in
-        if let step = pins(at: now).step(for: entry) {
+        let rival = cluster.level >= .repeatedPinProbes ? rivals[entry.service.address] : nil
+        if let step = pins(at: now).step(for: entry, after: rival) {
           return makeOperation(step, entry, cluster, at: now)
         }
         guard let decision = decisions[entry.service.address] else { return nil }
