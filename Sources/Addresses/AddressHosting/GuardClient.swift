@@ -230,6 +230,13 @@ struct GuardClient: Sendable {
 
   // MARK: Replies
 
+  /// Whether the event only renews the evidence for a condition that is true.
+  func isRepetition(_ event: HostingEvent, at now: Instant) -> Bool {
+    guard event.source == id, case .reply(_, .condition(let new)) = event else { return false }
+    let old = condition(new.kind, at: now)
+    return new.status == .isTrue && old.status == .isTrue && old.reason == new.reason
+  }
+
   mutating func handle(_ event: HostingEvent, _ context: inout HostingContext) -> Change? {
     guard event.source == id else { return nil }
     switch event {

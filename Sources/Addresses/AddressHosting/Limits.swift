@@ -64,4 +64,7 @@ enum Limits {
   /// More paths than one address can have at a time, so that those of old definitions are
   /// forgotten.
   static let rememberedPaths = 4096
+
+  /// How often a healthy address is reconciled while vipguard only repeats its conditions.
+  static let reconcileIntervalAtRest = TimeSpan.milliseconds(900)
 }

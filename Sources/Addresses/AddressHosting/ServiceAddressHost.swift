@@ -110,7 +110,8 @@ package struct ServiceAddressHost: HostReconciler, Sendable {
       for address in addresses.keys { step(address, at: now) { $0.handle(event, &$1) } }
       return
     }
-    if let address = context.owners[source] { step(address, at: now) { $0.handle(event, &$1) } }
+    guard let address = context.owners[source] else { return }
+    step(address, at: now, after: event) { $0.handle(event, &$1) }
   }
 
   package mutating func tick(at now: Instant) {
@@ -130,12 +131,14 @@ package struct ServiceAddressHost: HostReconciler, Sendable {
   package mutating func takeActions() -> [HostingAction] { context.takeActions() }
 
   private mutating func step(
-    _ address: IPAddress, at now: Instant,
+    _ address: IPAddress, at now: Instant, after event: HostingEvent? = nil,
     _ change: (inout HostedAddress, inout HostingContext) -> Void
   ) {
     (context.now, context.owner) = (now, address)
     let isFinished = addresses.update(address) { hosted in
+      let isRoutine = event.map { hosted.isRoutine($0, at: now) } == true
       change(&hosted, &context)
+      if isRoutine { return false }
       hosted.reconcile(&context)
       nextDeadline = min(nextDeadline, hosted.nextDeadline)
       return hosted.isFinished(at: now)

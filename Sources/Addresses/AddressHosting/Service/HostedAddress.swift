@@ -44,6 +44,7 @@ struct HostedAddress: Sendable {
   /// tries another host first.
   private var penalty: (health: ServiceHealth, until: Instant)?
   private var transientRejections = 0
+  private var reconciledAt = Instant(nanoseconds: 0)
   private var reportedHealth: ServiceHealth?
   private var isNodeStopping = false
   private var noticeSentBy = Instant(nanoseconds: 0)
@@ -172,6 +173,13 @@ struct HostedAddress: Sendable {
     guarded?.channel.register(.assignment(hold.term.number), &context)
   }
 
+  /// Whether the event only repeats good news, soon after a reconciliation. Most events at rest do.
+  func isRoutine(_ event: HostingEvent, at now: Instant) -> Bool {
+    guard now < reconciledAt + Limits.reconcileIntervalAtRest, reportedHealth?.state == .healthy
+    else { return false }
+    return guarded?.channel.isRepetition(event, at: now) == true
+  }
+
   mutating func handle(_ event: HostingEvent, _ context: inout HostingContext) {
     if case .peersChanged = event { return registerNotice(&context) }
     let wasUnusable = isAwaitingHandover(at: context.now)
@@ -246,6 +254,7 @@ struct HostedAddress: Sendable {
 
   mutating func reconcile(_ context: inout HostingContext) {
     let now = context.now
+    reconciledAt = now
     if let until = penalty?.until, now >= until { penalty = nil }
     observePin(&context)
     reconcileBalancers(&context)
