@@ -188,12 +188,29 @@ struct PathMonitorTests {
     #expect(blamed.sorted() == expected && (1...3).flatMap(members.verdicts).isEmpty)
   }
 
-  @Test("256 addresses cost a host four probes a second")
+  @Test("256 addresses cost a host a probe a second at rest, and four during an outage")
   func budget() {
     var members = started(addresses: 256)
     members.run(54)
-    let before = members.probes
+    var before = members.probes
+    members.run(256)
+    #expect((3 * 256...3 * 270).contains(members.probes - before))
+    members.result = { _ in Members.report(.resolution) }
+    members.run(75)
+    #expect(members.verdicts(of: 1).count == 256)
+    before = members.probes
     members.run(128)
-    #expect((3 * 500...3 * 512).contains(members.probes - before))
+    #expect((3 * 500...3 * 530).contains(members.probes - before))
+  }
+
+  @Test("one prober's own fault is no outage, although the others' passes are minutes old")
+  func oldPasses() {
+    var members = started(addresses: 256)
+    members.run(600)
+    members.result = { Members.report($0 == 2 ? .balancer : nil) }
+    for _ in 0..<60 {
+      members.run(1)
+      #expect(members.verdicts(of: 1).isEmpty)
+    }
   }
 }

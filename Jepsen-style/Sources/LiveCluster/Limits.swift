@@ -53,6 +53,8 @@ enum Limits {
   /// limits catch regressions from the figures measured on 2 GHz cores.
   static let idleLeaderPercent = 12.0
   static let idleSoleHolderPercent = 19.0
-  /// The ARP rate that a host at rest must stay below. Switches disable ports at 15 a second.
-  static let idleARPFramesPerSecond = 10.0
+  /// The rates that a host at rest must stay below. ARP inspection counts unicast frames too, and
+  /// disables a switch's port at 15 a second.
+  static let idleARPFramesPerSecond = 15.0
+  static let idleBroadcastsPerSecond = 10.0
 }

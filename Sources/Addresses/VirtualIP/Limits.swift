@@ -35,6 +35,12 @@ enum Limits {
   static let probeSpacing = TimeSpan.milliseconds(250)
   static let probeCost = TimeSpan.milliseconds(20)
 
+  /// Beyond 16 addresses and the VIP, routine probes slow down toward one a second while none
+  /// fails. The midpoint is the number of further addresses at which the gap is half of that.
+  static let promptlyProbedAddresses = 17
+  static let probeSpacingAtRest = TimeSpan.seconds(1)
+  static let probeSlowdownMidpoint: UInt64 = 8
+
   /// How soon after a move or a change the address is probed.
   static let probeDelay = TimeSpan.milliseconds(500)
 

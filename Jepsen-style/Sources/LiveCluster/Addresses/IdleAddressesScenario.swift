@@ -4,6 +4,15 @@ internal import RaftTypes
 /// Measures a cluster with the maximum number of service addresses while nothing fails: each host's
 /// processor time and ARP frames, and how often addresses move.
 package struct IdleAddressesScenario {
+  private enum Frames: CaseIterable {
+    case arp, broadcast
+
+    var match: String { self == .arp ? "ether type arp" : "ether daddr ff:ff:ff:ff:ff:ff" }
+    var limit: Double {
+      self == .arp ? Limits.idleARPFramesPerSecond : Limits.idleBroadcastsPerSecond
+    }
+  }
+
   private let lab: ServiceAddressTestHarness
   private let addresses = (0..<256).map { "10.77.\(2 + $0 / 128).\(100 + $0 % 128)" }
   private var hosts: [Int] { lab.lab.plan.hosts }
@@ -32,9 +41,10 @@ package struct IdleAddressesScenario {
     lab.observer.watch(addresses)
     try await lab.settle()
     try lab.require("no address moves, nor the VIP", moves == 0 && elections == 0)
-    try lab.require(
-      "every host sends under \(Limits.idleARPFramesPerSecond) ARP frames in any second",
-      measured.arpRate < Limits.idleARPFramesPerSecond)
+    for (kind, peak) in zip(Frames.allCases, measured.peaks) {
+      try lab.require(
+        "every host sends under \(kind.limit) \(kind) frames in any second", peak < kind.limit)
+    }
     guard !underLoad else { return }
     let leader = try await lab.leadership().leader
     let leaderLimit = onOneNode ? Limits.idleSoleHolderPercent : Limits.idleLeaderPercent
@@ -49,12 +59,14 @@ package struct IdleAddressesScenario {
     for host in hosts {
       try NetworkNamespace(named: TestNetworkTopology.host(host)).sh(
         "ip address add 10.77.2.1\(host)/23 dev eth0")
-      try TestNetworkTopology.bridges.sh(
-        """
-        nft 'table netdev frames { counter h\(host) { }; chain h\(host) {
-          type filter hook ingress device \(TestNetworkTopology.publicPort(host)) priority 0
-          ether type arp counter name h\(host); }; }'
-        """)
+      for kind in Frames.allCases {
+        try TestNetworkTopology.bridges.sh(
+          """
+          nft 'table netdev frames { counter \(kind)\(host) { }; chain \(kind)\(host) {
+            type filter hook ingress device \(TestNetworkTopology.publicPort(host)) priority 0
+            \(kind.match) counter name \(kind)\(host); }; }'
+          """)
+      }
     }
     // The leader has the most work of its own, so it is the worst case for a single holder.
     let leader = try await lab.leadership().leader
@@ -74,39 +86,44 @@ package struct IdleAddressesScenario {
     }
     lab.observer.watch(addresses)
     try await lab.settle()
-    // The announcements of the last claims are not part of the rate at rest.
-    try await Task.sleep(for: .seconds(15))
+    // The announcements and first probes of the last claims are not part of the rate at rest.
+    try await Task.sleep(for: .seconds(40))
   }
 
-  /// Prints a line for each host, and returns their processor use and the highest ARP rate.
+  /// Prints a line for each host, and returns their processor use and each kind's highest rate.
   private func measure(for duration: Duration, _ list: ServiceAddressList) async throws -> (
-    percents: [Double], arpRate: Double
+    percents: [Double], peaks: [Double]
   ) {
-    let (start, times, first) = (
-      ContinuousClock.now, try hosts.map(processorTimes), try arpFrames()
-    )
-    var (last, sampled, peaks) = (first, start, hosts.map { _ in 0.0 })
+    let (start, times, first) = (ContinuousClock.now, try hosts.map(processorTimes), try frames())
+    var (last, sampled, peaks) = (first, start, first.map { $0.map { _ in 0.0 } })
     while sampled < start + duration {
       try await Task.sleep(for: .seconds(1))
-      let (frames, now) = (try arpFrames(), ContinuousClock.now)
+      let (counts, now) = (try frames(), ContinuousClock.now)
       let seconds = (now - sampled) / .seconds(1)
-      peaks = hosts.indices.map { max(peaks[$0], (frames[$0] - last[$0]) / seconds) }
-      (last, sampled) = (frames, now)
+      for kind in counts.indices {
+        peaks[kind] = hosts.indices.map {
+          max(peaks[kind][$0], (counts[kind][$0] - last[kind][$0]) / seconds)
+        }
+      }
+      (last, sampled) = (counts, now)
     }
     func text(_ value: Double) -> String { "\((value * 10).rounded() / 10)" }
     var percents: [Double] = []
     for (index, host) in hosts.enumerated() {
       let used = zip(try processorTimes(host), times[index]).map { ($0 - $1) / (sampled - start) }
       let percent = used.reduce(0, +) * 100
-      let rate = (last[index] - first[index]) / ((sampled - start) / .seconds(1))
+      let rates = Frames.allCases.enumerated().map { kind, name in
+        let rate = (last[kind][index] - first[kind][index]) / ((sampled - start) / .seconds(1))
+        return "\(name) \(text(rate)) (peak \(text(peaks[kind][index])))"
+      }
       let held = list.addresses.count { $0.holder == NodeID(UInt64(host)) }
       lab.emit(
         "node \(host): \(held) addresses, \(text(percent)) % of a core "
           + "(vipguard \(text(used[1] * 100)) %), "
-          + "\(text(rate)) ARP frames a second (peak \(text(peaks[index])))")
+          + "frames a second: \(rates.joined(separator: ", "))")
       percents.append(percent)
     }
-    return (percents, peaks.max() ?? 0)
+    return (percents, peaks.map { $0.max() ?? 0 })
   }
 
   private func processorTimes(_ host: Int) throws -> [Duration] {
@@ -115,15 +132,18 @@ package struct IdleAddressesScenario {
     return times
   }
 
-  private func arpFrames() throws -> [Double] {
+  /// The frames sent so far, by kind and host.
+  private func frames() throws -> [[Double]] {
     let counts = NftablesRules.packets(
       try TestNetworkTopology.bridges.sh(
         "nft list counters table netdev frames"))
-    return try hosts.map {
-      guard let count = counts["h\($0)"] else {
-        throw HarnessError("no ARP counter for host \($0)")
+    return try Frames.allCases.map { kind in
+      try hosts.map {
+        guard let count = counts["\(kind)\($0)"] else {
+          throw HarnessError("no \(kind) counter for host \($0)")
+        }
+        return Double(count)
       }
-      return Double(count)
     }
   }
 

@@ -18,6 +18,8 @@ struct PathEvidence: Sendable {
   private let node: NodeID
   private(set) var subject: PathMonitor.Subject
   private(set) var dueAt: Instant
+  /// Whether the next probe follows a change or a new problem, and so precedes the routine ones.
+  private(set) var isUrgent = true
   private var probedUntil: Instant?
   private var records = SortedMap<NodeID, Record>()
   private var hadGateway = false
@@ -49,7 +51,7 @@ struct PathEvidence: Sendable {
       backoff = (reason, now + span, span)
     }
     (subject, probedUntil, downSince, givingWay) = (new, nil, nil, nil)
-    if new.holder != nil { dueAt = now + Limits.probeDelay }
+    if new.holder != nil { (dueAt, isUrgent) = (now + Limits.probeDelay, true) }
     if settledAt != nil { settledAt = now + Limits.probeDuration }
   }
 
@@ -58,9 +60,8 @@ struct PathEvidence: Sendable {
   }
 
   mutating func beginProbe(next: Instant, at now: Instant) {
-    (dueAt, probedUntil) = (
-      subject.holder == nil ? .distantFuture : next, now + Limits.probeDuration
-    )
+    dueAt = subject.holder == nil ? .distantFuture : next
+    (probedUntil, isUrgent) = (now + Limits.probeDuration, false)
   }
 
   /// The assignment that was probed, or nil if it has changed since.
@@ -81,7 +82,9 @@ struct PathEvidence: Sendable {
       && (old?.report.failures.contains(where: \.hasWorked) != true
         || old?.report.assignment != report.assignment)
       || old?.report.hasGateway == true && !report.hasGateway
-    if isNew, subject.holder != nil, now >= probedUntil ?? now { dueAt = min(dueAt, now) }
+    if isNew, subject.holder != nil, now >= probedUntil ?? now {
+      (dueAt, isUrgent) = (min(dueAt, now), true)
+    }
     if sender == node {
       hadGateway = hadGateway || report.hasGateway
       worked = (worked + report.newlyWorking).suffix(Limits.workedPaths)

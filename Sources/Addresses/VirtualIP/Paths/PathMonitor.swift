@@ -37,8 +37,12 @@ package struct PathMonitor: Sendable {
   private let node: NodeID
   private var paths = SortedMap<IPAddress, PathEvidence>()
   private var period = Limits.probePeriod
+  /// The gap between routine probes while nothing fails. Many addresses would otherwise cost a
+  /// holder more ARP replies than a switch allows.
+  private var restSpacing = TimeSpan.zero
   private var nextProbe = Instant.distantFuture
   private var budgetFreeAt = Instant(nanoseconds: 0)
+  private var restEndsAt = Instant(nanoseconds: 0)
   /// The addresses with a verdict, or with evidence that may lead to one.
   private var suspects: [IPAddress] = []
   private var nextJudgment = Instant.distantFuture
@@ -56,6 +60,8 @@ package struct PathMonitor: Sendable {
       _ = paths.update(address) { $0.update(subject, at: now) }
     }
     period = max(Limits.probePeriod, subjects.values.reduce(.zero) { $0 + $1.share })
+    let excess = UInt64(max(0, subjects.count - Limits.promptlyProbedAddresses))
+    restSpacing = Limits.probeSpacingAtRest * excess / (excess + Limits.probeSlowdownMidpoint)
     nextProbe = max(budgetFreeAt, now)
     if !suspects.isEmpty { nextJudgment = now }
   }
@@ -68,14 +74,17 @@ package struct PathMonitor: Sendable {
   /// The address to probe now. Probes take half of the budget, so that urgent ones fit in between.
   package mutating func takeDueProbe(at now: Instant) -> IPAddress? {
     guard now >= nextProbe else { return nil }
-    var first: (address: IPAddress, dueAt: Instant, share: TimeSpan)?
-    for (address, path) in paths where path.dueAt < first?.dueAt ?? .distantFuture {
-      first = (address, path.dueAt, path.subject.share)
+    var first: (address: IPAddress, order: (Int, Instant), share: TimeSpan)?
+    nextProbe = .distantFuture
+    for (address, path) in paths {
+      let startAt = path.isUrgent || !suspects.isEmpty ? path.dueAt : max(path.dueAt, restEndsAt)
+      nextProbe = min(nextProbe, startAt)
+      let order = (path.isUrgent ? 0 : 1, path.dueAt)
+      guard now >= startAt, first.map({ order < $0.order }) ?? true else { continue }
+      first = (address, order, path.subject.share)
     }
-    guard let first, now >= first.dueAt else {
-      nextProbe = first?.dueAt ?? .distantFuture
-      return nil
-    }
+    guard let first else { return nil }
+    restEndsAt = now + restSpacing
     budgetFreeAt = now + first.share / 2
     nextProbe = budgetFreeAt
     _ = paths.update(first.address) { [period] in $0.beginProbe(next: now + period, at: now) }
@@ -106,9 +115,11 @@ package struct PathMonitor: Sendable {
   /// Updates `verdicts`, and returns whether they have changed.
   package mutating func judge(at now: Instant) -> Bool {
     guard now >= nextJudgment else { return false }
+    // Late timers add up over a long round.
+    let round = max(period, restSpacing * UInt64(paths.count + paths.count / 8))
     var found = SortedMap<IPAddress, PathVerdict>()
     suspects = suspects.filter { address in
-      let result = paths.update(address) { [period] in $0.judge(period: period, at: now) }
+      let result = paths.update(address) { $0.judge(period: round, at: now) }
       found[address] = result?.verdict
       return result?.isSuspect == true
     }
