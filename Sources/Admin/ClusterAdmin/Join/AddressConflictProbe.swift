@@ -11,6 +11,7 @@ enum AddressConflictProbe {
     try segments.listen(for: [AddressOnInterface(address, on: interface.index)])
     try segments.probe(address, from: interface.hardwareAddress, on: interface.index)
     try await Task.sleep(for: Limits.conflictProbe)
-    return try segments.receive().claims.first { $0.by != interface.hardwareAddress }?.by
+    let frames = try segments.receive()
+    return (frames.answers + frames.claims).first { $0.by != interface.hardwareAddress }?.by
   }
 }
