@@ -45,6 +45,16 @@ struct HostedPinTests {
     #expect(host.pin == .absent && host.marker == nil && host.events.count == 1)
   }
 
+  @Test("an inherited pin is healthy only with its unit", arguments: [false, true])
+  func inherited(isUnitPinned: Bool) throws {
+    let host = try pinnedUnit()
+    host.restart()
+    host.report(withUnit)
+    host.report(isUnitPinned ? withUnit : nil, from: ScriptedHost.unit)
+    host.wait(.seconds(2))
+    #expect(host.health?.state == (isUnitPinned ? .healthy : .failing))
+  }
+
   @Test("a release waits for a unit that only the guard's record names")
   func release() throws {
     let host = try pinnedUnit()

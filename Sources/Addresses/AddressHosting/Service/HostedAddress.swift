@@ -395,6 +395,10 @@ struct HostedAddress: Sendable {
     } else {
       summary.add(penalty?.health)
       summary.add(unit?.activity(at: now), ifFalse: .failing)
+      // A crash while unpinning can leave the address pinned after its unit has stopped.
+      if isPinned, pinning.isInherited, let unit, unit.isUnpinned, !unit.isLeased {
+        summary.add(ServiceHealth(.failing, "\(unit.definition.name) does not run under the pin"))
+      }
       summary.add(guarded?.regroupingProblem)
       summary.add(unit?.updateProblem)
       summary.add(check.health)
