@@ -12,7 +12,7 @@ package enum SimulatorExemption: String, Exemption {
   case containersFencedWithoutGuard, standbyGuardRanBriefly, backendChecksAfterOverlap
   case onlyWitnessSurvives, assignmentsExpireBesideWitness, witnessLeadsBesideDegradedNodes
   case firstTakeoverAwaitsDeadNode, pinnedHostDeclaredOff, forcedPinSuperseded, noStandbyNamed
-  case rejectedPinBlocksHolder, loneSurvivorIsCorrupt
+  case rejectedPinBlocksHolder, loneSurvivorIsCorrupt, standbyBackoffAwaited
 
   // Quorums that cannot work.
   case quorumCannotElect, quorumLostToReconfiguration, quorumLostToPromotion, quorumLostMembership
@@ -83,6 +83,7 @@ package enum SimulatorExemption: String, Exemption {
     case .forcedPinSuperseded: (8, 80, 16)
     case .rejectedPinBlocksHolder: (2, 8, 2)
     case .loneSurvivorIsCorrupt: (2, 8, 2)
+    case .standbyBackoffAwaited: (2, 8, 2)
     case .noStandbyNamed: (16, 80, 110)
     case .quorumCannotElect: (95, 80, 190)
     case .quorumLostToReconfiguration: (8, 80, 16)
@@ -166,6 +167,8 @@ package enum SimulatorExemption: String, Exemption {
       "A committed pin that the survivor did not know may win over a forced one."
     case .rejectedPinBlocksHolder:
       "Below level 6, a holder whose probe has found a rejected pin needs a restart."
+    case .standbyBackoffAwaited:
+      "The VIP is served, but a node that gave it up is no standby until its backoff ends."
     case .noStandbyNamed: "Status names no standby, so no takeover can be demanded."
     case .quorumCannotElect:
       "Only the stopped nodes can repair the survivors' torn or corrupt logs."

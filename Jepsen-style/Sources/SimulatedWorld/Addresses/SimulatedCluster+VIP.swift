@@ -52,8 +52,12 @@ extension SimulatedCluster {
     if isWitness(leader) {
       return !nodes.contains { $0 !== leader && $0.isUp && membership?.isVoter($0.id) == true }
     }
+    return isVIPServed && nodes.allSatisfy { $0.process?.replica.addressProblem == nil }
+  }
+
+  var isVIPServed: Bool {
+    guard let leader else { return false }
     return vipHolders == [leader.nodeIndex] && fleet?.isReachable(HostFleet.vip) != false
-      && nodes.allSatisfy { $0.process?.replica.addressProblem == nil }
       && leader.process?.view.holdsAddress == true
       && leader.process?.services.vipListener.isAccepting == true
   }

@@ -51,7 +51,10 @@ extension SimulatedCluster {
     }
     try requireEventually("nobody has the address", of: &quorum) {
       (_, end) throws(SimulationViolation) in
-      try self.poll(until: end + Self.gracePeriod) { self.isAddressSettled }
+      let isSettled = try self.poll(until: end + Self.gracePeriod) { self.isAddressSettled }
+      guard !isSettled, self.isVIPServed else { return isSettled }
+      self.exempt(.standbyBackoffAwaited)
+      return try self.poll(until: self.now + Self.pathBackoff) { self.isAddressSettled }
     }
     if leader.map(isWitness) == true { exempt(.onlyWitnessSurvives) }
     try healServices()
@@ -283,6 +286,8 @@ extension SimulatedCluster {
   // Extra waiting time in liveness checks, long enough for the kernel to expire a floating IP on
   // its previous holder.
   private static var gracePeriod: TimeSpan { .seconds(5) }
+  // A host that has given up an address for failed probes is no standby for this long.
+  private static var pathBackoff: TimeSpan { .seconds(30) }
   // A host whose unit has failed stays ineligible for the stop timeout plus 10 s.
   private static var longestPenalty: TimeSpan { .seconds(15) }
 
