@@ -10,10 +10,11 @@ struct ManifestTests {
   private static let role = "roles:\n- name: a\n  permissions:\n  - access: read\n"
   private static let invalid: [(String, String)] = [
     ("", "the file is empty"), ("# a\n", "the file is empty"), ("{}", "no sections"),
-    ("users:\n", "line 1: users has no value"), ("user: []", "line 1: unknown key \"user\""),
+    ("users:\n- name: a\n  roles:\n", "line 3: roles has no value"),
+    ("user: []", "line 1: unknown key \"user\""),
     ("users:\n- name:\u{a0}a\n  roles: []", "no-break space in line 2"),
     ("// a\n{\n\"users\": []}", "comment with # in line 1"), ("```yaml\n", "Markdown fence"),
-    (#"{"users": "\ud83d\ude00"}"#, "surrogates"),
+    (#"{"users": "\ud83d"}"#, "surrogate pair"),
     ("users: []\nusers: []", "line 1: the key users is repeated"),
     ("users: []\n---\nroles: []", "line 2, column 1: found another document; the file must"),
     (balancer + "    fallback: [fd00::4]:80", "in quotes in line 6"),

@@ -22,7 +22,7 @@ extension FieldValue where Self: RawRepresentable<String> & CaseIterable {
     let names = allCases.map(\.rawValue)
     return names.dropLast().joined(separator: ", ") + " or " + (names.last ?? "")
   }
-  init?(fieldText: String) { self.init(rawValue: fieldText) }
+  init?(fieldText: String) { self.init(rawValue: fieldText.lowercased()) }
   var fieldText: String { rawValue }
 }
 

@@ -85,7 +85,7 @@ extension ServiceAddressDefinition.Balancer {
   }
 
   private func storeCheck(in config: inout LoadBalancerConfig) throws(DefinitionError) {
-    let check = backendCheck ?? defaultCheck
+    let check = backendCheck.map { $0.hasPrefix("/") ? $0 : $0.lowercased() } ?? defaultCheck
     let isHTTP = check.hasPrefix("/") && HealthCheck.Probe("http://localhost" + check) != nil
     try require(
       isHTTP || ["tcp", "none"].contains(check), "backend_check",

@@ -1,4 +1,5 @@
 /// A duration as people write it: a number and an optional unit, such as `500ms`, `1.5h` or `30`.
+/// Several may follow each other, as in `1m30s`.
 ///
 /// Each caller decides which numbers it accepts and what a missing unit means.
 package struct DurationText: Sendable {
@@ -46,10 +47,33 @@ package struct DurationText: Sendable {
   /// is not a number.
   package var real: Double? { Double(String(decoding: number, as: UTF8.self)) }
 
-  /// The duration in milliseconds; nil unless the number is an integer and the result fits 64 bits.
+  /// The duration in milliseconds; nil unless that is a whole number of 64 bits. Only an integer may
+  /// lack a unit.
   package func milliseconds(defaultUnit: Unit) -> UInt64? {
-    guard let integer else { return nil }
+    guard let integer else { return sum }
     let product = integer.multipliedReportingOverflow(by: (unit ?? defaultUnit).rawValue)
     return product.overflow ? nil : product.partialValue
+  }
+
+  /// Adds the terms from the last to the first, whose units must grow.
+  private var sum: UInt64? {
+    var (rest, total) = (self, UInt64(0))
+    while let unit = rest.unit {
+      let count = rest.number.reversed().prefix(while: DecimalText.isPart).count
+      guard
+        let (term, isExact) = DecimalText.value(rest.number.suffix(count), times: unit.rawValue),
+        isExact, term <= .max - total
+      else { return nil }
+      total += term
+      guard count < rest.number.count else { return total }
+      rest = DurationText(rest.number.dropLast(count))
+      guard rest.unit?.rawValue ?? 0 > unit.rawValue else { return nil }
+    }
+    return nil
+  }
+
+  /// Like `milliseconds`, but a single number may be any floating-point value.
+  package func realMilliseconds(defaultUnit: Unit) -> Double? {
+    real.map { $0 * Double((unit ?? defaultUnit).rawValue) } ?? sum.map { Double($0) }
   }
 }

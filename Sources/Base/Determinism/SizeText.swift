@@ -1,15 +1,30 @@
-/// A number of bytes as people write it, such as `800MiB` or `2G`. All units are binary.
+/// A number of bytes as people and tools write it, such as `800MiB`, `1.5Gi` or `2GB`. A unit that
+/// ends in B without an i is decimal. The others are binary, `2G` too.
 package enum SizeText {
-  /// Nil unless the text is a whole number with an optional unit, of at most a pebibyte.
+  /// Nil unless the text is a number with an optional unit, of at most a pebibyte.
   package static func bytes(_ text: String) -> UInt64? {
-    let digits = text.prefix { $0.isASCII && $0.isNumber }
-    let unit = text.dropFirst(digits.count)
-    let units = [[""], ["K", "KiB"], ["M", "MiB"], ["G", "GiB"], ["T", "TiB"]]
-    guard let number = UInt64(digits),
-      let power = units.firstIndex(where: { $0.contains("\(unit)") }),
-      number <= 1 << (50 - 10 * power)
+    let number = Array(text.utf8.prefix(while: DecimalText.isPart))
+    let unit = String(decoding: text.utf8.dropFirst(number.count), as: UTF8.self)
+    guard
+      let factor = factor(of: unit.count > 1 && unit.first == " " ? unit.dropFirst() : unit[...]),
+      let (bytes, isExact) = DecimalText.value(number[...], times: factor),
+      isExact || factor > 1, bytes <= 1 << 50
     else { return nil }
-    return number << (10 * power)
+    return bytes
+  }
+
+  private static func factor(of unit: Substring) -> UInt64? {
+    if unit == "" || unit == "B" { return 1 }
+    guard let index = ["K", "M", "G", "T"].firstIndex(of: unit == "kB" ? "K" : unit.prefix(1)),
+      let base: UInt64 = ["": 1024, "i": 1024, "iB": 1024, "B": 1000][unit.dropFirst()]
+    else { return nil }
+    return (0...index).reduce(1) { power, _ in power * base }
+  }
+
+  /// A warning about a number so small that its unit was surely forgotten.
+  package static func doubt(about text: String) -> String? {
+    guard let number = UInt64(text), (1..<1 << 16).contains(number) else { return nil }
+    return "\(number) means \(number) bytes; add a unit, as in \(number)MiB"
   }
 
   /// The shortest text that `bytes` reads back exactly.

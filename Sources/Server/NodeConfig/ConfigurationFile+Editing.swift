@@ -26,7 +26,8 @@ extension ConfigurationFile {
     line.replaceSubrange(start..<start + written.count, with: new.unicodeScalars)
     lines[old.line - 1] = line[...]
     let edited = String(String.UnicodeScalarView(lines.joined(separator: ["\n"])))
-    guard let file = try? ConfigurationFile(text: edited, path: path), file[key] == value,
+    guard let file = try? ConfigurationFile(text: edited, path: path),
+      file[key] == key.canonical(value),
       file.entries.count == entries.count
     else { return nil }
     let keepsOthers = zip(file.entries, entries).allSatisfy { new, old in
@@ -40,7 +41,7 @@ extension ConfigurationFile {
   /// - Returns: nil if an existing value must change but cannot be edited in place.
   package func merging(_ values: [(key: ConfigurationKey, value: String)]) -> ConfigurationFile? {
     var (file, added, open) = (self, "", "")
-    for (key, value) in values where self[key] != value {
+    for (key, value) in values where self[key] != key.canonical(value) {
       if let old = node(for: key) {
         let items = old.sequence?.compactMap(\.string)
         if items?.joined(separator: ",") == value.filter({ $0 != " " }) { continue }
@@ -49,14 +50,21 @@ extension ConfigurationFile {
         continue
       }
       // A section may appear only once, so new keys of an existing section use dotted names.
-      let isNested = key.section != key.rawValue && !hasSection(key.section)
+      let isNested = key.section != key.rawValue && !namesSection(key.section)
       if isNested, open != key.section { added += "\(key.section):\n" }
       open = isNested ? key.section : ""
       let name = isNested ? "  " + key.rawValue.dropFirst(open.count + 1) : key.rawValue
       added += "\(name): \(Self.source(of: value, .doubleQuoted))\n"
     }
-    let separator = added.isEmpty || file.text.hasSuffix("\n") ? "" : "\n"
-    return try? ConfigurationFile(text: file.text + separator + added, path: path)
+    guard !added.isEmpty else { return file }
+    // The keys must precede a final document marker.
+    var lines = file.text.unicodeScalars.split(separator: "\n", omittingEmptySubsequences: false)
+      .map(String.init)
+    if lines.last == "" { lines.removeLast() }
+    let last = file.entries.map(\.value.line).max() ?? lines.count
+    let end = lines.dropFirst(last).firstIndex { $0.hasPrefix("---") || $0.hasPrefix("...") }
+    lines.insert(String(added.dropLast()), at: end ?? lines.count)
+    return try? ConfigurationFile(text: lines.joined(separator: "\n") + "\n", path: path)
   }
 
   /// Returns `value` as single-line YAML source text in the given quoting style.

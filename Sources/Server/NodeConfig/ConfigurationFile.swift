@@ -60,7 +60,9 @@ package struct ConfigurationFile {
     self.root = root
     self.warnings = warnings
     // Flatten only two levels. No valid key is nested deeper.
-    let top = root.map { (key: $0.key.string ?? "?", value: $0.value) }
+    let top = root.map { (key: $0.key.string ?? "?", value: $0.value) }.filter {
+      !YAMLNode.isExtension($0.key) && !($0.value.isNull && ConfigurationKey.isSection($0.key))
+    }
     let nested = top.flatMap { section, value in
       (value.mapping ?? []).map { (key: "\(section).\($0.key.string ?? "?")", value: $0.value) }
     }
@@ -94,11 +96,16 @@ package struct ConfigurationFile {
   package subscript(key: ConfigurationKey) -> String? {
     guard let value = node(for: key) else { return nil }
     let items = value.sequence ?? [value]
-    return items.count == 1 ? items[0].string : nil
+    return items.count == 1 ? items[0].string.map(key.canonical) : nil
   }
 
-  /// Whether the file has this section, nested or as dotted keys.
+  /// Whether the file has settings of this section, nested or as dotted keys.
   package func hasSection(_ name: String) -> Bool {
+    entries.contains { $0.key.prefix { $0 != "." } == name[...] }
+  }
+
+  /// Like `hasSection`, but an empty section counts too.
+  func namesSection(_ name: String) -> Bool {
     root.contains { $0.key.string?.prefix { $0 != "." } == name[...] }
   }
 

@@ -52,6 +52,19 @@ package enum ConfigurationKey: String, CaseIterable, Sendable {
 
   package var section: String { String(rawValue.prefix { $0 != "." }) }
 
+  static func isSection(_ name: String) -> Bool {
+    allCases.contains { $0.section == name && $0.rawValue != name }
+  }
+
+  /// Turns the Booleans that tools make of `on` and `off` back into those words.
+  func canonical(_ value: String) -> String {
+    let switches: [Self] = [
+      .nodeWitness, .readsLease, .healthMoves, .tlsClients, .tlsMembers, .tlsAsk,
+    ]
+    guard switches.contains(self) else { return value }
+    return ["true": "on", "false": "off"][value.lowercased()] ?? value
+  }
+
   package var flag: String { "--" + rawValue.map { $0 == "." ? "-" : String($0) }.joined() }
 
   /// Whether this key accepts a list of values.

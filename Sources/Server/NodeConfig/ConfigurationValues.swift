@@ -33,9 +33,16 @@ package struct ConfigurationValues {
     let stored = try file.map { path throws(ConfigurationError) in
       try ConfigurationFile(path: path)
     }
-    values = overrides.merging(try stored?.values() ?? [:]) { override, _ in override }
+    try self.init(stored, overrides: overrides)
+  }
+
+  package init(_ stored: ConfigurationFile?, overrides: [ConfigurationKey: [String]] = [:])
+    throws(ConfigurationError)
+  {
+    let merged = overrides.merging(try stored?.values() ?? [:]) { override, _ in override }
+    values = Dictionary(uniqueKeysWithValues: merged.map { ($0, $1.map($0.canonical)) })
     warnings = stored?.warnings ?? []
-    fileLocatingData = overrides[.nodeData] == nil ? file : nil
+    fileLocatingData = overrides[.nodeData] == nil ? stored?.path : nil
   }
 
   /// The value of `key` as a string. A list is returned as comma-separated text.
@@ -47,13 +54,13 @@ package struct ConfigurationValues {
       .map { String($0.filter { !$0.isWhitespace }) }
   }
 
-  /// The value, which must be set and not empty.
   package func isOn(_ key: ConfigurationKey) throws(ConfigurationError) -> Bool? {
     guard let text = self[key] else { return nil }
     guard text == "on" || text == "off" else { throw .invalidValue(key, text, "on or off") }
     return text == "on"
   }
 
+  /// The value, which must be set and not empty.
   package func required(_ key: ConfigurationKey) throws(ConfigurationError) -> String {
     guard let value = self[key], !value.isEmpty else { throw .missing(key) }
     return value

@@ -1,5 +1,6 @@
 package import BinaryCodec
 internal import ClientProtocol
+internal import Determinism
 internal import KeyValueClient
 internal import NetworkTypes
 
@@ -17,11 +18,14 @@ package struct Manifest {
     var roles: [(value: String, line: Int?)] = []
   }
 
-  // A section that is nil is absent from the file, and is not managed by it.
+  // A section that is nil is absent from the file or has no value, and is not managed by it. A file
+  // that was cut short after a section's name must not prune that section.
   private(set) var addresses: [ManifestAddress]?
   private(set) var roles: [Role]?
   private(set) var users: [User]?
   private(set) var quotas: [(value: Quota, line: Int?)]?
+  /// What may not be read as its author meant.
+  package private(set) var warnings: [String] = []
   /// YAML has no closing bracket, so this is the only sign that a file was cut short.
   let endsInMidLine: Bool
 
@@ -42,6 +46,14 @@ package struct Manifest {
       ["the quota of \(KeyRange.prefix($0.value.prefix).summary)"]
     }
     try errors.throwIfAny()
+    warnings = root.members.filter(\.value.isNull).map { key, _ in
+      "\(key) has no entries, so the file does not manage them; write `\(key): []` for none"
+    }
+    for node in (try? root["quotas"]?.list("quotas")) ?? [] {
+      guard let text = try? node["size"]?.text("size"), let doubt = SizeText.doubt(about: text)
+      else { continue }
+      warnings.append("line \(node.line ?? 0): the size \(doubt)")
+    }
   }
 
   package static var maxBytes: Int { Limits.fileBytes }
@@ -51,7 +63,7 @@ package struct Manifest {
     _ key: String, _ root: ManifestNode, _ errors: inout ManifestError,
     _ parse: (ManifestNode) throws(ManifestError) -> Entry, _ resources: (Entry) -> [String]
   ) -> [Entry]? {
-    guard let section = root[key] else { return nil }
+    guard let section = root[key], !section.isNull else { return nil }
     var (nodes, entries, lines) = ([ManifestNode](), [Entry](), [String: Int]())
     errors.collect { () throws(ManifestError) in nodes = try section.list(key) }
     for node in nodes {

@@ -21,6 +21,9 @@ extension ManifestNode {
     let root: YAMLNode?
     do { root = try YAMLComposer.compose(text, within: bounds) } catch {
       if case .exceeds(_, let line) = error { throw ManifestError(bounds.problem, line: line) }
+      if case .invalidMerge(let line) = error {
+        throw ManifestError("<< must refer to `key: value` pairs", line: line)
+      }
       if case .unsupportedTag(let problem, let line) = error {
         throw ManifestError(problem, line: line)
       }
@@ -46,7 +49,7 @@ extension ManifestNode {
     guard case .syntax(_, let end, _) = error else { return "" }
     let hints = [
       ("\u{a0}", "replace the no-break space"), ("```", "delete the Markdown fence"),
-      (" //", "start the comment with #"), ("\\ud8", "write the character, not its surrogates,"),
+      (" //", "start the comment with #"), ("\\ud8", "complete the surrogate pair"),
       ("\t", "use spaces instead of tabs"), ("]:", "put the IPv6 backend in quotes"),
     ]
     for (number, line) in zip(1..., lines(of: bytes).prefix(end)).suffix(3).reversed() {
@@ -76,24 +79,15 @@ extension ManifestNode {
       for item in sequence { items.append(try Self(expanding: item)) }
       self.init(.list(items), line: line)
     case .mapping(let pairs):
-      var (own, merged, seen) = ([Member](), [Member](), Set<String>())
+      var members: [Member] = []
       for pair in pairs {
         let key = try Self(expanding: pair.key).text("a key")
+        guard !YAMLNode.isExtension(key) else { continue }
         var value = try Self(expanding: pair.value)
         value.line = pair.key.line
-        seen.insert(key)
-        if key == "<<" { merged = try value.mergedMembers() } else { own.append((key, value)) }
+        members.append((key, value))
       }
-      self.init(.mapping(own + merged.filter { seen.insert($0.key).inserted }), line: line)
-    }
-  }
-
-  private func mergedMembers() throws(ManifestError) -> [Member] {
-    switch content {
-    case .mapping(let members): members
-    case .list(let items):
-      try items.map { item throws(ManifestError) in try item.mergedMembers() }.flatMap { $0 }
-    case .null, .text, .literal: throw error("<< must refer to `key: value` pairs")
+      self.init(.mapping(members), line: line)
     }
   }
 }

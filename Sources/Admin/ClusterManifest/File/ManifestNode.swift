@@ -24,6 +24,8 @@ struct ManifestNode: Sendable {
     if case .mapping(let members) = content { members } else { [] }
   }
 
+  var isNull: Bool { if case .null = content { true } else { false } }
+
   subscript(key: String) -> ManifestNode? { members.first { $0.key == key }?.value }
 
   func error(_ message: String) -> ManifestError { ManifestError(message, line: line) }

@@ -28,6 +28,7 @@ struct ApplyCommand: AsyncParsableCommand {
     var reader = try TextFileReader(file, monitor: NoOpProgressMonitor())
     do {
       let manifest = try Manifest(parsing: reader.readAll(limit: Manifest.maxBytes))
+      for warning in manifest.warnings { Terminal.printError("warning: \(warning)") }
       let client = try connection.client(dialer: Dialer())
       let cluster = try await ClusterState.read(from: client)
       let plan = try ApplyPlan(manifest, on: cluster, prunes: prune)

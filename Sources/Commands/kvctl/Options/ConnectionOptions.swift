@@ -130,8 +130,10 @@ struct DurationArgument: ExpressibleByArgument, CustomStringConvertible, Sendabl
 
   init?(argument: String) {
     let text = DurationText(argument)
-    guard let number = text.real, number > 0, number < 1e6 else { return nil }
-    duration = .microseconds(Int64(number * 1000) * Int64((text.unit ?? .seconds).rawValue))
+    guard let length = text.realMilliseconds(defaultUnit: .seconds), length > 0,
+      length < 1e6 * Double((text.unit ?? .seconds).rawValue)
+    else { return nil }
+    duration = .microseconds(Int64((length * 1000).rounded()))
   }
 
   var description: String {

@@ -18,13 +18,17 @@ package struct YAMLComposer {
   private var anchors: [String: (node: YAMLNode, size: Size)] = [:]
   private var open: [OpenCollection] = []
   private var root: YAMLNode?
+  private var documentStart = yaml_mark_t()
+  private let surrogates: YAMLSurrogates
 
-  /// Returns nil if the text has no document.
+  /// Returns nil if the text has no document. Empty ones, which templates leave, do not count.
   /// - Parameter onUnsupportedTag: if it returns, the value is read as if it had no tag.
   package static func compose(
     _ text: String, within bounds: YAMLBounds,
     onUnsupportedTag: @escaping TagHandler = { error throws(YAMLError) in throw error }
   ) throws(YAMLError) -> YAMLNode? {
+    let surrogates = YAMLSurrogates(hidingIn: text)
+    let text = surrogates.text
     // libyaml keeps pointers to the parser and the input, so both need a stable address.
     let input = UnsafeMutableBufferPointer<UInt8>.allocate(capacity: text.utf8.count + 1)
     let parser = UnsafeMutablePointer<yaml_parser_t>.allocate(capacity: 1)
@@ -36,7 +40,8 @@ package struct YAMLComposer {
     }
     yaml_parser_set_encoding(parser, YAML_UTF8_ENCODING)
     yaml_parser_set_input_string(parser, input.baseAddress, input.initialize(from: text.utf8).1)
-    var composer = YAMLComposer(bounds: bounds, onUnsupportedTag: onUnsupportedTag)
+    var composer = YAMLComposer(
+      bounds: bounds, onUnsupportedTag: onUnsupportedTag, surrogates: surrogates)
     var event = yaml_event_t()
     while yaml_parser_parse(parser, &event) == 1 {
       defer { yaml_event_delete(&event) }
@@ -60,9 +65,13 @@ package struct YAMLComposer {
   private mutating func handle(_ event: yaml_event_t) throws(YAMLError) {
     func name(_ anchor: UnsafePointer<UInt8>?) -> String? { anchor.map { String(cString: $0) } }
     let mark = event.start_mark
+    let isEmpty = event.type == YAML_SCALAR_EVENT && mark.index == event.end_mark.index
     switch event.type {
-    case YAML_DOCUMENT_START_EVENT where root != nil:
-      throw .secondDocument(line: mark.line + 1, column: mark.column + 1)
+    case YAML_DOCUMENT_START_EVENT: documentStart = mark
+    case YAML_DOCUMENT_END_EVENT: break
+    case _ where isEmpty && open.isEmpty: break
+    case _ where root != nil:
+      throw .secondDocument(line: documentStart.line + 1, column: documentStart.column + 1)
     case YAML_SEQUENCE_START_EVENT:
       let start = event.data.sequence_start
       open.append(OpenCollection(anchor: name(start.anchor), tag: YAMLTag(start.tag), start: mark))
@@ -78,8 +87,9 @@ package struct YAMLComposer {
     case YAML_SCALAR_EVENT:
       let scalar = event.data.scalar
       let bytes = UnsafeBufferPointer(start: scalar.value, count: scalar.length)
-      let content = YAMLNode.Content.scalar(
-        String(decoding: bytes, as: UTF8.self), Self.style(scalar.style))
+      let style = Self.style(scalar.style)
+      let text = surrogates.restore(String(decoding: bytes, as: UTF8.self), style)
+      let content = YAMLNode.Content.scalar(text, style)
       try add(
         content, YAMLTag(scalar.tag), at: mark, (1, scalar.length, 0), as: name(scalar.anchor))
     case YAML_ALIAS_EVENT:
@@ -111,7 +121,13 @@ package struct YAMLComposer {
       }
       throw .repeatedKey(text, line: first)
     }
-    return .mapping(pairs)
+    guard let merge = pairs.first(where: { $0.key.string == "<<" }) else { return .mapping(pairs) }
+    var merged = pairs.filter { $0.key.string != "<<" }
+    for source in merge.value.sequence ?? [merge.value] {
+      guard let inherited = source.mapping else { throw .invalidMerge(line: merge.key.line) }
+      merged += inherited.filter { lines.updateValue(0, forKey: $0.key.string ?? "") == nil }
+    }
+    return .mapping(merged)
   }
 
   private mutating func add(

@@ -7,6 +7,7 @@ package enum YAMLError: Error, Equatable, CustomStringConvertible {
   case secondDocument(line: Int, column: Int)
   /// `line` is that of the key's first occurrence.
   case repeatedKey(String, line: Int)
+  case invalidMerge(line: Int)
   case exceeds(YAMLBounds, line: Int)
   case unsupportedTag(String, line: Int)
 
@@ -21,6 +22,7 @@ package enum YAMLError: Error, Equatable, CustomStringConvertible {
       "invalid YAML at line \(line), column \(column): found another document"
     case .repeatedKey(let key, let line):
       "invalid YAML at line \(line): the key \(key) is repeated"
+    case .invalidMerge(let line): "line \(line): << must refer to `key: value` pairs"
     case .exceeds(let bounds, let line): "line \(line): \(bounds.problem)"
     case .unsupportedTag(let problem, let line): "line \(line): \(problem)"
     }

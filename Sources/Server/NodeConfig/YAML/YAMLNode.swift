@@ -16,6 +16,9 @@ package struct YAMLNode {
   /// forgotten value would match every key.
   package let isNull: Bool
 
+  /// Whether readers ignore this key, which only holds anchors, as in a Compose file.
+  package static func isExtension(_ key: String) -> Bool { key.hasPrefix("x-") }
+
   var string: String? { if case .scalar(let text, _) = content { text } else { nil } }
 
   var sequence: [YAMLNode]? { if case .sequence(let items) = content { items } else { nil } }

@@ -25,9 +25,10 @@ extension HistoryRetentionLimit {
 
   static func age(_ item: String) -> TimeSpan? {
     let text = DurationText(item.dropFirst(item.hasPrefix("+") ? 1 : 0))
-    guard let unit = text.unit, unit != .milliseconds, let count = text.integer,
-      (1...36_500).contains(count)
+    guard let unit = text.unit, unit != .milliseconds,
+      let length = text.milliseconds(defaultUnit: unit),
+      (1000...36_500 * DurationText.Unit.days.rawValue).contains(length)
     else { return nil }
-    return .milliseconds(count * unit.rawValue)
+    return .milliseconds(length)
   }
 }

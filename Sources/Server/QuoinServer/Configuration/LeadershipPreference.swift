@@ -24,8 +24,7 @@ enum LeadershipPreference: Hashable, Sendable {
       return
     }
     let duration = DurationText(text)
-    guard let number = duration.real, let unit = duration.unit,
-      case let milliseconds = number * Double(unit.rawValue),
+    guard let unit = duration.unit, let milliseconds = duration.realMilliseconds(defaultUnit: unit),
       (1000...86_400_000).contains(milliseconds)
     else { throw .invalidValue(.nodePreferred, text, "a delay from 1s to 24h") }
     self = .preferred(after: .milliseconds(UInt64(milliseconds)))

@@ -1,5 +1,6 @@
 import Certificates
 import ClusterBootstrap
+import Determinism
 import EtcdAPI
 package import HTTPAPI
 import Logging
@@ -63,7 +64,8 @@ package struct NodeConfiguration: Sendable {
   }
 
   init(_ values: ConfigurationValues) throws(ConfigurationError) {
-    warnings = values.warnings
+    let doubt = values[.memoryLimit].flatMap(SizeText.doubt)
+    warnings = values.warnings + (doubt.map { ["memory.limit: \($0)"] } ?? [])
     replicas = try ReplicaDiscoverySettings(values)
     let number = if let replicas { "\(replicas.id.number)" } else { try values.required(.nodeID) }
     guard let id = UInt64(number), id > 0 else {
