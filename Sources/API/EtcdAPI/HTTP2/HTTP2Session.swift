@@ -50,11 +50,9 @@ final class HTTP2Session {
     // gRPC calls need no validation: only a few headers are compared, and messages carry their own
     // lengths. The HTTP API validates the other requests.
     nghttp2_option_set_no_http_messaging(options, 1)
-    // The defaults of 1,000 each would disconnect a busy client. `limiter` applies instead.
-    nghttp2_option_set_max_outbound_ack(options, .max)
-    nghttp2_option_set_stream_reset_rate_limit(options, 1 << 32, 1 << 32)
-    // The library counts a CONTINUATION frame again for each read that splits its header.
-    nghttp2_option_set_max_continuations(options, .max)
+    // The library's limits would disconnect a busy client, or one whose CONTINUATION frames arrive
+    // in several reads. `limiter` applies instead.
+    nghttp2_lift_flood_limits(options)
     var created: OpaquePointer?
     let owner = Unmanaged.passUnretained(self).toOpaque()
     check(nghttp2_session_server_new2(&created, callbacks, owner, options))
