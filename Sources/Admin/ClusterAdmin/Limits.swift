@@ -21,6 +21,20 @@ enum Limits {
   /// The ports of a node that was set up without `--client-port` and `--peer-port`.
   static let standardPorts: (client: UInt16, peer: UInt16) = (7379, 7380)
 
+  /// How long a turn to restart outlasts the last process that renews it.
+  static let turnLifetime = Duration.seconds(60)
+  /// How long an obstacle must last to fail a restart. A crashed node is back sooner.
+  static let turnObstacle = Duration.seconds(15)
+  /// How long a cluster must grant no turn before a restart goes on. An election is shorter.
+  static let turnWithoutQuorum = Duration.seconds(30)
+  /// How long a restarted node may take to catch up before its turn is left to expire.
+  static let turnRecovery = Duration.seconds(60)
+  static let turnRequest = Duration.seconds(3)
+  static let turnPollInterval = Duration.milliseconds(250)
+  /// How long `setup --founders` waits for a founder that does not respond, and for the cluster.
+  static let absentFounder = Duration.seconds(10)
+  static let founding = Duration.seconds(45)
+
   /// The maximum number of snapshot bytes copied to an output stream per write.
   static let copiedBytes = 1 << 20
   /// How long `setup` waits for a new member to catch up. Catching up continues after the timeout.

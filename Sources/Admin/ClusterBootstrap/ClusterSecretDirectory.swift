@@ -37,6 +37,14 @@ package struct ClusterSecretDirectory: Hashable, Sendable {
     return String(password)
   }
 
+  /// The name and text of each file, after validating them.
+  package func contents() throws(CommandFailure) -> [(name: String, text: String)] {
+    _ = (try loadCA(), try rootPassword())
+    return try [certificateFile, keyFile, passwordFile].map { file throws(CommandFailure) in
+      (String(file.dropFirst(directory.count + 1)), try read(file, isSecret: false))
+    }
+  }
+
   /// Creates any missing files, and validates the result.
   /// - Returns: whether anything was missing.
   package func create() throws(CommandFailure) -> Bool {

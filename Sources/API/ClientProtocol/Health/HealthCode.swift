@@ -46,6 +46,7 @@ package enum HealthCode: String, CaseIterable, Comparable, Sendable {
   case quotaReached = "quota_reached"
   case hostLimit = "host_limit"
   case restartFails = "restart_fails"
+  case restartPending = "restart_pending"
   case tlsReloadFailed = "tls_reload_failed"
   case certificateExpiring = "certificate_expiring"
   case clockSkew = "clock_skew"
@@ -85,6 +86,8 @@ package enum HealthCode: String, CaseIterable, Comparable, Sendable {
     case .diskFull, .diskLow, .snapshotFailed: "free up space on the node's data volume"
     case .configInvalid, .restartFails:
       "correct that, and check the result with kvctl doctor on the node's host"
+    case .restartPending:
+      "on its host, run kvctl node turn -- systemctl restart quoin-kvnode quoin-vipguard"
     case .portInUse: "stop that program, or change the node's address"
     case .firewallBlocks, .portClosed: "open both ports between all members: see FIREWALLS.md"
     case .nodeStopped: "start the node; if it stops again, read its log"

@@ -54,7 +54,7 @@ package enum ReleasedRemarks {
   package static func remarks(for conditions: [NodeCondition]) -> [String] {
     let later: [HealthCode] = [
       .logCorrupt, .stateCorrupt, .tlsReloadFailed, .diskError, .clientsClosed, .auditFailing,
-      .logBlocked, .budgetExhausted,
+      .logBlocked, .budgetExhausted, .restartPending,
     ]
     return conditions.filter { !later.contains($0.code) }.map(\.message)
   }

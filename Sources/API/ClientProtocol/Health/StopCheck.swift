@@ -2,8 +2,15 @@ package import RaftTypes
 
 /// Decides whether a node may stop now without an outage.
 package struct StopCheck: Sendable {
-  private let status: ClusterStatus
-  private let assessment: ClusterAssessment
+  package struct Cost: Equatable, Sendable {
+    package enum Subject: Equatable, Sendable { case quorum, vip, address(String) }
+
+    package let subject: Subject
+    package let message: String
+  }
+
+  package let status: ClusterStatus
+  package let assessment: ClusterAssessment
 
   package init(_ status: ClusterStatus) {
     self.status = status
@@ -12,16 +19,27 @@ package struct StopCheck: Sendable {
 
   /// What stopping `node` would cost, or nil if nothing.
   package func obstacle(toStopping node: NodeStatus) -> String? {
-    guard assessment.quorum.isLed else { return leadershipObstacle }
+    assessment.quorum.isLed ? costs(ofStopping: node).first?.message : leadershipObstacle
+  }
+
+  /// All that stopping `node` would cost in a cluster that has a leader, the quorum first.
+  package func costs(ofStopping node: NodeStatus) -> [Cost] {
+    var costs: [Cost] = []
     if costsQuorum(node) {
       let effect = status.canLose > 0 ? "may accept no writes" : "has no quorum"
-      return "the cluster \(effect) without node \(node.id.number)"
+      costs.append(
+        Cost(subject: .quorum, message: "the cluster \(effect) without node \(node.id.number)"))
     }
     if status.vip?.holder == node.id, node.has(.vipNoStandby) {
-      return "no other node could hold the VIP"
+      costs.append(Cost(subject: .vip, message: "no other node could hold the VIP"))
     }
-    let stranded = status.addresses?.first { $0.holder == node.id && !$0.hasStandby }
-    return stranded.map { "no other node could take over \($0.name) at \($0.address)" }
+    let stranded = (status.addresses ?? []).filter { $0.holder == node.id && !$0.hasStandby }
+    return costs
+      + stranded.map {
+        Cost(
+          subject: .address($0.address),
+          message: "no other node could take over \($0.name) at \($0.address)")
+      }
   }
 
   /// Whether the others need this node to accept writes. It may only be lagging, which the status
@@ -31,21 +49,24 @@ package struct StopCheck: Sendable {
   }
 
   /// What is still recovering from the previous stop, or nil if nothing.
-  /// - Parameter commit: An earlier commit index. Under load, no follower has applied the latest.
-  package func pendingRecovery(through commit: LogIndex) -> String? {
+  /// - Parameters:
+  ///   - only: The node that was stopped, or nil for every voter.
+  ///   - commit: An earlier commit index. Under load, no follower has applied the latest.
+  package func pendingRecovery(of only: NodeID? = nil, through commit: LogIndex) -> String? {
     guard status.leader != nil else { return leadershipObstacle }
-    for node in status.nodes where node.standing == .voter {
+    for node in status.nodes where only.map({ $0 == node.id }) ?? (node.standing == .voter) {
       guard node.reachable else { return "node \(node.id.number) is unreachable" }
       if let closed = node.condition(.clientsClosed) {
         return "node \(node.id.number) \(closed.message)"
       }
       guard node.appliedIndex >= commit else { return "node \(node.id.number) is catching up" }
     }
-    return status.vip != nil && status.vip?.holder == nil ? "the VIP has no holder" : nil
+    let isVIPDown = only == nil && status.vip != nil && status.vip?.holder == nil
+    return isVIPDown ? "the VIP has no holder" : nil
   }
 
   /// A removed node sees no leader. If it has missed its removal, only a peer's rejection shows it.
-  private var leadershipObstacle: String {
+  package var leadershipObstacle: String {
     let exclusion = assessment.problems.first { $0.code == .notMember || $0.code == .rejected }
     guard let exclusion, let node = exclusion.node else { return "the cluster has no leader" }
     return "node \(node.number) \(exclusion.message)"

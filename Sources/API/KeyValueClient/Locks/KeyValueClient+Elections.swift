@@ -49,6 +49,7 @@ public struct LeaderView: Hashable, Sendable {
   public let token: Revision
   /// The value published by the leader.
   public let value: Bytes
+  package let lease: LeaseID?
 
   /// The oldest candidate is the leader. Candidates of a nested election such as `a/b` do not count
   /// for `a`.
@@ -58,7 +59,7 @@ public struct LeaderView: Hashable, Sendable {
       return nil
     }
     token = first.createRevision
-    value = first.value
+    (value, lease) = (first.value, first.lease)
   }
 
   /// The value as text. Invalid UTF-8 becomes the replacement character.

@@ -172,7 +172,7 @@ package struct CARotation {
       }
     }
     for node in nodes { try node.certificateDirectory.replace(with: ca) }
-    guard !isManaged else { return try await SystemdController.start(restarting: false) }
+    guard !isManaged else { return try await SystemdController.start() }
     monitor.warn("the nodes in \(directory) were stopped: start them again")
   }
 

@@ -19,6 +19,17 @@ package enum AdvertisedAddress {
       "cannot reach \(endpoint): its name does not resolve, or there is no route to it")
   }
 
+  /// The one of `hosts` that is this machine.
+  package static func own(among hosts: [String]) throws(CommandFailure) -> String? {
+    let own = hosts.filter { (try? check($0)) != nil }
+    guard own.count <= 1 else {
+      throw CommandFailure(
+        "both \(own[0]) and \(own[1]) seem to be this machine; choose one with --host",
+        status: .usage)
+    }
+    return own.first
+  }
+
   /// Throws unless a node can listen at `host` and be reached there by other machines.
   static func check(_ host: String) throws(CommandFailure) {
     func failure(_ problem: String) -> CommandFailure {

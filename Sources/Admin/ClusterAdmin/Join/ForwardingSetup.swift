@@ -67,7 +67,9 @@ struct ForwardingSetup {
       transaction.onUndo { try Self.update(key, to: old) }
     }
     func set(_ key: String, to value: Int) throws(CommandFailure) {
-      if try Self.update(key, to: value) { transaction.report("set \(key) to \(value)") }
+      guard let old = try Self.read(key), old != value else { return }
+      if !transaction.isDryRun { try Self.update(key, to: value) }
+      transaction.report(.set, "\(key) to \(value)")
     }
     for interface in plan.interfaces { try set(interface.key, to: interface.acceptRA) }
     for family in plan.families { try set(ForwardingPlan.key(for: family), to: 1) }
@@ -117,10 +119,8 @@ struct ForwardingSetup {
 
   /// Skips a sysctl whose interface or module is missing. Also skips one that has the value,
   /// because rewriting the IPv6 forwarding sysctl would overwrite that of every interface.
-  @discardableResult
-  private static func update(_ key: String, to value: Int) throws(CommandFailure) -> Bool {
-    guard let old = try read(key), old != value else { return false }
+  private static func update(_ key: String, to value: Int) throws(CommandFailure) {
+    guard let old = try read(key), old != value else { return }
     do { try Sysctl.write(key, value) } catch { throw CommandFailure("\(error)") }
-    return true
   }
 }

@@ -141,7 +141,7 @@ extension MachineSetup {
     }
     _ = try? DurableFile.move(RootPassword(in: directory).file, to: RootPassword(in: aside).file)
     transaction.onUndo { try moveBack(aside, to: existing.data, keeping: before) }
-    transaction.report("moved \(existing.data) to \(aside)")
+    transaction.report(.move, "\(existing.data) to \(aside)")
     monitor.warn("the old data is in \(aside); it may have writes that the joined cluster lacks")
   }
 
@@ -166,7 +166,7 @@ extension MachineSetup {
     monitor.warn("the old data is back in \(data)")
   }
 
-  private var timeout: Duration { .seconds(10) }
+  var timeout: Duration { .seconds(10) }
 
   /// Returns the ID of the member registered with this machine's peer address. That member is
   /// either this machine or the one it replaces.
@@ -174,7 +174,7 @@ extension MachineSetup {
     membership.members.first { $0.peerAddress == "\(peer)" }?.id.number
   }
 
-  private func directoryWithData(except own: String? = nil) throws -> String? {
+  func directoryWithData(except own: String? = nil) throws -> String? {
     try LocalCluster.dataDirectories(directory).first { try $0 != own && LocalCluster.hasData($0) }
   }
 
@@ -236,7 +236,7 @@ extension MachineSetup {
           found, peerAddress: "\(peer)", clientAddress: "\(client)", as: targetRole)
       } else if hasMoved == true {
         try await cluster.moveMember(node, peerAddress: "\(peer)", clientAddress: "\(client)")
-        transaction.report("registered the new address of node \(id)")
+        transaction.report(.register, "the new address of node \(id)")
       }
     } catch {
       transaction.isCommitted = (error as? ClientError)?.outcome == .unknown
@@ -260,7 +260,7 @@ extension MachineSetup {
     return await result(for: node, as: goal, in: cluster, (try? await cluster.status()) ?? status)
   }
 
-  private func result(
+  func result(
     for node: NodeID, as goal: MemberStatus, in cluster: KeyValueClient, _ latest: ClusterStatus
   ) async -> JoinResult {
     let flags =

@@ -32,6 +32,14 @@ package struct MachineSetup {
     /// Whether backends on this host's own addresses may be registered. If nil, that is unchanged.
     package var allowsLocalBackends: Bool?
     package var guardProgram = "/usr/bin/vipguard"
+    package var nodeProgram = "/usr/bin/kvnode"
+    /// Further keys of node.yaml.
+    package var settings: [(key: ConfigurationKey, value: String)] = []
+    /// Whether the node finds or founds its cluster by itself.
+    package var hasFounders = false
+    /// How long a running node waits for its turn to restart, and whether it risks an outage.
+    package var turnWait = Duration.seconds(600)
+    package var isForced = false
 
     package init() {}
   }
@@ -48,8 +56,9 @@ package struct MachineSetup {
   let monitor: any ProgressMonitor
   let dialer: Dialer
   let transaction: NodeSetupUndoLog
-  private let hosting: ServiceAddressHostSetup
-  private let chosen: NodeConfigFileEditor.SettingValues
+  let options: Options
+  let hosting: ServiceAddressHostSetup
+  let chosen: NodeConfigFileEditor.SettingValues
 
   /// Validates the options and the machine. Makes no changes, except to finish an interrupted
   /// cluster creation.
@@ -61,8 +70,7 @@ package struct MachineSetup {
       throw CommandFailure("setup configures a system service: run it as root", status: .usage)
     }
     (self.client, self.peer, self.monitor) = (client, peer, monitor)
-    self.dialer = dialer
-    self.transaction = transaction
+    (self.dialer, self.transaction, self.options) = (dialer, transaction, options)
     directory = try Self.checked(directory: options.data, "--data")
     configuration = try NodeConfigFileEditor(at: options.configuration)
     isWitness = try configuration.isWitness(with: options)
@@ -83,6 +91,11 @@ package struct MachineSetup {
     } else {
       chosen += try configuration.serviceNetworks(options.networks, forHost: client.host)
     }
+    for (key, value) in options.settings {
+      chosen.removeAll { $0.key == key }
+      chosen.append(
+        (key, key == .backupTo ? try Self.checked(directory: value, "backup.to") : value))
+    }
     self.chosen = chosen
     if options.vip == "none", let vip = configuration.original?[.vipAddress] {
       monitor.warn(
@@ -90,7 +103,7 @@ package struct MachineSetup {
           + "\(options.configuration) and repeat the command")
     }
     try await hosting.check(configuration, with: chosen)
-    try ClusterCreation.finishInterrupted(directory)
+    if !transaction.isDryRun { try ClusterCreation.finishInterrupted(directory) }
     await Self.awaitFormatting(in: directory)
     existing = try LocalNode.all(in: directory).first
     _ = try configuration.revised(with: file(1).values + chosen)
@@ -141,7 +154,10 @@ package struct MachineSetup {
           + "--data, or stop the service and move the data away; nothing was changed")
     }
     guard let existing else {
-      try ClusterCreation(directory: directory, nodes: [file(1)]).checkIsFree()
+      // A founder that waits for the others already has files.
+      if !options.hasFounders || configured?.data == nil {
+        try ClusterCreation(directory: directory, nodes: [file(1)]).checkIsFree()
+      }
       // Skip the port check if a node from an earlier setup attempt is still running: setup will
       // restart that node.
       guard try configured?.data.flatMap(NodeProcess.running) == nil else { return }
@@ -225,113 +241,6 @@ package struct MachineSetup {
     while (try? await client.document("/readyz")) == nil, .now < end, !monitor.isInterrupted {
       try? await Task.sleep(for: .milliseconds(20))
     }
-  }
-
-  /// Another host at the VIP is no error, because the cluster may be about to replace it. The
-  /// check is brief, since vipguard probes again before it claims the address.
-  private func warnOfVIPConflicts() async {
-    let listed = chosen.first { $0.key == .vipAddress }?.value
-    guard SystemdController.isPresent, let listed, listed != configuration.original?[.vipAddress]
-    else { return }
-    for address in listed.split(separator: ",").compactMap({ IPAddress(String($0)) }) {
-      do {
-        guard let owner = try await AddressConflictProbe.owner(of: address) else { continue }
-        monitor.warn(
-          "the host \(owner) uses the VIP \(address); unless that is this cluster's leader, remove "
-            + "the address there, or repeat kvctl setup with another --vip")
-      } catch {
-        monitor.warn("cannot tell whether \(address) is in use (\(error)); see kvctl vip status")
-      }
-    }
-  }
-
-  /// Writes the configuration and starts the service.
-  /// - Parameter inherited: settings of the cluster, which the operator's options override.
-  package func start(
-    _ id: UInt64, inherited: [(key: ConfigurationKey, value: String)] = [],
-    isNewCluster: Bool = false
-  ) async throws(CommandFailure) {
-    if isNewCluster || existing != nil { await warnOfVIPConflicts() }
-    try transaction.checkIsNotInterrupted()
-    let others = inherited.filter { value in !chosen.contains { $0.key == value.key } }
-    let values = (chosen + others).enumerated()
-      .sorted { ($0.element.key.section, $0.offset) < ($1.element.key.section, $1.offset) }
-    let revised = try configuration.revised(with: file(id).values + values.map(\.element))
-    let directories = [directory] + (revised[.backupTo].map { [$0] } ?? [])
-    if SystemdController.isPresent { try await transaction.recordRunning(SystemdController.unit) }
-    for path in directories { try prepare(path) }
-    if existing == nil { transaction.report("created node \(id) in \(directory)/n\(id)") }
-    if existing == nil, !isNewCluster {
-      transaction.recordNewNode(in: "\(directory)/n\(id)")
-    }
-    if isNewCluster, let backups = revised[.backupTo], Self.isEmpty(backups) {
-      // On rollback, delete this cluster's backups, so that they are not mistaken for those of the
-      // next cluster created here.
-      transaction.onUndo { try DirectoryRemoval.empty(backups) { $0 != "lost+found" } }
-    }
-    try configuration.write(revised, in: transaction)
-    let isChanged = revised.text != configuration.original?.text
-    if existing != nil, isChanged {
-      monitor.warn("\(configuration.path) has changed; restarting the node")
-    }
-    guard SystemdController.isPresent else {
-      return monitor.warn(
-        "systemd is not running: start the node manually with: kvnode --config "
-          + "\(configuration.path)")
-    }
-    try await SystemdController.allow(directories, in: transaction)
-    let restartsGuard = try await hosting.apply(configuration.path)
-    if existing != nil, !isChanged, restartsGuard {
-      monitor.warn("\(GuardEnvironmentFile.path) has changed; restarting the node")
-    }
-    try await startService(
-      restarting: existing == nil || isChanged || restartsGuard, withGuard: restartsGuard)
-  }
-
-  private func startService(restarting: Bool, withGuard: Bool) async throws(CommandFailure) {
-    try transaction.checkIsNotInterrupted()
-    // Record both systemd units for rollback, because starting kvnode's unit also starts
-    // vipguard's.
-    for unit in [SystemdController.guardUnit, SystemdController.unit] {
-      try await transaction.recordStopped(unit)
-    }
-    if restarting, try await SystemdController.state(of: SystemdController.unit) != .inactive {
-      transaction.report("restarted \(SystemdController.unit)")
-    }
-    if restarting { transaction.onUndo { try await SystemdController.stop() } }
-    if withGuard {
-      // kvnode needs vipguard to hand its addresses over.
-      try await SystemdController.stop()
-      try await SystemdController.control("try-restart", SystemdController.guardUnit)
-    }
-    try await SystemdController.start(restarting: restarting, monitor: monitor)
-    try await transaction.enable(SystemdController.unit)
-    try transaction.checkIsNotInterrupted()
-  }
-
-  private static func isEmpty(_ directory: String) -> Bool {
-    (try? PosixFileSystem(root: directory).list(""))?.allSatisfy { $0 == "lost+found" } == true
-  }
-
-  /// Creates the directory if needed. If the directory is empty, changes its owner to the user that
-  /// kvnode runs as.
-  func prepare(_ path: String) throws(CommandFailure) {
-    transaction.recordDirectory(path)
-    let before = SavedFilePermissions(of: path)
-    defer { if SavedFilePermissions(of: path) != before { transaction.report("prepared \(path)") } }
-    let parents = sequence(first: FilePath(path)) {
-      $0.components.count > 1 ? $0.removingLastComponent() : nil
-    }
-    let newParents = parents.dropFirst().map(\.string).filter { access($0, F_OK) != 0 }
-    do { try PosixFileSystem(root: path).makeRoot() } catch {
-      throw CommandFailure("cannot create \(path): \(error)")
-    }
-    // Make the new parent directories traversable by the user that kvnode runs as.
-    for parent in newParents { chmod(parent, 0o755) }
-    guard geteuid() == 0, let user = getpwnam(SystemdController.user)?.pointee, Self.isEmpty(path)
-    else { return }
-    _ = chown(path, user.pw_uid, user.pw_gid)
-    chmod(path, 0o750)
   }
 
   /// Waits until the local node responds. Without systemd, the operator must start the node during

@@ -80,7 +80,8 @@ struct ManagedUnitSetup {
     }
     try await install(files, for: unit)
     let installed = try await inspect(unit)
-    if let problem = installed.snapshot.rejection ?? installed.permitProblem {
+    if let problem = installed.snapshot.rejection ?? installed.permitProblem, !transaction.isDryRun
+    {
       throw CommandFailure("--unit \(unit): \(problem)", status: .usage)
     }
     let socket = "\(holder).socket"
@@ -90,8 +91,8 @@ struct ManagedUnitSetup {
       try await SystemdController.control("stop", socket, "\(holder)@*.service")
       unlink(SystemdUnitPaths.path(of: unit))
     }
-    try await SystemdController.control("start", socket)
-    transaction.report("started \(socket)")
+    try await transaction.control("start", socket)
+    transaction.report(.start, socket)
   }
 
   /// The supervisor maintains the drop-ins too, but runs only once the unit has an address.
@@ -106,13 +107,14 @@ struct ManagedUnitSetup {
     }
     if former != inspection.restricted {
       let names = inspection.restricted.canonical + inspection.restricted.members
-      transaction.report("updated the drop-ins of \(names.joined(separator: ", "))")
+      transaction.report(.update, "the drop-ins of \(names.joined(separator: ", "))")
     }
     try await transaction.changeUnitFiles { () throws(CommandFailure) in
       for (name, text) in files {
         try transaction.write(Self.notice + text + "\n", to: "\(Self.systemd)/\(name)")
       }
       try transaction.write(dropIns.supervisorText, to: "\(Self.systemd)/\(dropIns.supervisorFile)")
+      guard !transaction.isDryRun else { return }
       transaction.onUndo { try dropIns.restrict(former) }
       do throws(SystemError) { try dropIns.restrict(inspection.restricted) } catch {
         throw CommandFailure(error.description)

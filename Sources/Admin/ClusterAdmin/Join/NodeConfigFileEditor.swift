@@ -71,9 +71,12 @@ struct NodeConfigFileEditor {
 
   func write(_ file: ConfigurationFile, in transaction: NodeSetupUndoLog) throws(CommandFailure) {
     try transaction.write(file.text, to: path)
+    for key in ConfigurationKey.allCases where original != nil && file[key] != original?[key] {
+      transaction.report(.set, "\(key.rawValue) to \(file[key] ?? "")")
+    }
     // Make a new configuration file readable by the user that kvnode runs as, regardless of the
     // umask.
-    if original == nil { chmod(path, 0o644) }
+    if original == nil, !transaction.isDryRun { chmod(path, 0o644) }
   }
 
   /// Returns the `vip` settings, using the network interface whose subnet contains the VIP. Empty

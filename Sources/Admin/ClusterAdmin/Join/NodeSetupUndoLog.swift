@@ -7,8 +7,16 @@ internal import PosixStorage
 internal import SystemPackage
 
 /// The changes that one run of `kvctl setup` makes to a machine. Each is recorded with the action
-/// that reverts it, and a failure runs those actions in reverse order.
+/// that reverts it, and a failure runs those actions in reverse order. A dry run only lists them.
 package final class NodeSetupUndoLog {
+  /// The raw value is the past tense.
+  enum Verb: String {
+    case create = "created", prepare = "prepared", write = "wrote", update = "updated", set
+    case remove = "removed", move = "moved", register = "registered"
+    case enable = "enabled", start = "started", restart = "restarted"
+  }
+
+  package let isDryRun: Bool
   /// Whether rollback is disabled, because the cluster may already count this node toward its
   /// quorum.
   var isCommitted = false
@@ -22,13 +30,16 @@ package final class NodeSetupUndoLog {
   private var hasChanges = false
   private let monitor: any ProgressMonitor
 
-  private init(_ monitor: any ProgressMonitor) { self.monitor = monitor }
+  private init(_ monitor: any ProgressMonitor, isDryRun: Bool) {
+    (self.monitor, self.isDryRun) = (monitor, isDryRun)
+  }
 
   /// Runs `body`. If it throws, undoes what it has recorded and reports the outcome.
   package static func run<Value>(
-    monitor: any ProgressMonitor, _ body: (NodeSetupUndoLog) async throws -> Value
+    monitor: any ProgressMonitor, isDryRun: Bool = false,
+    _ body: (NodeSetupUndoLog) async throws -> Value
   ) async throws -> Value {
-    let transaction = NodeSetupUndoLog(monitor)
+    let transaction = NodeSetupUndoLog(monitor, isDryRun: isDryRun)
     // Break the retain cycle between the undo actions and the transaction.
     defer { transaction.undoActions = [] }
     do { return try await body(transaction) } catch {
@@ -46,6 +57,7 @@ package final class NodeSetupUndoLog {
   /// - Returns: A description of the machine's resulting state, or nil if there is nothing to
   ///   report.
   private func rollBack() async -> String? {
+    guard !isDryRun else { return nil }
     guard !isCommitted else { return hasChanges ? "this machine's setup was kept" : nil }
     var failures: [String] = []
     for action in undoActions.reversed() {
@@ -68,27 +80,46 @@ package final class NodeSetupUndoLog {
     undoActions.append(action)
   }
 
-  func report(_ change: String) { changes.append(change) }
+  func report(_ verb: Verb, _ object: String) {
+    changes.append("\(isDryRun ? "\(verb)" : verb.rawValue) \(object)")
+  }
 
   // MARK: Files
 
   /// Writes a file unless it has this text, and creates its directory if that is missing.
-  func write(_ text: String, to path: String) throws(CommandFailure) {
-    guard (try? TextFileReader.contents(of: path)) != text else { return }
+  /// - Parameter isSecret: Whether only the node's user may read the file.
+  /// - Returns: Whether the text is new.
+  @discardableResult
+  func write(_ text: String, to path: String, isSecret: Bool = false) throws(CommandFailure) -> Bool
+  {
+    guard (try? TextFileReader.contents(of: path)) != text else { return false }
+    report(.write, path)
+    guard !isDryRun else { return true }
     let directory = FilePath(path).removingLastComponent().string
     recordDirectory(directory)
     do { try DurableFile.makeDirectory(directory, mode: 0o755) } catch {
       throw CommandFailure(error.description)
     }
     try recordFile(path)
-    try ClusterCreation.write(text, to: path)
-    report("wrote \(path)")
+    guard isSecret else {
+      try ClusterCreation.write(text, to: path)
+      return true
+    }
+    chmod(directory, 0o755)
+    do { try SecretFile.write(text, to: path, isSecret: true) } catch {
+      throw CommandFailure("\(error)")
+    }
+    if let user = getpwnam(SystemdController.user)?.pointee, geteuid() == 0 {
+      _ = lchown(path, user.pw_uid, user.pw_gid)
+    }
+    return true
   }
 
   func remove(_ path: String) throws(CommandFailure) {
+    report(.remove, path)
+    guard !isDryRun else { return }
     try recordFile(path)
     do { try DurableFile.remove(path) } catch { throw CommandFailure(error.description) }
-    report("removed \(path)")
   }
 
   /// Records a file's state for rollback. Call before writing or removing the file.
@@ -156,7 +187,7 @@ package final class NodeSetupUndoLog {
   /// before starting the unit.
   func recordStopped(_ unit: String) async throws(CommandFailure) {
     guard try await SystemdController.state(of: unit) == .inactive else { return }
-    report("started \(unit)")
+    report(.start, unit)
     onUndo {
       try await SystemdController.control("stop", unit)
       // Ignore errors: `reset-failed` fails if systemd has already unloaded the unit, and then
@@ -168,10 +199,10 @@ package final class NodeSetupUndoLog {
   /// Enables the unit to start at boot.
   func enable(_ unit: String) async throws(CommandFailure) {
     let wasEnabled = try await SystemdController.isEnabled(unit)
-    try await SystemdController.control("enable", unit)
+    try await control("enable", unit)
     guard !wasEnabled else { return }
     onUndo { try await SystemdController.control("disable", unit) }
-    report("enabled \(unit)")
+    report(.enable, unit)
   }
 
   /// Runs `change`, which edits systemd unit files, followed by `systemctl daemon-reload`. A
@@ -179,6 +210,11 @@ package final class NodeSetupUndoLog {
   func changeUnitFiles(_ change: () throws(CommandFailure) -> Void) async throws(CommandFailure) {
     onUndo { try await SystemdController.control("daemon-reload") }
     try change()
-    try await SystemdController.control("daemon-reload")
+    try await control("daemon-reload")
+  }
+
+  /// Runs systemctl, unless this is a dry run.
+  func control(_ arguments: String...) async throws(CommandFailure) {
+    if !isDryRun { try await SystemdController.control(arguments) }
   }
 }

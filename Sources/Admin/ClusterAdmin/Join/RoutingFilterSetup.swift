@@ -64,15 +64,16 @@ struct RoutingFilterSetup {
     }
     try await transaction.enable(Self.unit)
     try await transaction.recordStopped(Self.unit)
-    try await SystemdController.control(filter == previous ? "start" : "restart", Self.unit)
+    try await transaction.control(filter == previous ? "start" : "restart", Self.unit)
   }
 
   private func remove() async throws(CommandFailure) {
     transaction.onUndo { try await SystemdController.control("enable", "--now", Self.unit) }
-    try await SystemdController.control("disable", "--now", Self.unit)
+    try await transaction.control("disable", "--now", Self.unit)
     try await transaction.changeUnitFiles { () throws(CommandFailure) in
       try transaction.remove(Self.path)
     }
+    guard !transaction.isDryRun else { return }
     do { try RoutingFilter.remove() } catch { throw CommandFailure("\(error)") }
   }
 

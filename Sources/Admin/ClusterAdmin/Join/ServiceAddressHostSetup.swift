@@ -1,4 +1,5 @@
 internal import AdminSupport
+internal import ClusterBootstrap
 internal import Glibc
 internal import NetworkTypes
 internal import NodeConfig
@@ -7,6 +8,12 @@ internal import PosixStorage
 /// Prepares a systemd host for service addresses (floating IPs). Writes the root-owned files that
 /// specify the allowed networks, IP forwarding, and the systemd units that the cluster may start.
 struct ServiceAddressHostSetup {
+  struct Plan {
+    let networks: [IPNetwork]
+    /// The text of vipguard's options if they change, so that it must be restarted.
+    let newOptions: String?
+  }
+
   /// The systemd units that the cluster is allowed to start on this host.
   let units: [String]
   let enablesForwarding: Bool
@@ -35,30 +42,32 @@ struct ServiceAddressHostSetup {
     }
     for path in [configuration.path, GuardEnvironmentFile.path] { try Self.checkIsTrusted(path) }
     for warning in try await unitSetup.check(units) { monitor.warn(warning) }
-    let options = try Self.guardOptions(
-      from: configuration.original == nil ? nil : configuration.path, with: values)
+    let options = try Self.guardOptions(from: configuration.revised(with: values))
     if enablesForwarding { try await ForwardingSetup(for: options.networks).check() }
   }
 
-  /// Prepares the host for the configuration file at `path`.
-  /// - Returns: Whether vipguard's options have changed, so that it must be restarted.
-  func apply(_ path: String) async throws(CommandFailure) -> Bool {
-    let options = try Self.guardOptions(from: path)
-    // Before vipguard's options, so that a rollback revokes --forwarding first. Otherwise vipguard
-    // would enable forwarding again.
-    if enablesForwarding { try await enableForwarding(for: options.networks) }
-    for unit in units { try await unitSetup.allow(unit) }
+  /// What vipguard's options will be with the settings of `file`.
+  func plan(for file: ConfigurationFile) throws(CommandFailure) -> Plan {
+    let options = try Self.guardOptions(from: file)
     let old = try? TextFileReader.contents(of: GuardEnvironmentFile.path)
-    let forwarding = try ForwardingSetup.enabledFamilies()
+    let forwarding =
+      try enablesForwarding
+      ? ForwardingSetup(for: options.networks).families : ForwardingSetup.enabledFamilies()
     let denied = GuardEnvironmentFile.denied(
       after: old, hasBalancer: !forwarding.isEmpty, allowsLocalBackends: allowsLocalBackends)
     let text = options.text(forwarding: forwarding, denying: denied)
-    guard old != text else { return false }
-    transaction.onUndo {
-      try await SystemdController.control("try-restart", SystemdController.guardUnit)
-    }
+    return Plan(networks: options.networks, newOptions: text == old ? nil : text)
+  }
+
+  /// - Parameter revert: Runs in a rollback, when vipguard's old options are back.
+  func apply(_ plan: Plan, revert: @escaping () async throws -> Void) async throws(CommandFailure) {
+    // Before vipguard's options, so that a rollback revokes --forwarding first. Otherwise vipguard
+    // would enable forwarding again.
+    if enablesForwarding { try await enableForwarding(for: plan.networks) }
+    for unit in units { try await unitSetup.allow(unit) }
+    guard let text = plan.newOptions else { return }
+    transaction.onUndo(revert)
     try transaction.write(text, to: GuardEnvironmentFile.path)
-    return true
   }
 
   /// The flags of `kvctl setup` that this host lacks, given the configuration file at `path`.
@@ -66,7 +75,7 @@ struct ServiceAddressHostSetup {
     throws(CommandFailure) -> [String]
   {
     var permissions = StandbyRequirements.Permissions(
-      networks: try guardOptions(from: path).networks)
+      networks: try guardOptions(from: LocalCluster.configuration(at: path)).networks)
     permissions.forwarding = try ForwardingSetup.enabledFamilies()
     permissions.units = requirements.units.filter(ManagedUnitSetup.isAllowed)
     return requirements.flags(beyond: permissions)
@@ -84,12 +93,11 @@ struct ServiceAddressHostSetup {
         + "unless it is a router, run kvctl setup --balancer --routing off")
   }
 
-  private static func guardOptions(
-    from path: String?, with values: NodeConfigFileEditor.SettingValues = []
-  ) throws(CommandFailure) -> GuardEnvironmentFile {
-    let settings = Dictionary(values.map { ($0.key.rawValue, $0.value) }) { _, last in last }
+  private static func guardOptions(from file: ConfigurationFile) throws(CommandFailure)
+    -> GuardEnvironmentFile
+  {
     let merged: ConfigurationValues
-    do { merged = try ConfigurationValues(file: path, settings: settings) } catch {
+    do { merged = try ConfigurationValues(file) } catch {
       throw CommandFailure("\(error)")
     }
     return try GuardEnvironmentFile(merged)

@@ -3,7 +3,7 @@ internal import ClusterBootstrap
 internal import Glibc
 
 /// Controls Quoin's systemd units through systemctl.
-enum SystemdController {
+package enum SystemdController {
   static let unit = "quoin-kvnode.service"
   static let guardUnit = "quoin-vipguard.service"
   /// The Unix user that kvnode's systemd unit runs as.
@@ -36,26 +36,55 @@ enum SystemdController {
   }
 
   /// Starts the node and returns once it is listening. On failure, throws with its last log line.
-  /// - Parameters:
-  ///   - restarting: restart the node if it is already running.
-  ///   - monitor: an interruption ends the wait, but does not cancel the start.
-  static func start(
-    restarting: Bool, monitor: any ProgressMonitor = NoOpProgressMonitor()
-  ) async throws(CommandFailure) {
+  /// - Parameter monitor: an interruption ends the wait, but does not cancel the start.
+  static func start(monitor: any ProgressMonitor = NoOpProgressMonitor())
+    async throws(CommandFailure)
+  {
     let startTime = time(nil)
-    do throws(CommandFailure) {
-      try await control([restarting ? "restart" : "start", unit], monitor: monitor)
-    } catch {
-      guard !monitor.isInterrupted else { throw error }
-      let log = try? await ProgramOutput([
-        "journalctl", "--quiet", "--identifier=kvnode", "--since=@\(startTime)", "--lines=1",
-        "--output=cat",
-      ])
-      guard let line = log?.text, !line.isEmpty else { throw error }
+    do throws(CommandFailure) { try await control(["start", unit], monitor: monitor) } catch {
+      guard !monitor.isInterrupted, let line = await lastLogLine(since: startTime) else {
+        throw error
+      }
       throw CommandFailure("the node failed to start: \(line.trimmingPrefix("kvnode: "))")
     }
   }
 
+  static func lastLogLine(since start: Int = 0) async -> String? {
+    let log = try? await ProgramOutput([
+      "journalctl", "--quiet", "--identifier=kvnode", "--since=@\(start)", "--lines=1",
+      "--output=cat",
+    ])
+    return log?.succeeded == true && log?.text != "" ? log?.text : nil
+  }
+
+  /// Whether the node is being stopped only to be started again. A later stop replaces that job.
+  package static var isRestarting: Bool {
+    get async {
+      let jobs = try? await ProgramOutput.lines(of: ["systemctl", "list-jobs", "--no-legend", unit])
+      return jobs?.contains { $0.split(separator: " ").contains("restart") } == true
+    }
+  }
+
+  /// Whether the machine is going down or is about to. `reboot` returns before systemd knows: logind
+  /// first waits for the programs that delay a shutdown.
+  static var isShuttingDown: Bool {
+    get async {
+      guard isPresent else { return false }
+      let state = try? await ProgramOutput(
+        ["systemctl", "is-system-running"], timeout: Limits.reportTimeout)
+      if state?.text == "stopping" || access("/run/systemd/shutdown/scheduled", F_OK) == 0 {
+        return true
+      }
+      let login = "org.freedesktop.login1"
+      let delayed = try? await ProgramOutput.lines(of: [
+        "busctl", "--auto-start=no", "get-property", login, "/org/freedesktop/login1",
+        login + ".Manager", "PreparingForShutdown",
+      ])
+      return delayed == ["b true"]
+    }
+  }
+
+  /// Never waits for a turn.
   static func stop() async throws(CommandFailure) { try await control("stop", unit) }
 
   /// A systemd unit's `ActiveState`, reduced to running, starting or stopped.
@@ -79,7 +108,7 @@ enum SystemdController {
 
   /// Runs systemctl and returns its output. Throws if the command fails.
   @discardableResult
-  private static func control(
+  static func control(
     _ arguments: [String], monitor: any ProgressMonitor = NoOpProgressMonitor()
   ) async throws(CommandFailure) -> String {
     let output = try await ProgramOutput(["systemctl"] + arguments, monitor: monitor)

@@ -142,10 +142,10 @@ package struct SitePromotion {
     let isService = node.isInstalled && SystemdController.isPresent
     if isService { try await SystemdController.stop() }
     do { try rewrite() } catch {
-      if isService { try? await SystemdController.start(restarting: false) }
+      if isService { try? await SystemdController.start() }
       throw error
     }
-    if isService { try await SystemdController.start(restarting: false) }
+    if isService { try await SystemdController.start() }
     let address = plan.membership.members[NodeID(node.id)]?.clientAddress ?? ""
     var lines = ["node \(node.id) is the only voter in recovery epoch \(plan.nextCluster.epoch)"]
     if !isService { lines.append("restart the node") }

@@ -24,6 +24,11 @@ struct SetupCommand: AsyncParsableCommand {
       machine. Machines that join inherit the VIP, history retention and backup settings. No \
       cluster is created if a Quoin node already responds at the VIP.
 
+      With --founders and --secret, every machine runs the same command, in any order. It founds \
+      the cluster once all founders run, and rejoins it after a reinstallation.
+
+      If a running node must restart, it waits for its turn (see kvctl node turn).
+
       A new cluster has TLS and authentication enabled. If the setup fails or is interrupted, \
       its changes are undone, unless the cluster has already accepted this machine as a member. \
       The command is safe to repeat.
@@ -31,6 +36,8 @@ struct SetupCommand: AsyncParsableCommand {
       Examples:
         kvctl setup --host 10.0.0.1 --vip 10.0.0.100 --backup /var/backups/quoin
         kvctl setup --join TOKEN
+        kvctl setup --founders 10.0.0.1,10.0.0.2,10.0.0.3 --secret quoin-secret --vip 10.0.0.100
+        kvctl setup --set history.keep=48h --dry-run
         kvctl setup --host 10.0.0.1 --restore /mnt/backups --ca quoin-ca.pem
       """)
 
@@ -45,6 +52,7 @@ struct SetupCommand: AsyncParsableCommand {
       valueName: "token"),
     transform: { $0.filter { !$0.isWhitespace } })
   var join: String?
+  @OptionGroup var founding: FoundingOptions
   @Flag(help: "With --join: stay a learner (non-voting replica).")
   var learner = false
   @Flag(
@@ -58,7 +66,8 @@ struct SetupCommand: AsyncParsableCommand {
       "Virtual IP (VIP) that follows the leader: an unused address in this subnet, or none.",
       valueName: "address"))
   var vip: String?
-  @Flag(help: "With --join: vote, but never stay leader or hold a VIP.") var witness = false
+  @Flag(help: "With --join or --founders: vote, but never stay leader or hold a VIP.")
+  var witness = false
   @Option(
     help: ArgumentHelp(
       "Networks for service addresses and backends, or none. Default: this host's subnet.",
@@ -107,6 +116,12 @@ struct SetupCommand: AsyncParsableCommand {
   var config = InstalledNode.configuration
   @Option(help: ArgumentHelp("Parent directory of the node's data directory.", valueName: "dir"))
   var data = "/var/lib/quoin"
+  @Option(
+    help: ArgumentHelp("Set another key of the configuration. Repeatable.", valueName: "key=value"),
+    transform: SettingArgument.init)
+  var set: [SettingArgument] = []
+  @Flag(help: "Only print the changes. Exits with 3 if there are any.") var dryRun = false
+  @OptionGroup var turn: TurnOptions
   @OptionGroup var output: OutputOptions
 
   enum Switch: String, ExpressibleByArgument, CaseIterable { case on, off }
@@ -125,12 +140,19 @@ struct SetupCommand: AsyncParsableCommand {
       ),
       (!learner && !reset || join != nil, "--learner and --reset need --join."),
       (
-        !witness || join != nil && !learner && !balancer && unit.isEmpty && vip ?? networks == nil,
+        !witness
+          || (join != nil || founding.isUsed) && !learner && !balancer && unit.isEmpty
+            && vip ?? networks == nil,
         """
-        --witness needs --join, and cannot be combined with --learner, --vip, --networks, \
-        --balancer or --unit.
+        --witness needs --join or --founders, and cannot be combined with --learner, --vip, \
+        --networks, --balancer or --unit.
         """
       ),
+      (
+        !founding.isUsed || join == nil && !plain && restore == nil && ca == nil,
+        "--founders cannot be combined with --join, --plain, --restore or --ca."
+      ),
+      (!dryRun || !reset && restore == nil, "--dry-run does not cover --reset and --restore."),
       (
         unit.allSatisfy { ManagedSystemdUnit.fullName($0) != nil },
         "--unit must be a name such as haproxy.service."
@@ -157,10 +179,12 @@ struct SetupCommand: AsyncParsableCommand {
       return try await repeated.run()
     }
     let dialer = Dialer()
+    if founding.isUsed { return try await found(dialer: dialer) }
     guard let join else {
       guard let host else {
         throw CommandFailure("a new cluster needs --host, this machine's address", status: .usage)
       }
+      guard !dryRun else { return try await preview(on: host, dialer: dialer) }
       let report = try await NodeSetupUndoLog.run(monitor: TerminalProgressMonitor()) {
         try await create(on: host, $0, dialer: dialer)
       }
@@ -173,6 +197,7 @@ struct SetupCommand: AsyncParsableCommand {
     }
     let member = Endpoint(token?.endpoint ?? join) ?? Endpoint(host: join, port: 7379)
     let own = if let host { host } else { try await AdvertisedAddress.toward(member) }
+    guard !dryRun else { return try await preview(on: own, dialer: dialer) }
     let targetRole: MemberTargetRole = learner ? .learner : .voter
     InterruptSignal.watch(includingHangup: true)
     let joined = try await NodeSetupUndoLog.run(monitor: TerminalProgressMonitor()) { transaction in
@@ -188,6 +213,45 @@ struct SetupCommand: AsyncParsableCommand {
         }, as: targetRole)
     }
     try print(joined)
+  }
+
+  private func preview(on host: String, dialer: Dialer) async throws {
+    try await NodeSetupUndoLog.run(monitor: TerminalProgressMonitor(), isDryRun: true) { log in
+      let setup = try await setup(on: host, log, dialer: dialer)
+      // A machine that joins learns its ID only when it redeems the token.
+      guard let id = setup.existing?.id ?? (join == nil ? 1 : nil) else {
+        return try SetupReport.preview(on: nil, ["join a cluster"], as: output.format)
+      }
+      try await setup.start(id, isNewCluster: setup.existing == nil)
+      try SetupReport.preview(on: id, log.changes, as: output.format)
+    }
+  }
+
+  private func found(dialer: Dialer) async throws {
+    let (id, own) = try founding.identify(host: host)
+    InterruptSignal.watch(includingHangup: true)
+    let monitor = TerminalProgressMonitor()
+    let (result, changes, wasNode) = try await NodeSetupUndoLog.run(
+      monitor: monitor, isDryRun: dryRun
+    ) { log in
+      let setup = try await setup(on: own, log, dialer: dialer)
+      let result = try await setup.found(
+        as: id, among: founding.hosts, secret: ClusterSecretDirectory(founding.secret ?? ""))
+      return (result, log.changes, setup.existing != nil)
+    }
+    guard !dryRun else { return try SetupReport.preview(on: id, changes, as: output.format) }
+    var report = SetupReport(node: id, changes: changes, lines: ["this machine is node \(id)"])
+    switch result {
+    case .member(let joined): return try print(joined)
+    case .configured: if wasNode { report = .repeated(on: id, changes: changes) }
+    case .waiting(let absent):
+      report.absentFounders = absent
+      report.lines = [
+        "node \(id) runs, and waits for the other founders; run the same command on "
+          + absent.joined(separator: " and ")
+      ]
+    }
+    try report.print(as: output.format)
   }
 
   private func print(_ joined: MachineSetup.JoinResult) throws {
@@ -226,6 +290,9 @@ struct SetupCommand: AsyncParsableCommand {
     (options.allowsMounts, options.allowsLocalBackends) = (
       allowMounts, localBackends.map { $0 == .on }
     )
+    (options.turnWait, options.isForced) = (turn.wait.duration, turn.force)
+    (options.settings, options.hasFounders) = (set.map { ($0.key, $0.value) }, founding.isUsed)
+    if !set.isEmpty { options.nodeProgram = try ProgramLocator.find("kvnode") }
     if balancer || !unit.isEmpty { options.guardProgram = try ProgramLocator.find("vipguard") }
     return try await MachineSetup(
       client: HostPort(host: host, port: clientPort), peer: HostPort(host: host, port: peerPort),

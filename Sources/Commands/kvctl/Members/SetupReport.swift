@@ -2,13 +2,29 @@ internal import JSONText
 
 /// The result of `kvctl setup`.
 struct SetupReport {
-  let node: UInt64
+  /// Nil in the dry run of a join.
+  let node: UInt64?
   var changes: [String]
   var lines: [String]
   /// The values of `--join` for further machines of a new cluster.
   var joinTokens: [String] = []
   /// The flags that this machine lacks to be a standby. Nil if they were not determined.
   var standbyFlags: [String]?
+
+  /// The founders without which the cluster cannot be founded yet.
+  var absentFounders: [String] = []
+  var isDryRun = false
+
+  /// Prints the result of a dry run. Throws if there are changes, as `kvctl apply --dry-run` does.
+  static func preview(on node: UInt64?, _ changes: [String], as format: OutputFormat) throws {
+    let title = changes.isEmpty ? "nothing would change" : "setup would:"
+    try SetupReport(
+      node: node, changes: changes, lines: [title] + changes.map { "  " + $0 }, isDryRun: true
+    ).print(as: format)
+    guard changes.isEmpty else {
+      throw CommandFailure("this machine differs from the options", status: .negative)
+    }
+  }
 
   /// A run on a machine that already was a node, which lists its changes.
   static func repeated(on node: UInt64, changes: [String]) -> SetupReport {
@@ -20,7 +36,9 @@ struct SetupReport {
 
   func print(as format: OutputFormat) throws(OutputError) {
     let json = JSONWriter.object {
-      $0.member("node", node)
+      if let node { $0.member("node", node) }
+      if isDryRun { $0.member("dry_run", true) }
+      if !absentFounders.isEmpty { $0.member("waiting_for", absentFounders) }
       $0.member("changed", !changes.isEmpty)
       $0.member("changes", changes)
       $0.member("join_tokens", joinTokens)

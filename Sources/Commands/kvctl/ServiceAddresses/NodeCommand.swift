@@ -6,8 +6,8 @@ internal import KeyValueClient
 
 struct NodeCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "node", abstract: "Drain a node for maintenance, or undrain it.",
-    subcommands: [Drain.self, Undrain.self])
+    commandName: "node", abstract: "Drain a node for maintenance, or restart it in turn.",
+    subcommands: [Drain.self, Undrain.self, NodeTurnCommand.self])
 
   struct Drain: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

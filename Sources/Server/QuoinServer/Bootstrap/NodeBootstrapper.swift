@@ -23,16 +23,20 @@ struct NodeBootstrapper: Sendable {
   private let replicas: ReplicaDiscoverySettings
   private let files: PosixFileSystem
   private let backups: BackupSettings?
+  private let vips: [Endpoint]
   private let log: Logger
 
   private static let pollInterval = Duration.milliseconds(250)
   private static let timeout = Duration.seconds(2)
+  /// This outlasts a failover, in which nobody holds the VIP.
+  private static let vipSilence = Duration.seconds(6)
 
   init(
     _ replicas: ReplicaDiscoverySettings, _ files: PosixFileSystem, backups: BackupSettings?,
-    log: Logger
+    vip: VIPConfiguration, log: Logger
   ) {
     (self.replicas, self.files, self.backups, self.log) = (replicas, files, backups, log)
+    vips = vip.networkEndpoints.compactMap { Endpoint("\($0)") }
   }
 
   private var directory: CertificateDirectory { CertificateDirectory(in: files.root) }
@@ -81,7 +85,11 @@ struct NodeBootstrapper: Sendable {
   /// disk, and returns that step.
   func nextStep(of founder: ClusterBootstrapper) async throws -> NodeExitReason {
     var reported: String?
+    var silentSince = ContinuousClock.now
     while true {
+      let occupant = await occupiedVIP()
+      if occupant != nil { silentSince = .now }
+      let mayCommit = vips.isEmpty || .now >= silentSince + Self.vipSilence
       var found = await poll(replicas.founders)
       // Poll the other replicas for an existing cluster only if all initial members responded.
       // Until then no new cluster can be created, so the check is unnecessary.
@@ -89,6 +97,10 @@ struct NodeBootstrapper: Sendable {
       let earlierBackups = earlierBackups()
       let reason: String
       switch founder.action(after: found.responses, hasBackups: earlierBackups != nil) {
+      case .propose where !mayCommit, .commit where !mayCommit:
+        reason =
+          occupant.map { "not founding a cluster, because a Quoin node responds at the VIP \($0)" }
+          ?? "checking that no other cluster has the VIP"
       case .propose(let membership): return .commit(founder, try proposal(for: membership))
       case .commit(let proposal): return .commit(founder, proposal)
       case .found(let proposal):
@@ -128,6 +140,16 @@ struct NodeBootstrapper: Sendable {
       reported = reason
       try await Task.sleep(for: Self.pollInterval)
     }
+  }
+
+  /// Every founder may have been replaced by other machines, which then hold the VIP.
+  private func occupiedVIP() async -> Endpoint? {
+    for vip in vips {
+      let client = KeyValueClient(ClientConfiguration(endpoints: [vip], deadline: .seconds(1)))
+      defer { client.close() }
+      if await client.detectNode(at: vip) != nil { return vip }
+    }
+    return nil
   }
 
   /// Describes any evidence in the backup directory that a cluster existed before. Returns nil if

@@ -37,6 +37,14 @@ enum VIPConfiguration: Hashable, Sendable {
     }
   }
 
+  /// The client endpoints that other hosts can reach.
+  var networkEndpoints: [ListenAddress] {
+    switch self {
+    case .none, .loopback: []
+    case .interface(let binding, _, _), .command(let binding, _): binding.endpoints
+    }
+  }
+
   /// The virtual IPs without the port.
   var hosts: [String] {
     switch self {

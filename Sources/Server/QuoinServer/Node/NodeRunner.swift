@@ -57,7 +57,8 @@ final class NodeRunner: Sendable {
     files = PosixFileSystem(root: configuration.data)
     audit = configuration.auditFile.map { AuditLog($0, log: log) }
     bootstrap = configuration.replicas.map { [files] in
-      NodeBootstrapper($0, files, backups: configuration.backups, log: log)
+      NodeBootstrapper(
+        $0, files, backups: configuration.backups, vip: configuration.virtualAddress, log: log)
     }
   }
 

@@ -122,8 +122,11 @@ final class ProcessStatusReporter {
     let output =
       ChildProcess.isOutputBlocked.withLock({ $0 })()
       ? NodeCondition(.logBlocked, "cannot write its log: the output blocks") : nil
+    let restart =
+      ExecutableLocator.isReplaced
+      ? NodeCondition(.restartPending, "needs a restart: its program has been replaced") : nil
     return (gateway.epochs?.monitor.conditions ?? [])
-      + [rejection, certificate, closed, reload, audit, output].compactMap { $0 }
+      + [rejection, certificate, closed, reload, audit, output, restart].compactMap { $0 }
       + budgets.conditions
   }
 

@@ -12,6 +12,9 @@ package enum ExecutableLocator {
     return String(decoding: buffer[..<count].map { UInt8(bitPattern: $0) }, as: UTF8.self)
   }
 
+  /// Whether the program's file has been replaced or deleted since the start, as by an upgrade.
+  static var isReplaced: Bool { currentPath?.hasSuffix(" (deleted)") == true }
+
   /// Returns the path of the program `name` in the directory of the running executable.
   package static func sibling(_ name: String) -> String? {
     guard let currentPath, let slash = currentPath.lastIndex(of: "/") else { return nil }

@@ -1,0 +1,211 @@
+package import AdminSupport
+internal import ClientProtocol
+internal import Glibc
+internal import KeyValueClient
+internal import RaftTypes
+
+/// A node's turn to restart: a lock of the cluster, whose value is the node's ID (decision 87).
+///
+/// The turn belongs to the node, not to a process. So any process of its machine can join it, and
+/// the one that takes it need not be the one that gives it back.
+package final class RestartTurn {
+  /// What to do if the turn does not come in time, or if the restart would cause an outage.
+  package enum Policy {
+    case fail
+    /// Wait for the whole time, and then go on with a warning.
+    case proceed
+    /// Go on with a warning, without waiting for an obstacle to clear.
+    case force
+  }
+
+  private enum Attempt {
+    case granted(warnings: [String])
+    /// Another node has the turn.
+    case busy(String)
+    case blocked(String)
+    /// The cluster cannot grant a turn.
+    case unavailable(String, isFinal: Bool)
+  }
+
+  private static let lock = "quoin/restart"
+
+  private let node: NodeID
+  private let monitor: any ProgressMonitor
+  private let dialer = Dialer()
+  /// Asks the local node, and all members once they are known.
+  private var client: KeyValueClient
+  private var knowsMembers = false
+  private let file: TurnFile?
+  private var lease: HeldLease?
+  /// The commit index of the previous status.
+  private var commit: LogIndex?
+  private var warned: Set<String> = []
+
+  /// The turn of the node that `kvctl setup` has installed. Nil if none runs, so that stopping it
+  /// costs nothing.
+  /// - Parameter isKept: Whether to return only a turn that an earlier process has left behind.
+  package static func ofInstalledNode(isKept: Bool = false, monitor: any ProgressMonitor)
+    async throws(CommandFailure) -> RestartTurn?
+  {
+    guard !isKept || access(TurnFile.standardPath, F_OK) == 0,
+      let directory = InstalledNode.directory,
+      let node = try LocalNode.all(in: directory).first(where: \.isInstalled),
+      try NodeProcess.running(on: node.data) != nil
+    else { return nil }
+    return try await RestartTurn(of: node, recordedIn: TurnFile.standardPath, monitor: monitor)
+  }
+
+  init(of local: LocalNode, recordedIn path: String, monitor: any ProgressMonitor)
+    async throws(CommandFailure)
+  {
+    (node, self.monitor) = (NodeID(local.id), monitor)
+    client = try local.adminClient(within: Limits.turnRequest, dialer: dialer)
+    file = await TurnFile(at: path)
+    guard file == nil else { return }
+    warn("cannot create \(path), so the next node may have to wait until this turn expires")
+  }
+
+  /// Returns when the node may stop. A repeated call checks that again.
+  /// - Parameter isWanted: Ends the wait if it returns false.
+  package func take(
+    within wait: Duration, otherwise policy: Policy, while isWanted: () async -> Bool = { true }
+  ) async throws(CommandFailure) {
+    let end = ContinuousClock.now + wait
+    var (blockedSince, unavailableSince) = (ContinuousClock.now, ContinuousClock.now)
+    while file?.isWaived != true, await isWanted() {
+      guard !monitor.isInterrupted else { throw CommandFailure("interrupted") }
+      // Nodes that go on regardless still do so one at a time, if they can.
+      let insists = policy == .force || policy == .proceed && .now >= end - wait / 4
+      let reason: String
+      var isOver = ContinuousClock.now >= end
+      switch await attempt(insisting: insists) {
+      case .granted(let warnings):
+        for warning in warnings { warn("during the restart, \(warning)") }
+        return
+      case .busy(let holder):
+        (reason, blockedSince, unavailableSince) = (holder, .now, .now)
+      case .blocked(let obstacle):
+        (reason, unavailableSince) = (obstacle, .now)
+        isOver = isOver || policy == .fail && .now >= blockedSince + Limits.turnObstacle
+      case .unavailable(let cause, let isFinal):
+        guard !isFinal, policy != .force, .now < unavailableSince + Limits.turnWithoutQuorum
+        else { return waive("cannot take a turn: \(cause)") }
+        (reason, blockedSince) = (cause, .now)
+      }
+      guard !isOver || policy == .fail else { return waive("did not get a turn: \(reason)") }
+      guard !isOver else {
+        throw CommandFailure(
+          "node \(node.number) may not restart now: \(reason); see kvctl status, or add --force",
+          status: .negative)
+      }
+      if warned.insert(reason).inserted { monitor.warn("waiting to restart: \(reason)") }
+      try? await Task.sleep(for: Limits.turnPollInterval)
+    }
+  }
+
+  /// Gives the turn back once the node has caught up and can stand by again, unless another process
+  /// still works under it. A machine that shuts down keeps the turn until its node has started.
+  /// - Returns: What has not recovered in time. The turn is then left to expire.
+  @discardableResult
+  package func giveBack() async -> String? {
+    defer { lease = nil }
+    guard file?.leave() != false else { return nil }
+    let end = ContinuousClock.now + Limits.turnRecovery
+    var readiness = MaintenanceReadiness(of: node)
+    var obstacle: String?
+    while file?.isWaived != true {
+      guard await !SystemdController.isShuttingDown else { return nil }
+      do throws(ClientError) {
+        if lease == nil, try await holder() != node { break }
+        obstacle = try await readiness.poll(client).obstacle
+        if readiness.isSettled {
+          try await lease?.revoke()
+          break
+        }
+      } catch {
+        obstacle = error.message
+      }
+      guard .now < end, !monitor.isInterrupted else {
+        file?.remove()
+        return obstacle ?? "interrupted"
+      }
+      try? await Task.sleep(for: Limits.turnPollInterval)
+    }
+    file?.remove()
+    return nil
+  }
+
+  private func attempt(insisting: Bool) async -> Attempt {
+    do throws(ClientError) {
+      var result = try await judge(insisting: insisting)
+      if case .unavailable = result { return result }
+      if let other = try await holder(), other != node {
+        return .busy("node \(other.number) has the turn")
+      }
+      if case .granted = result, lease == nil {
+        let request = LockRequest(timeToLive: Limits.turnLifetime)
+        lease = try await client.campaign(Self.lock, value: "\(node.number)", request).lease
+        // The previous holder may have stopped its node since the first check.
+        result = try await judge(insisting: insisting)
+      }
+      if case .blocked = result, file?.isNested != true {
+        // What blocks this node need not block the others.
+        try await lease.take()?.revoke()
+      }
+      return result
+    } catch {
+      guard error.code != .locked else { return .busy("another node has the turn") }
+      let final: [ClientError.Code] = [.diskFull, .memoryFull, .unauthenticated, .permissionDenied]
+      return .unavailable(error.message, isFinal: final.contains(error.code))
+    }
+  }
+
+  private func judge(insisting: Bool) async throws(ClientError) -> Attempt {
+    let status = try await client.status()
+    if !knowsMembers {
+      // The lease must be renewed while the local node is down.
+      let others = status.nodes.filter { $0.id != node }.compactMap { Endpoint($0.clientAddress) }
+      client = KeyValueClient(
+        ClientConfiguration(
+          toward: client.configuration.endpoints + others, deadline: Limits.turnRequest,
+          dialer: dialer))
+      knowsMembers = true
+    }
+    let check = StopCheck(status)
+    let earlier = commit ?? .zero
+    commit = status.nodes.map(\.commitIndex).max()
+    guard check.assessment.quorum.isLed else {
+      let isExcluded = [.notMember, .superseded].contains(check.assessment.verdict)
+      return .unavailable(check.leadershipObstacle, isFinal: isExcluded)
+    }
+    guard status.level > .first else {
+      return .unavailable("locks need feature level 2", isFinal: true)
+    }
+    guard let own = status.nodes.first(where: { $0.id == node && $0.standing != .stranger }) else {
+      return .unavailable("node \(node.number) is not a member", isFinal: true)
+    }
+    let list = try await client.serviceAddresses()
+    let verdict = RestartVerdict(for: own, check, list, commit: earlier)
+    guard let obstacle = verdict.obstacle else { return .granted(warnings: verdict.warnings) }
+    return insisting ? .granted(warnings: [obstacle] + verdict.warnings) : .blocked(obstacle)
+  }
+
+  /// Also renews the lease from now on, if the turn is this node's.
+  private func holder() async throws(ClientError) -> NodeID? {
+    let leader = try await client.leader(of: Self.lock)
+    let holder = leader.map { NodeID(UInt64($0.valueText) ?? 0) }
+    let id = holder == node ? leader?.lease : nil
+    // A renewal now leaves the whole lifetime for the restart, even if this process exits.
+    lease = if let id { try await client.keepLease(id) } else { nil }
+    return holder
+  }
+
+  private func waive(_ reason: String) {
+    warn("\(reason); going on without one")
+    if lease == nil { file?.waive() }
+  }
+
+  private func warn(_ message: String) {
+    if warned.insert(message).inserted { monitor.warn("warning: \(message)") }
+  }
+}

@@ -1,0 +1,83 @@
+import ClientProtocol
+import Glibc
+import RaftTypes
+import Testing
+
+@testable import ClusterAdmin
+@testable import KeyValueClient
+
+@Suite("A node's turn to restart")
+struct RestartTurnTests {
+  private func cluster(voters: UInt64, dead: Int = 0) -> ClusterStatus {
+    let nodes = (1...voters).map { id in
+      NodeStatus(
+        id: NodeID(id), pid: 1, clientAddress: "", peerAddress: "",
+        role: id == 1 ? .leader : .follower, term: Term(1), lastIndex: LogIndex(9),
+        commitIndex: LogIndex(9), appliedIndex: LogIndex(9), snapshotIndex: .zero, stateHash: 0,
+        revision: Revision(1), keys: 0, diskBytes: 0, reachable: Int(voters - id) >= dead)
+    }
+    return ClusterStatus(
+      cluster: ClusterID(1, epoch: 1), term: Term(1), leader: NodeID(1), revision: Revision(1),
+      vip: nil, nodes: nodes, canLose: Int(voters - 1) / 2 - dead)
+  }
+
+  private func verdict(_ status: ClusterStatus, _ list: ServiceAddressList? = nil) -> String {
+    let found = RestartVerdict(for: status.nodes[0], StopCheck(status), list, commit: LogIndex(9))
+    return found.obstacle != nil ? "wait" : found.warnings.isEmpty ? "go" : "warn"
+  }
+
+  @Test(
+    "the quorum blocks a restart only where waiting can help",
+    arguments: [
+      (1, 0, "warn"), (2, 0, "warn"), (3, 0, "go"), (3, 1, "wait"), (5, 1, "go"), (5, 2, "wait"),
+    ] as [(UInt64, Int, String)])
+  func quorum(voters: UInt64, dead: Int, expected: String) {
+    #expect(verdict(cluster(voters: voters, dead: dead)) == expected)
+  }
+
+  @Test("a voter that is catching up counts as missing", arguments: [(3, "wait"), (5, "go")])
+  func lagging(voters: Int, expected: String) {
+    var status = cluster(voters: UInt64(voters))
+    status.nodes[1].appliedIndex = LogIndex(3)
+    #expect(verdict(status) == expected)
+  }
+
+  @Test("a node that is out of memory may restart for a higher limit")
+  func memory() {
+    var status = cluster(voters: 3)
+    status.nodes[0].conditions = [NodeCondition(.memoryFull, "")]
+    #expect(verdict(status) == "warn")
+  }
+
+  @Test("an address without a standby blocks a restart only if it can have one")
+  func address() {
+    var status = cluster(voters: 3)
+    status.addresses = [
+      AddressSummary("10.0.0.8", name: "web", .init(.serving), holder: NodeID(1))
+    ]
+    func outcome(_ edit: (inout ServiceAddressList.Address) -> Void) -> String {
+      var address = ServiceAddressList.Address(address: "10.0.0.8", condition: .init(.serving))
+      edit(&address)
+      let hosts = [1, 2].map { ServiceAddressList.Node(id: NodeID($0)) }
+      return verdict(status, ServiceAddressList(addresses: [address], nodes: hosts))
+    }
+    #expect(outcome { _ in } == "wait")
+    #expect(outcome { $0.nodes = [NodeID(1)] } == "warn")
+    #expect(outcome { $0.policy = .follow } == "warn")
+    #expect(outcome { $0.condition = .init(.down) } == "go")
+  }
+
+  @Test("the last process gives the turn back, and a waiver ends with its process")
+  func nesting() async throws {
+    let path = "/tmp/quoin-turn-\(UInt64.random(in: 0 ... .max))"
+    defer { unlink(path) }
+    var outer = await TurnFile(at: path)
+    outer?.waive()
+    var inner = await TurnFile(at: path)
+    #expect(outer?.isNested == false && inner?.isNested == true && inner?.isWaived == true)
+    #expect(inner?.leave() == false)
+    (outer, inner) = (nil, nil)
+    let next = try #require(await TurnFile(at: path))
+    #expect(!next.isNested && !next.isWaived && next.leave())
+  }
+}
