@@ -32,6 +32,16 @@ let linking: [LinkerSetting] =
     ])
   ]
 
+// For the packaged binaries. A function that a system library lacks fails their start, instead of
+// its first call. The wrapper is in CBuildInfo, and the RPM has a library in lib/quoin.
+let portableLinking: [LinkerSetting] =
+  linking.isEmpty
+  ? []
+  : [
+    .unsafeFlags(
+      ["-znow", "--wrap=hypotf", "-rpath=$ORIGIN/../lib/quoin"].flatMap { ["-Xlinker", $0] })
+  ]
+
 // Half of a simulation is allocation and reference counting. A process with one thread can use the
 // static runtime's non-atomic functions, without a second compilation.
 let singleThreadedLinking: [LinkerSetting] =
@@ -594,7 +604,8 @@ func library(
 func executable(_ path: String, _ modules: [String], external: [Target.Dependency]) -> Target {
   .executableTarget(
     name: moduleName(at: path), dependencies: modules.map { .target(name: $0) } + external,
-    path: path, swiftSettings: swiftSettings(at: path), linkerSettings: linking)
+    path: path, swiftSettings: swiftSettings(at: path),
+    linkerSettings: linking + (path.hasPrefix("Sources/Commands/") ? portableLinking : []))
 }
 
 func tests(_ path: String, _ modules: [String] = [], external: [Target.Dependency] = []) -> Target {

@@ -1,0 +1,61 @@
+- name: Set up the node
+  vars:
+    settings: >-
+      {%- set words = [] -%}
+      {%- for key, value in quoin_settings.items() -%}
+      {%- set text = value | join(',') if value is sequence and value is not string else value -%}
+      {{- words.extend(['--set', key ~ '=' ~ text]) or '' -}}
+      {%- endfor -%}
+      {{ words }}
+  ansible.builtin.command:
+    argv: >-
+      {{ (['kvctl', 'setup', '--output', 'json', '--founders', quoin_founders | join(','),
+           '--secret', '/var/lib/quoin-ansible/secret']
+          + (['--host', quoin_address] if quoin_address else [])
+          + (['--node', quoin_node_id] if quoin_node_id else [])
+          + (['--dry-run'] if ansible_check_mode else [])
+          + quoin_options + settings) | map('string') | list }}
+  check_mode: false
+  register: quoin_setup
+  failed_when: quoin_setup.rc not in [0, 3]
+  changed_when: quoin_setup.rc in [0, 3] and (quoin_setup.stdout | from_json).changed
+
+- name: Configure the cluster
+  vars:
+    # With `serial` or `--limit`, the other founders may not run yet.
+    last: "{{ hostvars[ansible_play_batch | last].quoin_setup.stdout | default('{}') | from_json }}"
+  when: last.node is defined and last.waiting_for is undefined and not (ansible_check_mode and last.changed)
+  block:
+    - name: Read the status
+      ansible.builtin.command: kvctl status --output json --timeout 60s
+      check_mode: false
+      register: quoin_status
+      changed_when: false
+
+    - name: Do a restart that an upgrade has left pending
+      ansible.builtin.command: kvctl node turn -- systemctl restart quoin-kvnode quoin-vipguard
+      when: >-
+        (quoin_status.stdout | from_json).health.problems
+        | selectattr('code', 'eq', 'restart_pending')
+        | selectattr('node', 'eq', (quoin_setup.stdout | from_json).node) | list
+
+    - name: Raise the feature level
+      ansible.builtin.command: kvctl cluster upgrade
+      vars:
+        status: "{{ quoin_status.stdout | from_json }}"
+      when: quoin_raise_level and status.level < status.newest_level
+      run_once: true
+
+    - name: Apply the site file
+      ansible.builtin.command:
+        argv: >-
+          {{ ['kvctl', 'apply', '-', '--output', 'json', '--timeout', '60s']
+             + (['--prune'] if quoin_site_prune else [])
+             + (['--dry-run'] if ansible_check_mode else []) }}
+        stdin: "{{ lookup('ansible.builtin.file', quoin_site) }}"
+      when: quoin_site | length > 0
+      check_mode: false
+      run_once: true
+      register: quoin_apply
+      failed_when: quoin_apply.rc not in [0, 3]
+      changed_when: quoin_apply.rc in [0, 3] and (quoin_apply.stdout | from_json).changed
