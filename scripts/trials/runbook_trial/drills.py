@@ -13,6 +13,7 @@ from backend_drill import BackendDrill
 from bird_drill import BirdDrill
 from cloud_drill import CloudDrill
 from fault_drill import FaultDrill
+from fleet_drill import FleetDrill
 from host_drill import HostDrill
 from interference_drill import InterferenceDrill
 from maintenance_drill import MaintenanceDrill
@@ -55,6 +56,7 @@ _SERVICE_DRILLS: dict[str, Callable[[ServiceCluster, int], None]] = {
     "bird": lambda cluster, _: BirdDrill(cluster).run(),
     "cloud": lambda cluster, _: CloudDrill(cluster).run(),
     "pin": lambda cluster, _: PinDrill(cluster).run(),
+    "fleet": lambda cluster, _: FleetDrill(cluster).run(),
     "faults": lambda cluster, seed: FaultDrill(cluster, seed).run(),
     "maintenance": lambda cluster, _: MaintenanceDrill(cluster).run(),
     "backends": lambda cluster, _: BackendDrill(cluster).run(),

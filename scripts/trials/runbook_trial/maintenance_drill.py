@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from exemptions import check_exemption
 from nspawn import Failed, Machine
 from service_cluster import HOST_NAME_FRONTEND, WEB, ServiceCluster, count_connections, script
-from steady_clients import Tally
+from steady_clients import read_tallies
 
 _VIP, _BALANCER = "10.0.0.100", "10.0.0.101"
 _PLAIN = [f"10.0.0.{number}" for number in range(110, 210)]
@@ -73,7 +73,7 @@ class MaintenanceDrill:
 
     def _maintain(self, clients: "subprocess.Popen[str]") -> None:
         n1, n2, witness = self._cluster.nodes
-        self._tallies(clients)
+        read_tallies(clients)
         with self._step("Upgrade every node, with no wait in between", clients):
             for node in (witness, n1, n2):
                 self._upgrade(node)
@@ -93,11 +93,6 @@ class MaintenanceDrill:
         if "warning" in (output := node.must("dpkg --install quoin_*.deb")):
             self._problems.append(f"{node.name}: {output}")
 
-    def _tallies(self, clients: "subprocess.Popen[str]") -> list[Tally]:
-        assert clients.stdin and clients.stdout
-        print(file=clients.stdin, flush=True)
-        return [Tally(**fields) for fields in json.loads(clients.stdout.readline())]
-
     @contextlib.contextmanager
     def _step(
         self, title: str, clients: "subprocess.Popen[str]", keeps_standby: bool = True
@@ -107,7 +102,7 @@ class MaintenanceDrill:
         self._steps += 1
         if keeps_standby:
             self._wait_for_standbys()
-        for (name, limit), tally in zip(_CLIENTS, self._tallies(clients), strict=True):
+        for (name, limit), tally in zip(_CLIENTS, read_tallies(clients), strict=True):
             summary = (
                 f"{name}: {tally.successes} requests succeeded, {len(tally.errors)} failed, "
                 f"longest pause {tally.pause * 1000:.0f} ms"

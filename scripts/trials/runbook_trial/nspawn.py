@@ -235,9 +235,16 @@ class Machine(NetworkHost):
 
     def shut_down(self) -> None:
         self.run("systemctl poweroff")
-        process = self._nspawn
-        wait_until(f"{self.name} to halt", lambda: not process or process.poll() is not None, 100)
+        wait_until(f"{self.name} to halt", lambda: self.has_halted, 100)
         self.cut_power()
+
+    @property
+    def has_halted(self) -> bool:
+        return not self._nspawn or self._nspawn.poll() is not None
+
+    @property
+    def init_pid(self) -> int:
+        return self._init
 
     @property
     def is_on(self) -> bool:

@@ -9,6 +9,7 @@ from nspawn import Failed, Machine
 _PAGES = (
     "getting-started/INSTALL.md", "guides/OPERATIONS.md", "guides/SECOND-SITE.md",
     "guides/KEEPALIVED.md", "guides/LOAD-BALANCING.md", "guides/ROUTED-NETWORKS.md",
+    "guides/AUTOMATION.md",
 )  # fmt: skip
 _COMMAND = re.compile(r"(\w+)[#$] (.+)")
 # Typed at every prompt.

@@ -1,4 +1,4 @@
-"""Clients that never retry, for the maintenance drill. Runs in a machine's network namespace.
+"""Clients that never retry, for the drills. Runs in a machine's network namespace.
 
 usage: steady_clients.py CA_FILE TOKEN KIND=ADDRESS...
 
@@ -14,6 +14,7 @@ import http.client
 import json
 import socket
 import ssl
+import subprocess
 import sys
 import threading
 import time
@@ -28,6 +29,13 @@ class Tally:
     errors: list[str] = dataclasses.field(default_factory=list)
     # The longest time between two successes, in seconds.
     pause: float = 0
+
+
+def read_tallies(clients: "subprocess.Popen[str]") -> list[Tally]:
+    """What each client of this program has seen since the previous call."""
+    assert clients.stdin and clients.stdout
+    print(file=clients.stdin, flush=True)
+    return [Tally(**fields) for fields in json.loads(clients.stdout.readline())]
 
 
 def _expect_success(connection: http.client.HTTPConnection) -> None:
