@@ -50,7 +50,9 @@ struct HostedPinTests {
     let host = try pinnedUnit()
     host.restart()
     host.report(withUnit)
+    host.update()
     host.report(isUnitPinned ? withUnit : nil, from: ScriptedHost.unit)
+    for endpoint in [.vipguard, ScriptedHost.unit] { host.reply(.ready([]), from: endpoint) }
     host.wait(.seconds(2))
     #expect(host.health?.state == (isUnitPinned ? .healthy : .failing))
   }

@@ -15,7 +15,7 @@ struct DurationTextTests {
   @Test(
     "an integer duration is digits only, and must not overflow",
     arguments: [
-      "", "s", "ms", "1.5s", "+1s", "-1", "1 s", "1w", "1sm", "18446744073709551616",
+      "", "s", "ms", "1.5", "+1s", "-1", "1 s", "1w", "1sm", "18446744073709551616",
       "18446744073709551615s",
     ])
   func invalid(text: String) {

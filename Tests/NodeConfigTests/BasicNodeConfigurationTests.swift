@@ -109,7 +109,7 @@ struct BasicNodeConfigurationTests {
 
   @Test("a section is found however it is written")
   func sections() throws {
-    for text in ["vip:\n", "'vip': {}", "vip.mode: none"] {
+    for text in ["vip:\n  mode: none", "'vip': {}", "vip.mode: none"] {
       #expect(try ConfigurationFile(text: text).hasSection("vip"))
     }
     #expect(try !ConfigurationFile(text: "# vip:\nvips: 1").hasSection("vip"))

@@ -28,7 +28,9 @@ struct HelpExampleTests {
 
   @Test("every command accepts -o json, unless it neither lists nor creates anything")
   func jsonOutput() throws {
-    let ownFormat = ["txn", "export", "dump", "debug", "completion", "top", "lock", "elect"]
+    let ownFormat = [
+      "txn", "export", "dump", "debug", "completion", "top", "lock", "elect", "node turn",
+    ]
     let changesOnly = [
       "lease keep", "lease revoke", "member trim", "node drain", "node undrain", "cluster down",
       "cluster wait", "address pin", "address unpin",

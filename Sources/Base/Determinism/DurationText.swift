@@ -47,8 +47,8 @@ package struct DurationText: Sendable {
   /// is not a number.
   package var real: Double? { Double(String(decoding: number, as: UTF8.self)) }
 
-  /// The duration in milliseconds; nil unless that is a whole number of 64 bits. Only an integer may
-  /// lack a unit.
+  /// The duration in milliseconds; nil unless that is a whole number of 64 bits. Only an integer
+  /// may lack a unit.
   package func milliseconds(defaultUnit: Unit) -> UInt64? {
     guard let integer else { return sum }
     let product = integer.multipliedReportingOverflow(by: (unit ?? defaultUnit).rawValue)

@@ -16,8 +16,9 @@ package enum SizeText {
   private static func factor(of unit: Substring) -> UInt64? {
     if unit == "" || unit == "B" { return 1 }
     guard let index = ["K", "M", "G", "T"].firstIndex(of: unit == "kB" ? "K" : unit.prefix(1)),
-      let base: UInt64 = ["": 1024, "i": 1024, "iB": 1024, "B": 1000][unit.dropFirst()]
+      ["", "i", "iB", "B"].contains(unit.dropFirst())
     else { return nil }
+    let base: UInt64 = unit.dropFirst() == "B" ? 1000 : 1024
     return (0...index).reduce(1) { power, _ in power * base }
   }
 

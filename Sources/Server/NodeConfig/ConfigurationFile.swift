@@ -99,12 +99,12 @@ package struct ConfigurationFile {
     return items.count == 1 ? items[0].string.map(key.canonical) : nil
   }
 
-  /// Whether the file has settings of this section, nested or as dotted keys.
+  /// Whether the file has this section, nested or as dotted keys, with more than comments.
   package func hasSection(_ name: String) -> Bool {
-    entries.contains { $0.key.prefix { $0 != "." } == name[...] }
+    root.contains { !$0.value.isNull && $0.key.string?.prefix { $0 != "." } == name[...] }
   }
 
-  /// Like `hasSection`, but an empty section counts too.
+  /// Like `hasSection`, but a section with only comments counts too.
   func namesSection(_ name: String) -> Bool {
     root.contains { $0.key.string?.prefix { $0 != "." } == name[...] }
   }

@@ -32,8 +32,8 @@ extension MachineSetup {
     let data = "\(directory)/n\(id)"
     if let other = try directoryWithData(except: data) {
       throw CommandFailure(
-        "this machine would be node \(id), but \(other) contains data: list --founders in the order "
-          + "of their node IDs, or move that data away; nothing was changed")
+        "this machine would be node \(id), but \(other) contains data: list --founders in the "
+          + "order of their node IDs, or move that data away; nothing was changed")
     }
     if let existing,
       try existing.certificateDirectory.ca()?.fingerprint != secret.loadCA().fingerprint
@@ -85,7 +85,9 @@ extension MachineSetup {
         if areEmpty, !absent.isEmpty { return absent }
       }
       guard .now < began + Limits.founding else {
-        let reason = await SystemdController.lastLogLine()?.split(separator: "] ").last
+        let reason = await SystemdController.log().compactMap {
+          $0.split(separator: "[QuoinServer] ").dropFirst().first
+        }.last
         throw CommandFailure(
           "the node belongs to no cluster yet, and keeps trying: "
             + (reason ?? "see journalctl -u \(SystemdController.unit)"), status: .unavailable)

@@ -42,19 +42,18 @@ package enum SystemdController {
   {
     let startTime = time(nil)
     do throws(CommandFailure) { try await control(["start", unit], monitor: monitor) } catch {
-      guard !monitor.isInterrupted, let line = await lastLogLine(since: startTime) else {
+      let log = monitor.isInterrupted ? [] : await log(since: startTime)
+      guard let line = log.last(where: { $0.hasPrefix("kvnode: ") }) ?? log.last else {
         throw error
       }
       throw CommandFailure("the node failed to start: \(line.trimmingPrefix("kvnode: "))")
     }
   }
 
-  static func lastLogLine(since start: Int = 0) async -> String? {
-    let log = try? await ProgramOutput([
-      "journalctl", "--quiet", "--identifier=kvnode", "--since=@\(start)", "--lines=1",
-      "--output=cat",
-    ])
-    return log?.succeeded == true && log?.text != "" ? log?.text : nil
+  /// The node's last lines in the journal. Empty if they cannot be read.
+  static func log(since start: Int = 0) async -> [String] {
+    let command = ["journalctl", "--quiet", "--identifier=kvnode", "--lines=50", "--output=cat"]
+    return (try? await ProgramOutput.lines(of: command + ["--since=@\(start)"])) ?? []
   }
 
   /// Whether the node is being stopped only to be started again. A later stop replaces that job.
@@ -65,8 +64,8 @@ package enum SystemdController {
     }
   }
 
-  /// Whether the machine is going down or is about to. `reboot` returns before systemd knows: logind
-  /// first waits for the programs that delay a shutdown.
+  /// Whether the machine is going down or is about to. `reboot` returns before systemd knows:
+  /// logind first waits for the programs that delay a shutdown.
   static var isShuttingDown: Bool {
     get async {
       guard isPresent else { return false }

@@ -103,6 +103,11 @@ package final class RestartTurn {
     }
   }
 
+  /// Leaves the turn, if the node has got one, to the process that follows the node's next start.
+  package func keep() {
+    if lease == nil, file?.leave() == true { file?.remove() }
+  }
+
   /// Gives the turn back once the node has caught up and can stand by again, unless another process
   /// still works under it. A machine that shuts down keeps the turn until its node has started.
   /// - Returns: What has not recovered in time. The turn is then left to expire.
@@ -178,16 +183,14 @@ package final class RestartTurn {
       let isExcluded = [.notMember, .superseded].contains(check.assessment.verdict)
       return .unavailable(check.leadershipObstacle, isFinal: isExcluded)
     }
-    guard status.level > .first else {
-      return .unavailable("locks need feature level 2", isFinal: true)
-    }
     guard let own = status.nodes.first(where: { $0.id == node && $0.standing != .stranger }) else {
       return .unavailable("node \(node.number) is not a member", isFinal: true)
     }
-    let list = try await client.serviceAddresses()
+    let list = status.level > .first ? try await client.serviceAddresses() : nil
     let verdict = RestartVerdict(for: own, check, list, commit: earlier)
-    guard let obstacle = verdict.obstacle else { return .granted(warnings: verdict.warnings) }
-    return insisting ? .granted(warnings: [obstacle] + verdict.warnings) : .blocked(obstacle)
+    if let obstacle = verdict.obstacle, !insisting { return .blocked(obstacle) }
+    guard list != nil else { return .unavailable("locks need feature level 2", isFinal: true) }
+    return .granted(warnings: [verdict.obstacle].compactMap(\.self) + verdict.warnings)
   }
 
   /// Also renews the lease from now on, if the turn is this node's.

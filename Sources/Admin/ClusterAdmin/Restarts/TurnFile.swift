@@ -2,9 +2,9 @@ internal import Glibc
 
 /// Tells this machine's processes that its node has a turn to restart, across a reboot too.
 ///
-/// Each process that works under the turn has a shared lock on the file (flock(2)), and the last one
-/// gives the turn back. The file is not empty while a process works without a turn, so that those
-/// which it starts do not wait for one again.
+/// Each process that works under the turn has a shared lock on the file (flock(2)), and the last
+/// one gives the turn back. The file is not empty while a process works without a turn, so that
+/// those which it starts do not wait for one again.
 final class TurnFile {
   static let standardPath = "/var/lib/quoin-turn"
 

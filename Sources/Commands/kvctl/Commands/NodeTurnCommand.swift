@@ -50,6 +50,7 @@ struct NodeTurnCommand: AsyncParsableCommand {
       try await held?.take(within: turn.wait.duration, otherwise: .proceed) {
         await SystemdController.isRestarting
       }
+      held?.keep()
     case .start: try await giveBack(held)
     case nil: try await run(under: held)
     }

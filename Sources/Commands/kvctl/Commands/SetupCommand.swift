@@ -36,7 +36,7 @@ struct SetupCommand: AsyncParsableCommand {
       Examples:
         kvctl setup --host 10.0.0.1 --vip 10.0.0.100 --backup /var/backups/quoin
         kvctl setup --join TOKEN
-        kvctl setup --founders 10.0.0.1,10.0.0.2,10.0.0.3 --secret quoin-secret --vip 10.0.0.100
+        kvctl setup --founders 10.0.0.1,10.0.0.2,10.0.0.3 --secret quoin-secret
         kvctl setup --set history.keep=48h --dry-run
         kvctl setup --host 10.0.0.1 --restore /mnt/backups --ca quoin-ca.pem
       """)
