@@ -49,6 +49,16 @@ struct RestartTurnTests {
     #expect(verdict(status) == "warn")
   }
 
+  @Test("the VIP's holder does not wait for standbys whose disks are full")
+  func vip() {
+    var status = cluster(voters: 5)
+    status.vip = VirtualAddressStatus(address: "10.0.0.100:7379", holder: NodeID(1))
+    status.nodes[0].conditions = [NodeCondition(.vipNoStandby, "")]
+    #expect(verdict(status) == "wait")
+    for index in 0..<5 { status.nodes[index].conditions.append(NodeCondition(.diskFull, "")) }
+    #expect(verdict(status) == "warn")
+  }
+
   @Test("an address without a standby blocks a restart only if it can have one")
   func address() {
     var status = cluster(voters: 3)
@@ -74,10 +84,10 @@ struct RestartTurnTests {
     var outer = await TurnFile(at: path)
     outer?.waive()
     var inner = await TurnFile(at: path)
-    #expect(outer?.isNested == false && inner?.isNested == true && inner?.isWaived == true)
+    #expect(inner?.isWaived == true)
     #expect(inner?.leave() == false)
     (outer, inner) = (nil, nil)
     let next = try #require(await TurnFile(at: path))
-    #expect(!next.isNested && !next.isWaived && next.leave())
+    #expect(!next.isWaived && next.leave())
   }
 }

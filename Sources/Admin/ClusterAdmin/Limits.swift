@@ -29,6 +29,10 @@ enum Limits {
   static let turnWithoutQuorum = Duration.seconds(30)
   /// How long a restarted node may take to catch up before its turn is left to expire.
   static let turnRecovery = Duration.seconds(60)
+  /// How much of that it may take to become a standby for the VIP.
+  static let turnStandby = Duration.seconds(10)
+  /// Five of these after the unit's two minutes stay below its `TimeoutStopSec`.
+  static let turnStagger = Duration.seconds(4)
   static let turnRequest = Duration.seconds(3)
   static let turnPollInterval = Duration.milliseconds(250)
   /// How long `setup --founders` waits for a founder that does not respond, and for the cluster.

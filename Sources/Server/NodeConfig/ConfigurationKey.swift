@@ -57,7 +57,7 @@ package enum ConfigurationKey: String, CaseIterable, Sendable {
   }
 
   /// Turns the Booleans that tools make of `on` and `off` back into those words.
-  func canonical(_ value: String) -> String {
+  package func canonical(_ value: String) -> String {
     let switches: [Self] = [
       .nodeWitness, .readsLease, .healthMoves, .tlsClients, .tlsMembers, .tlsAsk,
     ]

@@ -17,6 +17,8 @@ package final class PeerConnectionManager: PeerLinks {
   package let timing: PeerTimeouts
   /// Set before `listen`; released by `close`.
   package var delegate: (any PeerConnectionDelegate)?
+  /// Called for each handshake of a cluster's member, even one that is then rejected.
+  package var onMemberHello: ((NodeID, ClusterID) -> Void)?
   /// Set before `listen`. Nil disables TLS.
   package var security: (any PeerSecurity)?
   /// The local state against which handshakes are validated.
@@ -293,6 +295,7 @@ extension PeerConnectionManager {
     _ hello: Handshake.Hello, from endpoint: String, verifiedAs peer: VerifiedPeer?
   ) -> Handshake.Response {
     let node = hello.identity.node
+    if let cluster = hello.identity.cluster { onMemberHello?(node, cluster) }
     let response =
       hasRemoved(peer) && hello.identity.cluster ?? view.identity.cluster == view.identity.cluster
       ? .refused(.unknownMember(node))

@@ -53,6 +53,7 @@ class FleetDrill:
             self._restart()
             self._change_vip()
             self._lose_a_node()
+            self._force()
             self._refuse_to_found()
 
     def _install(self) -> None:
@@ -156,20 +157,51 @@ class FleetDrill:
             if self._playbook.run() != [0, 1, 0] or "restart" in n1.must("kvctl status"):
                 raise Failed("the restart is still pending, or more has changed")
 
+    def _force(self) -> None:
+        print("==> --force reaches a nested restart, and releases no other command", flush=True)
+        n1, _, n3 = self._nodes
+        n3.must("systemctl stop quoin-kvnode")
+        waiting = n1.start("kvctl node turn -- true")
+        began = time.monotonic()
+        forced = n1.must("kvctl node turn --force -- systemctl restart quoin-kvnode")
+        expect(forced, "warning: during the restart, the cluster has no quorum")
+        if time.monotonic() - began > 60:
+            raise Failed("the forced restart has waited")
+        if waiting.wait() != 3:
+            raise Failed(f"the other command has run: {waiting.communicate()[0]}")
+        n3.must("systemctl start quoin-kvnode && kvctl cluster wait --timeout 30s")
+
     def _refuse_to_found(self) -> None:
-        print("==> Empty founders found nothing while a member has the VIP", flush=True)
-        self._on_all("systemctl stop quoin-kvnode && rm -r /var/lib/quoin/*")
-        other = self._cluster.server
-        shutil.copy(self._files / "quoin.deb", other.root / "root")
-        other.must(f"dpkg --install quoin.deb && kvctl setup --host 10.0.0.4 --vip {_NEW_VIP}")
-        wait_until("the VIP", lambda: f" {_NEW_VIP}/" in other.must("ip address"))
-        line = "kvctl setup --founders 10.0.0.1,10.0.0.2,10.0.0.3 --secret /etc/quoin/secret"
+        print("==> Empty founders found nothing while a member runs", flush=True)
         n1, n2, n3 = self._nodes
+        other = self._cluster.server
+        line = "kvctl setup --founders 10.0.0.1,10.0.0.2,10.0.0.3 --secret quoin-secret"
+        for machine in (*self._nodes, other):
+            secret = machine.root / "root/quoin-secret"
+            shutil.copytree(self._files / "quoin-secret", secret, dirs_exist_ok=True)
+        shutil.copy(self._files / "quoin.deb", other.root / "root")
+        other.must(f"dpkg --install quoin.deb && {line} --host 10.0.0.4 --node 4")
+        n1.must("kvctl snapshot save /mnt/offsite/fleet.snap")
+        self._on_all("systemctl stop quoin-kvnode && rm -r /var/lib/quoin/*")
         expect(n3.must(line), "run the same command on 10.0.0.1 and 10.0.0.2")
+        rejected(n2, line.replace("2,10.0.0.3", "3,10.0.0.2"), "in the same order")
         expect(n2.must(f"{line} -o json && {line} --dry-run"), '"waiting_for":["10.0.0.1"]')
+        rejected(n1, line, "node 4 of an earlier one still runs")
+        print("==> Nor while another cluster has the VIP", flush=True)
+        n2.must("systemctl stop quoin-kvnode")
+        other.must("systemctl stop quoin-kvnode && rm -r /var/lib/quoin/* /etc/quoin/node.yaml")
+        other.must(f"kvctl setup --host 10.0.0.4 --vip {_NEW_VIP}")
+        n2.must("systemctl start quoin-kvnode")
         rejected(n1, line, f"responds at the VIP {_NEW_VIP}")
+        print("==> A restore replaces a waiting founder", flush=True)
+        n3.must("systemctl stop quoin-kvnode")
         other.must("systemctl stop quoin-kvnode")
-        expect(n1.must(line), "node 1 is now a voter")
+        n1.must("umask 077 && cat quoin-secret/tls.crt quoin-secret/tls.key >ca.pem")
+        restore = "--restore /mnt/offsite/fleet.snap --ca ca.pem --ignore-running"
+        n1.must(f"kvctl setup --host 10.0.0.1 {restore}")
+        for node in self._nodes:
+            node.must(line)
+        n3.must("kvctl cluster wait --timeout 30s && kvctl get shop/item")
 
     def _play(self, *options: str, changes: bool) -> None:
         if [count > 0 for count in self._playbook.run(*options)] != [changes] * 3:

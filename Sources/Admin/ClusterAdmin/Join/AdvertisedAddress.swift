@@ -27,6 +27,11 @@ package enum AdvertisedAddress {
         "both \(own[0]) and \(own[1]) seem to be this machine; choose one with --host",
         status: .usage)
     }
+    // Debian resolves a machine's own name to 127.0.1.1, which `check` explains.
+    for host in hosts where own.isEmpty {
+      let resolved = (try? SocketAddress.makeAddressResolvingHost(host, port: 0))?.ipAddress
+      if resolved.flatMap({ IPAddress($0) })?.isLoopback == true { try check(host) }
+    }
     return own.first
   }
 

@@ -2,6 +2,7 @@ internal import AdminSupport
 internal import Certificates
 internal import ClientProtocol
 package import ClusterBootstrap
+internal import Glibc
 internal import KeyValueClient
 internal import NetworkTypes
 internal import NodeConfig
@@ -25,12 +26,56 @@ extension MachineSetup {
     return FilePath(path).removingLastComponent().appending("secret").string
   }
 
+  /// Removes a founder that has no cluster yet, if this setup restores one or gives it another ID.
+  /// The other founders take that for a lost disk.
+  func replacesWaitingFounder() async throws(CommandFailure) -> Bool {
+    guard existing == nil, configuration.original?[.clusterFounders] != nil,
+      let old = configuration.original.flatMap(BasicNodeConfiguration.init), let data = old.data,
+      old.id != options.founderID, try Paths.exists(data + "/founding")
+    else { return false }
+    guard hasFounders || options.isRestore else {
+      throw CommandFailure(
+        "this machine waits to found a cluster: repeat the command with --founders and --secret, "
+          + "or stop the service and delete \(data) and \(configuration.path); nothing was changed")
+    }
+    transaction.report(.remove, data)
+    guard !transaction.isDryRun else { return true }
+    if SystemdController.isPresent {
+      try await transaction.recordRunning(SystemdController.unit)
+      try await SystemdController.stop()
+    }
+    guard try !Paths.exists(data + "/identity") else {
+      throw CommandFailure("this machine has just joined a cluster; see kvctl status")
+    }
+    try NodeSetupUndoLog.emptyNode(data)
+    rmdir(data)
+    return true
+  }
+
+  /// Throws if a founder would get another node ID than it has, or would lose its address.
+  private func check(_ founders: [String]) throws(CommandFailure) {
+    let old =
+      configuration.original?[.clusterFounders]?.split(separator: ",").map(String.init) ?? []
+    for (index, host) in founders.enumerated() {
+      if existing != nil, let former = old.firstIndex(of: host), former != index {
+        throw CommandFailure(
+          "\(host) is node \(former + 1), so it must keep its place in --founders; nothing was "
+            + "changed", status: .usage)
+      }
+      guard options.vip?.split(separator: ",").contains(host[...]) == true else { continue }
+      throw CommandFailure(
+        "--vip \(host) is a founder's address; nothing was changed", status: .usage)
+    }
+  }
+
   package func found(as id: UInt64, among founders: [String], secret: ClusterSecretDirectory)
     async throws -> FoundingResult
   {
-    let files = try secret.contents()
+    var files = try secret.contents()
+    try check(founders)
     let data = "\(directory)/n\(id)"
-    if let other = try directoryWithData(except: data) {
+    // A dry run has not removed a waiting founder.
+    if let other = try directoryWithData(except: data), existing != nil || !transaction.isDryRun {
       throw CommandFailure(
         "this machine would be node \(id), but \(other) contains data: list --founders in the "
           + "order of their node IDs, or move that data away; nothing was changed")
@@ -38,9 +83,12 @@ extension MachineSetup {
     if let existing,
       try existing.certificateDirectory.ca()?.fingerprint != secret.loadCA().fingerprint
     {
-      monitor.warn(
-        "warning: \(secret.directory) does not have this cluster's CA, so a machine without data "
-          + "cannot join with it; update it from kvctl ca export")
+      let problem = "\(secret.directory) does not have this cluster's CA (see kvctl ca export)"
+      guard try Paths.exists(secretDirectory) else {
+        throw CommandFailure("\(problem); nothing was changed", status: .usage)
+      }
+      monitor.warn("warning: \(problem), so \(secretDirectory) is left as it is")
+      files = []
     }
     let settings: NodeConfigFileEditor.SettingValues = [
       (.nodeName, client.host), (.clusterFounders, founders.joined(separator: ",")),
@@ -54,7 +102,7 @@ extension MachineSetup {
     let others = founders.filter { $0 != client.host }.map { Endpoint(host: $0, port: client.port) }
     let cluster = KeyValueClient(
       ClientConfiguration(toward: others, deadline: .seconds(2), dialer: dialer))
-    let absent = try await waitForCluster(cluster)
+    let absent = try await waitForCluster(cluster, as: id, among: founders)
     guard absent.isEmpty else { return .waiting(for: absent) }
     let node = NodeID(id)
     let goal = try Self.goal(
@@ -67,7 +115,9 @@ extension MachineSetup {
 
   /// Waits until the local node belongs to a cluster. Returns the founders that do not run yet, if
   /// no cluster exists.
-  private func waitForCluster(_ others: KeyValueClient) async throws(CommandFailure) -> [String] {
+  private func waitForCluster(_ others: KeyValueClient, as id: UInt64, among founders: [String])
+    async throws(CommandFailure) -> [String]
+  {
     let began = ContinuousClock.now
     defer { monitor.clear() }
     while try await waitForResponse().cluster == nil {
@@ -78,11 +128,25 @@ extension MachineSetup {
         for endpoint in others.configuration.endpoints {
           switch await others.probe(endpoint) {
           case .absent: absent.append(endpoint.host)
-          case .node(let node): areEmpty = areEmpty && node.cluster == nil
+          case .node(let node):
+            guard founders.firstIndex(of: endpoint.host).map({ UInt64($0 + 1) }) == node.id.number
+            else {
+              throw CommandFailure(
+                "\(endpoint.host) is node \(node.id.number): give --founders in the same order on "
+                  + "all machines, and repeat the command")
+            }
+            areEmpty = areEmpty && node.cluster == nil
           case .alive, .unknown: areEmpty = false
           }
         }
         if areEmpty, !absent.isEmpty { return absent }
+        if let member = (try? await others.members())?[NodeID(id)],
+          member.clientAddress != "\(client)"
+        {
+          throw CommandFailure(
+            "node \(id) is at \(member.clientAddress): choose another ID, or first run kvctl "
+              + "member remove \(id)")
+        }
       }
       guard .now < began + Limits.founding else {
         let reason = await SystemdController.log().compactMap {

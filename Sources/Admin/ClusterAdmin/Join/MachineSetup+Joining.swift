@@ -266,6 +266,12 @@ extension MachineSetup {
     let flags =
       isWitness || goal == .learner
       ? [] : await missingFlags { try await StandbyRequirements(of: node, in: cluster) }
+    var latest = latest
+    if latest.nodes.contains(where: { !$0.reachable }) {
+      // Machines that are set up at the same time take a moment to find each other.
+      try? await Task.sleep(for: .seconds(2))
+      latest = (try? await cluster.status()) ?? latest
+    }
     let unreachable = latest.nodes.filter { !$0.reachable && $0.id != node }.map(\.id)
     return JoinResult(
       node: node, status: goal, unreachable: unreachable,

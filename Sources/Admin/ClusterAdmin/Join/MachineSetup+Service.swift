@@ -15,7 +15,9 @@ extension MachineSetup {
     _ id: UInt64, inherited: [(key: ConfigurationKey, value: String)] = [],
     secret: [(name: String, text: String)] = [], isNewCluster: Bool = false
   ) async throws(CommandFailure) {
-    if isNewCluster || existing != nil { await warnOfVIPConflicts() }
+    if isNewCluster || existing != nil && configuration.original != nil {
+      await warnOfVIPConflicts()
+    }
     try transaction.checkIsNotInterrupted()
     let others = inherited.filter { value in !chosen.contains { $0.key == value.key } }
     let values = (chosen + others).enumerated()
@@ -23,7 +25,7 @@ extension MachineSetup {
     let revised = try configuration.revised(with: file(id).values + values.map(\.element))
     let directories = [directory] + (revised[.backupTo].map { [$0] } ?? [])
     let data = "\(directory)/n\(id)"
-    let isWaiting = options.hasFounders ? try NodeProcess.running(on: data) != nil : false
+    let isWaiting = hasFounders ? try NodeProcess.running(on: data) != nil : false
     let isNew = existing == nil && !isWaiting
     var restarts = isNew || revised.text != configuration.original?.text
     if restarts { try await checkSettings() }
@@ -33,7 +35,7 @@ extension MachineSetup {
     if plan != nil { try await transaction.recordRunning(SystemdController.unit) }
     for path in directories { try prepare(path) }
     if isNew { transaction.report(.create, "node \(id) in \(data)") }
-    if isNew, !isNewCluster, !options.hasFounders { transaction.recordNewNode(in: data) }
+    if isNew, !isNewCluster, !hasFounders { transaction.recordNewNode(in: data) }
     if isNewCluster, let backups = revised[.backupTo], Self.isEmpty(backups) {
       // On rollback, delete this cluster's backups, so that they are not mistaken for those of the
       // next cluster created here.
@@ -58,7 +60,7 @@ extension MachineSetup {
       try await SystemdController.control("try-restart", SystemdController.guardUnit)
     }
     // Preparing the host has taken time, in which another node may have failed.
-    try await turn?.take(within: options.turnWait, otherwise: turnPolicy)
+    if let turn { try await wait(for: turn) }
     isGuardRestarted = plan.newOptions != nil
     try await startService(restarting: restarts, withGuard: isGuardRestarted)
     guard let obstacle = await turn?.giveBack() else { return }
@@ -67,15 +69,30 @@ extension MachineSetup {
       "the node has restarted, but has not recovered: \(obstacle); see kvctl status")
   }
 
-  private var turnPolicy: RestartTurn.Policy { options.isForced ? .force : .fail }
+  /// A failure is not `.negative`, which is the exit status of a dry run with changes.
+  private func wait(for turn: RestartTurn) async throws(CommandFailure) {
+    do {
+      try await turn.take(within: options.turnWait, otherwise: options.isForced ? .force : .fail)
+    } catch {
+      throw CommandFailure(error.message + "; nothing was changed")
+    }
+  }
 
   private func takeTurn() async throws(CommandFailure) -> RestartTurn? {
     guard existing != nil, !transaction.isDryRun,
       let turn = try await RestartTurn.ofInstalledNode(monitor: monitor)
     else { return nil }
-    do { try await turn.take(within: options.turnWait, otherwise: turnPolicy) } catch {
+    do throws(CommandFailure) {
+      try await wait(for: turn)
+      guard
+        try NodeConfigFileEditor(at: configuration.path).original?.text
+          == configuration.original?.text
+      else {
+        throw CommandFailure("\(configuration.path) has changed meanwhile; repeat the command")
+      }
+    } catch {
       await turn.giveBack()
-      throw CommandFailure(error.message + "; nothing was changed", status: .failed)
+      throw error
     }
     transaction.onUndo { await turn.giveBack() }
     return turn
@@ -114,7 +131,7 @@ extension MachineSetup {
     if withGuard { try await SystemdController.control("try-restart", SystemdController.guardUnit) }
     try await SystemdController.start(monitor: monitor)
     // The other founders may already count on this node.
-    if options.hasFounders { transaction.isCommitted = true }
+    if hasFounders { transaction.isCommitted = true }
     try transaction.checkIsNotInterrupted()
   }
 

@@ -35,8 +35,9 @@ package struct MachineSetup {
     package var nodeProgram = "/usr/bin/kvnode"
     /// Further keys of node.yaml.
     package var settings: [(key: ConfigurationKey, value: String)] = []
-    /// Whether the node finds or founds its cluster by itself.
-    package var hasFounders = false
+    /// The ID of a node that finds or founds its cluster by itself.
+    package var founderID: UInt64?
+    package var isRestore = false
     /// How long a running node waits for its turn to restart, and whether it risks an outage.
     package var turnWait = Duration.seconds(600)
     package var isForced = false
@@ -61,7 +62,7 @@ package struct MachineSetup {
   let chosen: NodeConfigFileEditor.SettingValues
 
   /// Validates the options and the machine. Makes no changes, except to finish an interrupted
-  /// cluster creation.
+  /// cluster creation, and to remove a waiting founder that this setup replaces.
   package init(
     client: HostPort, peer: HostPort, _ options: Options, in transaction: NodeSetupUndoLog,
     monitor: any ProgressMonitor, dialer: Dialer
@@ -107,8 +108,10 @@ package struct MachineSetup {
     await Self.awaitFormatting(in: directory)
     existing = try LocalNode.all(in: directory).first
     _ = try configuration.revised(with: file(1).values + chosen)
-    try await checkMachine()
+    if try await !replacesWaitingFounder() { try await checkMachine() }
   }
+
+  var hasFounders: Bool { options.founderID != nil }
 
   /// The node that a configuration file describes, if it has data.
   package static func configuredNode(in configuration: String) throws(CommandFailure)
@@ -155,7 +158,7 @@ package struct MachineSetup {
     }
     guard let existing else {
       // A founder that waits for the others already has files.
-      if !options.hasFounders || configured?.data == nil {
+      if !hasFounders || configured?.data == nil {
         try ClusterCreation(directory: directory, nodes: [file(1)]).checkIsFree()
       }
       // Skip the port check if a node from an earlier setup attempt is still running: setup will

@@ -71,9 +71,7 @@ package enum SystemdController {
       guard isPresent else { return false }
       let state = try? await ProgramOutput(
         ["systemctl", "is-system-running"], timeout: Limits.reportTimeout)
-      if state?.text == "stopping" || access("/run/systemd/shutdown/scheduled", F_OK) == 0 {
-        return true
-      }
+      if state?.text == "stopping" { return true }
       let login = "org.freedesktop.login1"
       let delayed = try? await ProgramOutput.lines(of: [
         "busctl", "--auto-start=no", "get-property", login, "/org/freedesktop/login1",
@@ -81,6 +79,10 @@ package enum SystemdController {
       ])
       return delayed == ["b true"]
     }
+  }
+
+  package static var hasScheduledShutdown: Bool {
+    access("/run/systemd/shutdown/scheduled", F_OK) == 0
   }
 
   /// Never waits for a turn.

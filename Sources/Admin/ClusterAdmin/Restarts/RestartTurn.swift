@@ -12,7 +12,7 @@ package final class RestartTurn {
   /// What to do if the turn does not come in time, or if the restart would cause an outage.
   package enum Policy {
     case fail
-    /// Wait for the whole time, and then go on with a warning.
+    /// Wait for the whole time, and then go on with a warning. For the unit's `ExecStop`.
     case proceed
     /// Go on with a warning, without waiting for an obstacle to clear.
     case force
@@ -39,6 +39,8 @@ package final class RestartTurn {
   private var lease: HeldLease?
   /// The commit index of the previous status.
   private var commit: LogIndex?
+  /// Whether the restart goes on without a turn.
+  private var isWaived = false
   private var warned: Set<String> = []
 
   /// The turn of the node that `kvctl setup` has installed. Nil if none runs, so that stopping it
@@ -72,15 +74,18 @@ package final class RestartTurn {
   ) async throws(CommandFailure) {
     let end = ContinuousClock.now + wait
     var (blockedSince, unavailableSince) = (ContinuousClock.now, ContinuousClock.now)
-    while file?.isWaived != true, await isWanted() {
-      guard !monitor.isInterrupted else { throw CommandFailure("interrupted") }
+    // Restarts that began together must not all give up at the same moment.
+    let limit = policy == .proceed ? end + Limits.turnStagger * Int(node.number % 6) : end
+    while !isWaived, policy != .proceed || file?.isWaived != true, await isWanted() {
+      guard !monitor.isInterrupted else { throw CommandFailure("interrupted", status: .negative) }
       // Nodes that go on regardless still do so one at a time, if they can.
       let insists = policy == .force || policy == .proceed && .now >= end - wait / 4
       let reason: String
-      var isOver = ContinuousClock.now >= end
+      var isOver = ContinuousClock.now >= limit
       switch await attempt(insisting: insists) {
       case .granted(let warnings):
         for warning in warnings { warn("during the restart, \(warning)") }
+        if policy == .force { file?.waive() }
         return
       case .busy(let holder):
         (reason, blockedSince, unavailableSince) = (holder, .now, .now)
@@ -89,10 +94,12 @@ package final class RestartTurn {
         isOver = isOver || policy == .fail && .now >= blockedSince + Limits.turnObstacle
       case .unavailable(let cause, let isFinal):
         guard !isFinal, policy != .force, .now < unavailableSince + Limits.turnWithoutQuorum
-        else { return waive("cannot take a turn: \(cause)") }
+        else { return waive("cannot take a turn: \(cause)", policy) }
         (reason, blockedSince) = (cause, .now)
       }
-      guard !isOver || policy == .fail else { return waive("did not get a turn: \(reason)") }
+      guard !isOver || policy == .fail else {
+        return waive("did not get a turn: \(reason)", policy)
+      }
       guard !isOver else {
         throw CommandFailure(
           "node \(node.number) may not restart now: \(reason); see kvctl status, or add --force",
@@ -118,12 +125,18 @@ package final class RestartTurn {
     let end = ContinuousClock.now + Limits.turnRecovery
     var readiness = MaintenanceReadiness(of: node)
     var obstacle: String?
-    while file?.isWaived != true {
+    var standbyDeadline: ContinuousClock.Instant?
+    while lease != nil || !isWaived {
       guard await !SystemdController.isShuttingDown else { return nil }
       do throws(ClientError) {
         if lease == nil, try await holder() != node { break }
-        obstacle = try await readiness.poll(client).obstacle
-        if readiness.isSettled {
+        let (check, pending) = try await readiness.poll(client)
+        let unable = check.status.nodes.first { $0.id == node }?.condition(.vipUnable)
+        obstacle = pending ?? unable?.message
+        // The node may never have been able to hold the VIP, so that wait is short.
+        if readiness.isSettled { standbyDeadline = standbyDeadline ?? .now + Limits.turnStandby }
+        if readiness.isSettled, unable == nil || .now >= standbyDeadline ?? end {
+          if let unable { warn("node \(node.number) \(unable.message)") }
           try await lease?.revoke()
           break
         }
@@ -147,16 +160,13 @@ package final class RestartTurn {
       if let other = try await holder(), other != node {
         return .busy("node \(other.number) has the turn")
       }
-      if case .granted = result, lease == nil {
-        let request = LockRequest(timeToLive: Limits.turnLifetime)
-        lease = try await client.campaign(Self.lock, value: "\(node.number)", request).lease
-        // The previous holder may have stopped its node since the first check.
-        result = try await judge(insisting: insisting)
-      }
-      if case .blocked = result, file?.isNested != true {
-        // What blocks this node need not block the others.
-        try await lease.take()?.revoke()
-      }
+      guard case .granted = result, lease == nil else { return result }
+      let request = LockRequest(timeToLive: Limits.turnLifetime)
+      lease = try await client.campaign(Self.lock, value: "\(node.number)", request).lease
+      // The previous holder may have stopped its node since the first check.
+      result = try await judge(insisting: insisting)
+      // What blocks this node need not block the others.
+      if case .blocked = result { try await lease.take()?.revoke() }
       return result
     } catch {
       guard error.code != .locked else { return .busy("another node has the turn") }
@@ -203,9 +213,10 @@ package final class RestartTurn {
     return holder
   }
 
-  private func waive(_ reason: String) {
+  private func waive(_ reason: String, _ policy: Policy) {
     warn("\(reason); going on without one")
-    if lease == nil { file?.waive() }
+    isWaived = true
+    if policy != .proceed { file?.waive() }
   }
 
   private func warn(_ message: String) {

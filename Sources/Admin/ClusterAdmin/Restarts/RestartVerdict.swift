@@ -22,7 +22,7 @@ struct RestartVerdict: Equatable {
         isAvoidable = voters.count > 2 && !(node.has(.memoryFull) && check.status.canLose > 0)
       case .vip:
         isAvoidable = others.contains {
-          $0.details?.isWitness != true && $0.details?.vipAddress != "none"
+          $0.details?.isWitness != true && $0.details?.vipAddress != "none" && !$0.has(.diskFull)
         }
       case .address(let text):
         guard let list, let address = list.addresses.first(where: { $0.address == text }),

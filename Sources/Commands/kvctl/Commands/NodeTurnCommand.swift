@@ -43,8 +43,13 @@ struct NodeTurnCommand: AsyncParsableCommand {
     guard unit != nil || InstalledNode.location != nil else {
       throw CommandFailure("this machine has no node: see kvctl setup", status: .usage)
     }
-    let held = try await RestartTurn.ofInstalledNode(
-      isKept: unit == .start, monitor: TerminalProgressMonitor())
+    let held: RestartTurn?
+    do {
+      held = try await RestartTurn.ofInstalledNode(
+        isKept: unit == .start, monitor: TerminalProgressMonitor())
+    } catch {
+      throw CommandFailure(error.message, status: .negative)
+    }
     switch unit {
     case .stop:
       try await held?.take(within: turn.wait.duration, otherwise: .proceed) {
@@ -59,14 +64,19 @@ struct NodeTurnCommand: AsyncParsableCommand {
   private func run(under held: RestartTurn?) async throws {
     InterruptSignal.watch(includingHangup: true)
     let status: Int32
+    let wasScheduled = SystemdController.hasScheduledShutdown
     do {
       try await held?.take(within: turn.wait.duration, otherwise: turn.force ? .force : .fail)
       status = try await ForegroundCommand.run(command, gracePeriod: stop.killAfter.duration)
     } catch {
       await held?.giveBack()
-      throw error
+      throw CommandFailure("\(error)", status: .negative)
     }
     InterruptSignal.watch()
+    // After `shutdown -r +5`, the turn must last until the machine goes down.
+    while !wasScheduled, SystemdController.hasScheduledShutdown, !InterruptSignal.isRequested {
+      try await Task.sleep(for: .milliseconds(200))
+    }
     do { try await giveBack(held) } catch {
       guard status != 0 else { throw error }
       Terminal.printError(error.message)

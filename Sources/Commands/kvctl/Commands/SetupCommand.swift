@@ -30,7 +30,7 @@ struct SetupCommand: AsyncParsableCommand {
       If a running node must restart, it waits for its turn (see kvctl node turn).
 
       A new cluster has TLS and authentication enabled. If the setup fails or is interrupted, \
-      its changes are undone, unless the cluster has already accepted this machine as a member. \
+      its changes are undone, unless the cluster may already count this machine as a member. \
       The command is safe to repeat.
 
       Examples:
@@ -139,14 +139,10 @@ struct SetupCommand: AsyncParsableCommand {
         "--plain, --restore and --ca are for a new cluster, not for --join."
       ),
       (!learner && !reset || join != nil, "--learner and --reset need --join."),
+      (!witness || join != nil || founding.isUsed, "--witness needs --join or --founders."),
       (
-        !witness
-          || (join != nil || founding.isUsed) && !learner && !balancer && unit.isEmpty
-            && vip ?? networks == nil,
-        """
-        --witness needs --join or --founders, and cannot be combined with --learner, --vip, \
-        --networks, --balancer or --unit.
-        """
+        !witness || !learner && !balancer && unit.isEmpty && vip ?? networks == nil,
+        "--witness cannot be combined with --learner, --vip, --networks, --balancer or --unit."
       ),
       (
         !founding.isUsed || join == nil && !plain && restore == nil && ca == nil,
@@ -182,7 +178,8 @@ struct SetupCommand: AsyncParsableCommand {
     if founding.isUsed { return try await found(dialer: dialer) }
     guard let join else {
       guard let host else {
-        throw CommandFailure("a new cluster needs --host, this machine's address", status: .usage)
+        throw CommandFailure(
+          "a new cluster needs --host, this machine's address, or --founders", status: .usage)
       }
       guard !dryRun else { return try await preview(on: host, dialer: dialer) }
       let report = try await NodeSetupUndoLog.run(monitor: TerminalProgressMonitor()) {
@@ -291,7 +288,8 @@ struct SetupCommand: AsyncParsableCommand {
       allowMounts, localBackends.map { $0 == .on }
     )
     (options.turnWait, options.isForced) = (turn.wait.duration, turn.force)
-    (options.settings, options.hasFounders) = (set.map { ($0.key, $0.value) }, founding.isUsed)
+    (options.settings, options.isRestore) = (set.map { ($0.key, $0.value) }, restore != nil)
+    if founding.isUsed { options.founderID = try founding.identify(host: host).id }
     if !set.isEmpty { options.nodeProgram = try ProgramLocator.find("kvnode") }
     if balancer || !unit.isEmpty { options.guardProgram = try ProgramLocator.find("vipguard") }
     return try await MachineSetup(

@@ -6,7 +6,8 @@ internal import KeyValueClient
 struct FoundingOptions: ParsableArguments {
   @Option(
     help: ArgumentHelp(
-      "Addresses of the first three to nine machines, in the same order on all.", valueName: "list")
+      "Addresses or host names of the first three to nine machines, in the same order on all.",
+      valueName: "list")
   )
   var founders: String?
   @Option(

@@ -17,11 +17,14 @@ struct SettingArgument: Sendable {
     guard parts.count == 2, !text.contains(where: \.isNewline) else {
       throw ValidationError("expected a key and a value, such as history.keep=48h")
     }
-    guard let key = ConfigurationKey(rawValue: String(parts[0])), !Self.reserved.contains(key)
+    guard let key = ConfigurationKey(rawValue: String(parts[0]))
     else {
       let keys = ConfigurationKey.allCases.filter { !Self.reserved.contains($0) }.map(\.rawValue)
       throw ValidationError("the keys are \(keys.joined(separator: ", "))")
     }
-    (self.key, value) = (key, String(parts[1]))
+    guard !Self.reserved.contains(key) else {
+      throw ValidationError("other options of kvctl setup decide \(key.rawValue)")
+    }
+    (self.key, value) = (key, key.canonical(String(parts[1])))
   }
 }

@@ -28,8 +28,12 @@ struct NodeBootstrapper: Sendable {
 
   private static let pollInterval = Duration.milliseconds(250)
   private static let timeout = Duration.seconds(2)
-  /// This outlasts a failover, in which nobody holds the VIP.
-  private static let vipSilence = Duration.seconds(6)
+
+  /// How long no other cluster must have shown itself. A failover, in which nobody holds the VIP,
+  /// takes up to 4 s. A member that cannot be polled by name dials this node every second.
+  private var requiredSilence: Duration {
+    !vips.isEmpty ? .seconds(6) : replicas.successors.isEmpty ? .seconds(3) : .zero
+  }
 
   init(
     _ replicas: ReplicaDiscoverySettings, _ files: PosixFileSystem, backups: BackupSettings?,
@@ -83,13 +87,20 @@ struct NodeBootstrapper: Sendable {
 
   /// Polls the other initial members until the bootstrap reaches a step that must be written to
   /// disk, and returns that step.
-  func nextStep(of founder: ClusterBootstrapper) async throws -> NodeExitReason {
+  /// - Parameter takeCaller: A member of another cluster that has connected since the last call.
+  func nextStep(of founder: ClusterBootstrapper, takeCaller: () -> NodeID?) async throws
+    -> NodeExitReason
+  {
     var reported: String?
-    var silentSince = ContinuousClock.now
+    var (silentSince, evidence) = (ContinuousClock.now, String?.none)
     while true {
-      let occupant = await occupiedVIP()
-      if occupant != nil { silentSince = .now }
-      let mayCommit = vips.isEmpty || .now >= silentSince + Self.vipSilence
+      if let vip = await occupiedVIP() {
+        (silentSince, evidence) = (.now, "a Quoin node responds at the VIP \(vip)")
+      } else if let node = takeCaller() {
+        (silentSince, evidence) = (.now, "node \(node.number) of an earlier one still runs")
+      }
+      let silence = evidence == nil ? requiredSilence : max(requiredSilence, .seconds(3))
+      let mayCommit = ContinuousClock.now >= silentSince + silence
       var found = await poll(replicas.founders)
       // Poll the other replicas for an existing cluster only if all initial members responded.
       // Until then no new cluster can be created, so the check is unnecessary.
@@ -99,8 +110,8 @@ struct NodeBootstrapper: Sendable {
       switch founder.action(after: found.responses, hasBackups: earlierBackups != nil) {
       case .propose where !mayCommit, .commit where !mayCommit:
         reason =
-          occupant.map { "not founding a cluster, because a Quoin node responds at the VIP \($0)" }
-          ?? "checking that no other cluster has the VIP"
+          evidence.map { "not founding a cluster, because \($0)" }
+          ?? "checking that no other cluster exists"
       case .propose(let membership): return .commit(founder, try proposal(for: membership))
       case .commit(let proposal): return .commit(founder, proposal)
       case .found(let proposal):

@@ -2,6 +2,7 @@ import FoundationEssentials
 import Glibc
 import HTTPAPI
 import Logging
+import NIOConcurrencyHelpers
 import NIOCore
 import PeerProtocol
 import PeerSockets
@@ -50,8 +51,15 @@ final class UninitializedNode: RunningNode {
   func participate(as founder: ClusterBootstrapper, in bootstrap: NodeBootstrapper) {
     self.founder = founder
     port.foundingState = Data(founder.state.encoded).base64EncodedString()
+    let caller = NIOLockedValueBox<NodeID?>(nil)
+    hub.onMemberHello = { node, cluster in
+      if founder.proposal(of: cluster) == nil { caller.withLockedValue { $0 = node } }
+    }
     polling = Task { [ended] in
-      do { ended.succeed(try await bootstrap.nextStep(of: founder)) } catch {
+      do {
+        ended.succeed(
+          try await bootstrap.nextStep(of: founder) { caller.withLockedValue { $0.take() } })
+      } catch {
         if !Task.isCancelled { ended.fail(error) }
       }
     }

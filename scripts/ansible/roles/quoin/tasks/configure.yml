@@ -17,8 +17,13 @@
           + quoin_options + settings) | map('string') | list }}
   check_mode: false
   register: quoin_setup
-  failed_when: quoin_setup.rc not in [0, 3]
-  changed_when: quoin_setup.rc in [0, 3] and (quoin_setup.stdout | from_json).changed
+  failed_when: quoin_setup.rc not in ([0, 3] if ansible_check_mode else [0])
+  changed_when: quoin_setup.stdout | default('') | length > 0 and (quoin_setup.stdout | from_json).changed
+
+- name: List the node's changes
+  ansible.builtin.debug:
+    msg: "{{ (quoin_setup.stdout | from_json).changes }}"
+  when: quoin_setup is changed
 
 - name: Configure the cluster
   vars:
@@ -43,19 +48,25 @@
       ansible.builtin.command: kvctl cluster upgrade
       vars:
         status: "{{ quoin_status.stdout | from_json }}"
-      when: quoin_raise_level and status.level < status.newest_level
+      when: quoin_raise_level | bool and status.level < status.newest_level
       run_once: true
 
     - name: Apply the site file
       ansible.builtin.command:
         argv: >-
           {{ ['kvctl', 'apply', '-', '--output', 'json', '--timeout', '60s']
-             + (['--prune'] if quoin_site_prune else [])
+             + (['--prune'] if quoin_site_prune | bool else [])
              + (['--dry-run'] if ansible_check_mode else []) }}
         stdin: "{{ lookup('ansible.builtin.file', quoin_site) }}"
-      when: quoin_site | length > 0
+      when: quoin_site | default('', true) | length > 0
       check_mode: false
       run_once: true
       register: quoin_apply
-      failed_when: quoin_apply.rc not in [0, 3]
-      changed_when: quoin_apply.rc in [0, 3] and (quoin_apply.stdout | from_json).changed
+      failed_when: quoin_apply.rc not in ([0, 3] if ansible_check_mode else [0])
+      changed_when: quoin_apply.stdout | default('') | length > 0 and (quoin_apply.stdout | from_json).changed
+
+    - name: List the site's changes
+      ansible.builtin.debug:
+        msg: "{{ (quoin_apply.stdout | from_json).changes }}"
+      when: quoin_apply is changed
+      run_once: true

@@ -3,7 +3,11 @@
     that:
       - quoin_package is defined and quoin_secret is defined and quoin_founders is defined
       - quoin_founders is not string and quoin_options is not string
-    fail_msg: Set quoin_package, quoin_secret and quoin_founders. The founders and options are lists.
+      - not (quoin_settings.values() | select('mapping') | list or none in quoin_settings.values())
+      - not quoin_site or lookup('ansible.builtin.file', quoin_site) is string
+    fail_msg: >-
+      Set quoin_package, quoin_secret and quoin_founders. The founders and options are lists.
+      The settings have dotted keys and values, as in {history.keep: 48h}.
     quiet: true
 
 - name: Install
