@@ -51,9 +51,11 @@ package enum SystemdController {
   }
 
   /// The node's last lines in the journal. Empty if they cannot be read.
-  static func log(since start: Int = 0) async -> [String] {
-    let command = ["journalctl", "--quiet", "--identifier=kvnode", "--lines=50", "--output=cat"]
-    return (try? await ProgramOutput.lines(of: command + ["--since=@\(start)"])) ?? []
+  static func log(since start: Int? = nil) async -> [String] {
+    // Given both options, some versions print the first lines instead of the last.
+    let range = start.map { "--since=@\($0)" } ?? "--lines=50"
+    let command = ["journalctl", "--quiet", "--identifier=kvnode", "--output=cat", range]
+    return (try? await ProgramOutput.lines(of: command)) ?? []
   }
 
   /// Whether the node is being stopped only to be started again. A later stop replaces that job.
