@@ -12,7 +12,7 @@ extension FuzzTarget {
     guard input.count >= size else { return }
     _ = try? SegmentHeader.decode(in: input, path: "")
     let block = checksummed(input[..<(size - 4)])
-    guard let header = try? RecordHeader.decode(.head, in: block, at: 0) else { return }
+    guard let header = try? RecordHeader.decode(.head, in: block[...]) else { return }
     _ = (header.last, header.copyOffset, header.end)
     let entries = try? RecordBody.decode(input[size...].prefix(header.stored), as: header)
     precondition(entries?.count ?? header.count == header.count)

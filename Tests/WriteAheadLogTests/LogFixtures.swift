@@ -55,7 +55,9 @@ enum LogFixtures {
   private static func firstRecord(in bytes: Bytes) -> [UInt8] {
     let start = Array(bytes.prefix(8192))
     for offset in stride(from: 0, to: start.count, by: 8) {
-      guard let header = try? RecordHeader.decode(.head, in: start, at: offset) else { continue }
+      guard let header = try? RecordHeader.decode(.head, in: start.dropFirst(offset)) else {
+        continue
+      }
       return Array(start[offset...].prefix(OnDiskFormat.recordHeaderSize + header.stored))
     }
     return []

@@ -31,8 +31,8 @@ struct RecordFormatTests {
       (RecordHeader.MagicNumber.head, RecordHeader.MagicNumber.copy), (.copy, .head),
     ] {
       let bytes = encoded(value, for: placement)
-      #expect(try RecordHeader.decode(placement, in: bytes, at: 0) == value)
-      #expect(try RecordHeader.decode(other, in: bytes, at: 0) == nil)
+      #expect(try RecordHeader.decode(placement, in: bytes[...]) == value)
+      #expect(try RecordHeader.decode(other, in: bytes[...]) == nil)
     }
   }
 
@@ -58,7 +58,7 @@ struct RecordFormatTests {
     ]
     for value in bad {
       #expect(throws: BinaryDecodingError.self) {
-        try RecordHeader.decode(.head, in: encoded(value, for: .head), at: 0)
+        try RecordHeader.decode(.head, in: encoded(value, for: .head)[...])
       }
     }
   }

@@ -50,6 +50,7 @@ package final class SimulatedDisk: FileSystem {
   /// A description of each step of a strict disk, for failure messages and ordering assertions.
   package private(set) var trace: [String] = []
   package internal(set) var bytesRead = 0
+  package internal(set) var largestRead = 0
   /// Receives the data of every write.
   package var onWrite: ((Bytes) -> Void)?
   package private(set) var isDown = false

@@ -30,6 +30,7 @@ package final class SimulatedFile: StoredFile {
       throw .io(path: path, operation: "pread", code: 5)
     }
     disk.bytesRead += range.count
+    disk.largestRead = max(disk.largestRead, range.count)
     return Array(inode.content[range])
   }
 

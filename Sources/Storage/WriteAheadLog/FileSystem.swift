@@ -50,8 +50,8 @@ public protocol StoredFile {
   /// Reads `count` bytes at `offset`, or fewer at the end of the file.
   func read(_ count: Int, at offset: Int) throws(FileSystemError) -> [UInt8]
 
-  /// Reads into `buffer`, reusing its memory if it is large enough. Useful for reading several
-  /// large files in sequence.
+  /// Reads into `buffer`, reusing its memory if it is large enough. Useful for reading a
+  /// large file in parts.
   func read(_ count: Int, at offset: Int, into buffer: inout [UInt8]) throws(FileSystemError)
 
   /// Writes all of `bytes` at `offset`, in one system call where the system allows it.

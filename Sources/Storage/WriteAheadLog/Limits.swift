@@ -24,6 +24,9 @@ enum Limits {
   /// most 32 records stay uncompressed once the data becomes compressible again.
   static let maxCompressionSkips = 32
 
+  /// The bytes per read of a segment: few enough to be verified while they are in the CPU cache.
+  static let segmentRead = 256 << 10
+
   /// The minimum segment size in bytes: enough for the segment header and one small record.
   static let minSegmentSize = 4 * OnDiskFormat.sectorSize
 

@@ -76,23 +76,22 @@ public struct LogInspection<Files: FileSystem> {
     for sequence in sequences {
       reportingErrors(visit) { () throws(LogError) in
         let header = try SegmentReader.header(files, sequence, identity)
-        let reader = try SegmentReader(files, header)
+        var scanner = try SegmentScanner(files, header)
         visit(
           .segment(
             SegmentDescription(
-              path: reader.path, sequence: sequence, size: header.size, base: header.base,
+              path: scanner.path, sequence: sequence, size: header.size, base: header.base,
               isReset: header.isReset)))
-        try inspectRecords(reader, isLast: sequence == sequences.last, visit)
+        try inspectRecords(&scanner, isLast: sequence == sequences.last, visit)
       }
     }
   }
 
   private func inspectRecords(
-    _ reader: SegmentReader, isLast: Bool, _ visit: (LogInspectionResult) -> Void
+    _ scanner: inout SegmentScanner<Files>, isLast: Bool, _ visit: (LogInspectionResult) -> Void
   ) throws(LogError) {
-    var scanner = reader.scanner()
     while let record = try scanner.next() {
-      let description = RecordDescription(record, path: reader.path)
+      let description = RecordDescription(record, path: scanner.path)
       guard let body = record.body else {
         visit(.faulty(description))
         continue
@@ -102,19 +101,20 @@ public struct LogInspection<Files: FileSystem> {
         visit(.record(description, entries: entries))
       } catch {
         throw .damaged(
-          CorruptionReport(path: reader.path, offset: description.offset, finding: "\(error)"))
+          CorruptionReport(path: scanner.path, offset: description.offset, finding: "\(error)"))
       }
     }
-    if let proof = try scanner.evidenceOfDurability() {
+    let tail = try scanner.tail()
+    if case .corrupt(let proof) = tail {
       throw .damaged(
         CorruptionReport(
-          path: reader.path, offset: scanner.position,
+          path: scanner.path, offset: scanner.position,
           finding:
             "unreadable record; the data at byte \(proof) shows that the record was synced to disk")
       )
     }
-    if isLast, try scanner.hasTornWrite() {
-      visit(.tornTail(path: reader.path, offset: scanner.position))
+    if isLast, tail == .torn {
+      visit(.tornTail(path: scanner.path, offset: scanner.position))
     }
   }
 

@@ -64,7 +64,7 @@ public struct RecordDescription: Hashable, Sendable {
   /// The offset of the corrupt copy of the record header, or nil if both copies are intact.
   public let lostIdentity: Int?
 
-  init(_ record: SegmentScanner.ScannedRecord, path: String) {
+  init(_ record: ScannedRecord, path: String) {
     let header = record.header
     self.path = path
     offset = header.offset

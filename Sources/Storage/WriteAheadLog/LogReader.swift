@@ -9,7 +9,6 @@ public import RaftTypes
 /// never wrong ones.
 public struct LogReader<Files: FileSystem> {
   private let files: Files
-  private var buffer: [UInt8] = []
   /// Cursors of recent reads, newest last.
   private var cursors: [ReadCursor] = []
 
@@ -28,12 +27,6 @@ public struct LogReader<Files: FileSystem> {
     func canResume(at first: LogIndex) -> Bool { self.first <= first && highest < first }
   }
 
-  /// The numbers of bytes to read from a segment at a time. The first size fits a normal record.
-  /// The second is used on retry, and fits a record that holds an entry of the maximum size.
-  private static var windowSizes: [Int] {
-    [2 * Limits.recordTarget, Limits.rawRecord + 4 * OnDiskFormat.sectorSize]
-  }
-
   /// The maximum number of cached read cursors. Each lagging follower needs one, and more than four
   /// rarely lag at once.
   private static var maxCursors: Int { 4 }
@@ -49,7 +42,6 @@ public struct LogReader<Files: FileSystem> {
     } catch {
       // Return the entries read before the error.
     }
-    buffer = []
     return search.found
   }
 
@@ -104,57 +96,14 @@ public struct LogReader<Files: FileSystem> {
   private mutating func scan(
     _ header: SegmentHeader, using cursor: inout ReadCursor, for search: inout EntrySearch
   ) throws(LogError) {
-    let file = try open(header)
-    while true {
-      // The two calls are not joined with `||`, because its autoclosure would erase the typed
-      // `throws(LogError)`.
-      if try scanWindow(header, file, Self.windowSizes[0], using: &cursor, for: &search) {
-        continue
-      }
-      guard try scanWindow(header, file, Self.windowSizes[1], using: &cursor, for: &search) else {
-        return
-      }
-    }
-  }
-
-  private func open(_ header: SegmentHeader) throws(LogError) -> Files.File {
-    do throws(FileSystemError) {
-      return try files.open(OnDiskFormat.segmentPath(header.sequence))
-    } catch {
-      throw LogError(error)
-    }
-  }
-
-  /// Reads `window` bytes of the segment at the cursor, and searches the records in them for the
-  /// wanted entries.
-  /// - Returns: true if at least one record was read and some entries are still missing.
-  private mutating func scanWindow(
-    _ header: SegmentHeader, _ file: Files.File, _ window: Int, using cursor: inout ReadCursor,
-    for search: inout EntrySearch
-  ) throws(LogError) -> Bool {
-    let start = cursor.offset
-    guard !search.isComplete, start < header.size else { return false }
-    var memory: [UInt8] = []
-    swap(&memory, &buffer)
-    let bytes: [UInt8]
-    do {
-      (bytes, _) = try SegmentReader.read(
-        file, min(window, header.size - start), at: start, into: consume memory)
-    } catch {
-      throw LogError(error)
-    }
-    defer { buffer = bytes }
-    var scanner = SegmentScanner(
-      bytes: bytes, from: start, chain: cursor.chain, sequence: header.sequence,
-      path: OnDiskFormat.segmentPath(header.sequence))
+    var scanner = try SegmentScanner(files, header, from: (cursor.offset, cursor.chain))
     while let record = try scanner.next() {
       search.collect(record)
-      guard !search.isComplete else { return false }
+      guard !search.isComplete else { return }
       cursor.offset = scanner.position
       cursor.chain = scanner.chain
       cursor.highest = max(cursor.highest, record.header.last)
     }
-    return cursor.offset > start
   }
 
   /// The wanted positions, and the entries found so far.
@@ -173,7 +122,7 @@ public struct LogReader<Files: FileSystem> {
     var isComplete: Bool { missing == 0 }
     var found: [Entry] { entries.compactMap { $0 } }
 
-    mutating func collect(_ record: SegmentScanner.ScannedRecord) {
+    mutating func collect(_ record: ScannedRecord) {
       let header = record.header
       var offset = lowerBound(of: header.first)
       guard offset < positions.count, positions[offset].index <= header.last,

@@ -33,11 +33,10 @@ public struct LogScrubber<Files: FileSystem> {
       return ([], 0)
     }
     let header = try SegmentReader.header(files, sequence, identity)
-    let reader = try SegmentReader(files, header)
-    var scanner = reader.scanner()
+    var scanner = try SegmentScanner(files, header)
     var corrupt: [RecordDescription] = []
     while let record = try scanner.next() {
-      if record.body == nil { corrupt.append(RecordDescription(record, path: reader.path)) }
+      if record.body == nil { corrupt.append(RecordDescription(record, path: scanner.path)) }
     }
     return (corrupt, header.size)
   }

@@ -88,16 +88,15 @@ struct RecordHeader: Equatable {
     }
   }
 
-  /// Decodes the header at `offset`. Returns nil if it is out of bounds or its magic number or
-  /// checksum is wrong.
+  /// Decodes the header at the start of `bytes`. Returns nil if it is incomplete, or its magic
+  /// number or checksum is wrong.
   static func decode(
-    _ magic: MagicNumber, in bytes: [UInt8], at offset: Int
+    _ magic: MagicNumber, in bytes: Bytes
   ) throws(BinaryDecodingError) -> RecordHeader? {
-    let end = offset + OnDiskFormat.recordHeaderSize
-    guard offset >= 0, end <= bytes.count,
-      bytes[offset] == UInt8(truncatingIfNeeded: magic.rawValue)
+    guard bytes.count >= OnDiskFormat.recordHeaderSize,
+      bytes.first == UInt8(truncatingIfNeeded: magic.rawValue)
     else { return nil }
-    let block = bytes[offset..<end]
+    let block = bytes.prefix(OnDiskFormat.recordHeaderSize)
     var reader = ByteReader(block)
     guard try reader.readUInt32() == magic.rawValue,
       ByteReader.littleEndian32(block.suffix(4)) == Checksum.crc32c(block.dropLast(4))

@@ -101,12 +101,14 @@ struct RecoveredLog<Files: FileSystem> {
       LogSegment(
         sequence: header.sequence, size: header.size, highestIndex: next.base.index)
     }
-    var buffer: [UInt8] = []
     for (header, next) in zip(toRead, toRead.dropFirst().map(Optional.some) + [nil]) {
-      let reader = try SegmentReader(files, header, reusing: &buffer)
-      try read(reader, next, &notes)
+      var scanner = try SegmentScanner(files, header)
+      let noted = notes.count
+      try read(&scanner, next, &notes)
       guard !needsFullReplay else { return }
-      buffer = reader.bytes
+      notes.insert(
+        contentsOf: scanner.unreadable.map { .unreadableSector(path: scanner.path, offset: $0) },
+        at: noted)
     }
   }
 
@@ -148,19 +150,17 @@ struct RecoveredLog<Files: FileSystem> {
   }
 
   private mutating func read(
-    _ reader: SegmentReader, _ next: SegmentHeader?, _ notes: inout [LogRecoveryDiagnostic]
+    _ scanner: inout SegmentScanner<Files>, _ next: SegmentHeader?,
+    _ notes: inout [LogRecoveryDiagnostic]
   ) throws(LogError) {
-    notes += reader.unreadable.map { .unreadableSector(path: reader.path, offset: $0) }
     var segment = LogSegment(
-      sequence: reader.header.sequence, size: reader.header.size,
-      highestIndex: reader.header.base.index)
-    var scanner = reader.scanner()
-    var durable = OnDiskFormat.firstRecord
+      sequence: scanner.header.sequence, size: scanner.header.size,
+      highestIndex: scanner.header.base.index)
+    scanner.keepsLastBatch = next == nil
     while let record = try scanner.next() {
-      try apply(record, reader.path, &notes)
+      try apply(record, scanner.path, &notes)
       guard !needsFullReplay else { return }
       segment.highestIndex = max(segment.highestIndex, record.header.last)
-      durable = record.header.durable
     }
     segments.append(segment)
     if let next {
@@ -169,12 +169,12 @@ struct RecoveredLog<Files: FileSystem> {
           scanner, "the next segment starts with the continuation of a different record")
       }
     } else {
-      try recoverTail(reader, scanner, durable: durable, &notes)
+      try recoverTail(&scanner, &notes)
     }
   }
 
   private mutating func apply(
-    _ record: SegmentScanner.ScannedRecord, _ path: String, _ notes: inout [LogRecoveryDiagnostic]
+    _ record: ScannedRecord, _ path: String, _ notes: inout [LogRecoveryDiagnostic]
   ) throws(LogError) {
     let header = record.header
     if header.kind == .append { recordAppend(header) }
@@ -206,7 +206,7 @@ struct RecoveredLog<Files: FileSystem> {
     lastAppend = (header.sequence, header.durable, first)
   }
 
-  private mutating func replayRecord(_ record: SegmentScanner.ScannedRecord, _ path: String)
+  private mutating func replayRecord(_ record: ScannedRecord, _ path: String)
     throws(LogError)
   {
     let header = record.header
@@ -235,45 +235,44 @@ struct RecoveredLog<Files: FileSystem> {
   // Prepares the last segment for appending. The last valid record may be followed by zeros, stale
   // records of a recycled file, or a torn write. Throws if synced data turns out to be unreadable.
   private mutating func recoverTail(
-    _ reader: SegmentReader, _ scanner: SegmentScanner, durable: Int,
-    _ notes: inout [LogRecoveryDiagnostic]
+    _ scanner: inout SegmentScanner<Files>, _ notes: inout [LogRecoveryDiagnostic]
   ) throws(LogError) {
-    if let proof = try scanner.evidenceOfDurability() {
+    switch try scanner.tail() {
+    case .corrupt(let proof):
       throw Self.gapError(
         scanner, "the record at byte \(proof) shows that the unreadable record had been synced")
+    case .torn: notes.append(.tornTailCut(path: scanner.path, offset: scanner.position))
+    case .empty: break
     }
-    if try scanner.hasTornWrite() {
-      notes.append(.tornTailCut(path: reader.path, offset: scanner.position))
-    }
-    try rewrite(reader, durable..<scanner.position)
+    try rewrite(scanner.lastBatch(), upTo: scanner.position, skipping: scanner.unreadable)
     let sector = scanner.position / OnDiskFormat.sectorSize * OnDiskFormat.sectorSize
-    endIsUnreadable = reader.unreadable.contains(sector)
+    endIsUnreadable = scanner.unreadable.contains(sector)
     batch = RecordBatch(
-      sequence: reader.header.sequence, start: scanner.position, chain: scanner.chain)
+      sequence: scanner.header.sequence, start: scanner.position, chain: scanner.chain)
   }
 
   // The data just read may exist only in the page cache: after a failed sync, the kernel marks
   // pages clean that never reached the disk. Rewriting the last batch makes it durable before
   // anything relies on it. Unreadable sectors are skipped.
-  private func rewrite(_ reader: SegmentReader, _ range: Range<Int>) throws(LogError) {
-    guard !range.isEmpty else { return }
+  private func rewrite(_ bytes: Bytes, upTo end: Int, skipping unreadable: [Int]) throws(LogError) {
+    guard !bytes.isEmpty else { return }
     do {
-      var start = range.lowerBound
-      for sector in reader.unreadable where sector + OnDiskFormat.sectorSize > start {
-        guard sector < range.upperBound else { break }
-        if sector > start { try file.write(reader.bytes[start..<sector], at: start) }
+      var start = end - bytes.count
+      for sector in unreadable where sector + OnDiskFormat.sectorSize > start {
+        guard sector < end else { break }
+        if sector > start {
+          try file.write(bytes.suffix(end - start).prefix(sector - start), at: start)
+        }
         start = sector + OnDiskFormat.sectorSize
       }
-      if start < range.upperBound {
-        try file.write(reader.bytes[start..<range.upperBound], at: start)
-      }
+      if start < end { try file.write(bytes.suffix(end - start), at: start) }
       try file.sync()
     } catch {
       throw .poisoned(error)
     }
   }
 
-  private static func gapError(_ scanner: SegmentScanner, _ reason: String) -> LogError {
+  private static func gapError(_ scanner: SegmentScanner<Files>, _ reason: String) -> LogError {
     .damaged(
       CorruptionReport(
         path: scanner.path, offset: scanner.position,

@@ -1,16 +1,81 @@
+internal import BinaryCodec
 internal import RaftTypes
 
-/// Loads a segment file into memory, tolerating unreadable sectors.
-struct SegmentReader {
+/// Reads a segment file from front to back, tolerating unreadable sectors. It holds only a window
+/// of the file, because a whole segment would be most of a small node's memory.
+struct SegmentReader<Files: FileSystem> {
   let path: String
   let header: SegmentHeader
-  let bytes: [UInt8]
-  /// Offsets of sectors that the disk could not read; `bytes` holds zeros there.
-  let unreadable: [Int]
+  /// Offsets of the sectors that the disk could not read so far, ascending. They read as zeros.
+  private(set) var unreadable: [Int] = []
+  private let file: Files.File
+  /// The file's bytes from `origin` on. Each is read once, so what was verified cannot change.
+  private var window: [UInt8] = []
+  private var origin: Int
+  /// The bytes before this offset are no longer needed.
+  private var floor: Int
+  /// The latest read, and its offset.
+  private var chunk: (bytes: [UInt8], offset: Int) = ([], 0)
+
+  /// A small segment has small reads, so that the simulator's segments are read in parts too.
+  private var chunkSize: Int {
+    min(Limits.segmentRead, OnDiskFormat.sectorBoundary(from: header.size / 8))
+  }
+
+  /// - Parameter start: the offset of the first byte that is needed.
+  init(_ files: Files, _ header: SegmentHeader, from start: Int) throws(LogError) {
+    path = OnDiskFormat.segmentPath(header.sequence)
+    self.header = header
+    origin = start / OnDiskFormat.sectorSize * OnDiskFormat.sectorSize
+    floor = origin
+    do { file = try files.open(path) } catch { throw LogError(error) }
+  }
+
+  /// Returns bytes of the segment that have not been released.
+  mutating func bytes(_ range: Range<Int>) throws(LogError) -> Bytes {
+    if range.upperBound > origin + window.count {
+      let released = min(floor - origin, window.count)
+      window.removeFirst(released)
+      origin += released
+    }
+    while range.upperBound > origin + window.count {
+      try readChunk(at: origin + window.count)
+      window += chunk.bytes
+    }
+    return window[range.lowerBound - origin..<range.upperBound - origin]
+  }
+
+  /// Lets the window drop the bytes before `offset`.
+  mutating func release(before offset: Int) { floor = max(floor, offset) }
+
+  /// Returns bytes that lie within one sector, without extending the window up to them.
+  mutating func peek(_ range: Range<Int>) throws(LogError) -> Bytes {
+    if range.upperBound <= origin + window.count { return try bytes(range) }
+    if range.lowerBound < chunk.offset || range.upperBound > chunk.offset + chunk.bytes.count {
+      try readChunk(at: range.lowerBound / OnDiskFormat.sectorSize * OnDiskFormat.sectorSize)
+    }
+    return chunk.bytes[range.lowerBound - chunk.offset..<range.upperBound - chunk.offset]
+  }
+
+  private mutating func readChunk(at offset: Int) throws(LogError) {
+    guard chunk.offset != offset || chunk.bytes.isEmpty else { return }
+    var (memory, failed): ([UInt8], [Int]) = ([], [])
+    swap(&memory, &chunk.bytes)
+    do {
+      let count = min(chunkSize, header.size - offset)
+      (chunk.bytes, failed) = try Self.read(file, count, at: offset, into: consume memory)
+    } catch {
+      throw LogError(error)
+    }
+    chunk.offset = offset
+    guard let first = failed.first, let last = failed.last else { return }
+    let known = unreadable.filter { first...last ~= $0 }
+    unreadable = (unreadable + failed.filter { !known.contains($0) }).sorted()
+  }
 
   /// Reads only the segment header. Throws if it is corrupt, belongs to another disk, or the file
   /// is truncated.
-  static func header<Files: FileSystem>(
+  static func header(
     _ files: Files, _ sequence: UInt64, _ identity: DiskIdentity
   ) throws(LogError) -> SegmentHeader {
     let path = OnDiskFormat.segmentPath(sequence)
@@ -47,33 +112,9 @@ struct SegmentReader {
     return header
   }
 
-  init<Files: FileSystem>(
-    _ files: Files, _ header: SegmentHeader
-  ) throws(LogError) {
-    var buffer: [UInt8] = []
-    try self.init(files, header, reusing: &buffer)
-  }
-
-  /// - Parameter buffer: the buffer of a previously read segment. Its storage is reused, and it is
-  ///   left empty.
-  init<Files: FileSystem>(
-    _ files: Files, _ header: SegmentHeader, reusing buffer: inout [UInt8]
-  ) throws(LogError) {
-    path = OnDiskFormat.segmentPath(header.sequence)
-    self.header = header
-    var memory: [UInt8] = []
-    swap(&memory, &buffer)
-    do {
-      let file = try files.open(path)
-      (bytes, unreadable) = try Self.read(file, header.size, into: consume memory)
-    } catch {
-      throw LogError(error)
-    }
-  }
-
   /// Reads `count` bytes at offset `start`, continuing past unreadable sectors.
   /// - Returns: the bytes, with unreadable sectors zero-filled, and the offsets of those sectors.
-  static func read(
+  private static func read(
     _ file: some StoredFile, _ count: Int, at start: Int = 0, into memory: consuming [UInt8] = []
   ) throws(FileSystemError) -> ([UInt8], [Int]) {
     if (try? file.read(count, at: start, into: &memory)) != nil, memory.count == count {
@@ -98,10 +139,5 @@ struct SegmentReader {
       offset += length
     }
     return (bytes, unreadable)
-  }
-
-  func scanner() -> SegmentScanner {
-    SegmentScanner(
-      bytes: bytes, sequence: header.sequence, previous: header.previous, path: path)
   }
 }

@@ -1,88 +1,88 @@
 internal import BinaryCodec
 
-/// Finds the records in the bytes of one segment, which may be damaged anywhere.
-struct SegmentScanner {
-  /// A record with at least one intact header copy.
-  struct ScannedRecord: Equatable {
-    let header: RecordHeader
-    /// The body as stored; nil when its checksum is wrong.
-    let body: Bytes?
-    let headIsValid: Bool
-    let copyIsValid: Bool
+/// A record with at least one intact header copy.
+struct ScannedRecord: Equatable {
+  let header: RecordHeader
+  /// The body as stored; nil when its checksum is wrong.
+  let body: Bytes?
+  let headIsValid: Bool
+  let copyIsValid: Bool
+}
+
+/// Finds the records of one segment, which may be damaged anywhere.
+struct SegmentScanner<Files: FileSystem> {
+  /// What follows the last record.
+  enum Tail: Equatable {
+    /// Zeros, or stale records of a recycled file.
+    case empty
+    /// Record headers of this segment, which indicate a torn write.
+    case torn
+    /// The intact header at `proof` was written after the data at `position` had been synced. That
+    /// data is therefore corrupt, not torn.
+    case corrupt(proof: Int)
   }
 
-  /// The segment's bytes, starting at file offset `origin`.
-  private let bytes: [UInt8]
-  private let origin: Int
-  let sequence: UInt64
-  let path: String
+  private var reader: SegmentReader<Files>
   /// The offset of the next record.
-  private(set) var position = OnDiskFormat.firstRecord
+  private(set) var position: Int
   /// Checksum of the record before `position`.
   private(set) var chain: UInt32
+  /// Whether to keep the bytes for `lastBatch`.
+  var keepsLastBatch = false
+  private var batchStart: Int
 
-  /// - Parameter previous: the checksum of the previous segment's last record.
-  init(bytes: [UInt8], sequence: UInt64, previous: UInt32, path: String) {
-    self.bytes = bytes
-    origin = 0
-    self.sequence = sequence
-    self.path = path
-    chain = previous
+  var header: SegmentHeader { reader.header }
+  var path: String { reader.path }
+  /// Offsets of the sectors that could not be read so far, ascending.
+  var unreadable: [Int] { reader.unreadable }
+
+  /// - Parameter start: The `position` and `chain` of an earlier scan, to continue it.
+  init(
+    _ files: Files, _ header: SegmentHeader, from start: (position: Int, chain: UInt32)? = nil
+  ) throws(LogError) {
+    reader = try SegmentReader(files, header, from: start?.position ?? 0)
+    (position, chain) = start ?? (OnDiskFormat.firstRecord, header.previous)
+    batchStart = position
   }
-
-  /// Resumes scanning at file offset `position`, where `bytes` begins. `chain` is the checksum of
-  /// the preceding record.
-  init(bytes: [UInt8], from position: Int, chain: UInt32, sequence: UInt64, path: String) {
-    self.bytes = bytes
-    origin = position
-    self.position = position
-    self.sequence = sequence
-    self.path = path
-    self.chain = chain
-  }
-
-  private var end: Int { origin + bytes.count }
 
   /// Returns the next record, or nil if there is none. A record counts only if its header contains
   /// the checksum of the preceding record.
   mutating func next() throws(LogError) -> ScannedRecord? {
+    reader.release(before: keepsLastBatch ? batchStart : position)
     guard let scanned = try record(at: position) else { return nil }
+    batchStart = max(batchStart, min(scanned.header.durable, position))
     position = scanned.header.end
     chain = scanned.header.checksum
     return scanned
   }
 
-  /// Searches beyond `position` for an intact record header that was written after the data at
-  /// `position` had been synced, and returns its offset. Such a header proves that the unreadable
-  /// data at `position` is corruption rather than a torn write.
-  func evidenceOfDurability() throws(LogError) -> Int? {
-    try firstHeaderOffset { $0.durable > position }
+  /// The records since the last sync that the segment proves, exactly as they were scanned. They
+  /// end at `position`.
+  mutating func lastBatch() throws(LogError) -> Bytes {
+    precondition(keepsLastBatch, "SegmentScanner: the last batch was not kept")
+    return batchStart == position ? [] : try reader.bytes(batchStart..<position)
   }
 
-  /// Whether record headers of this segment exist beyond `position`, which indicates a torn write.
-  func hasTornWrite() throws(LogError) -> Bool {
-    try firstHeaderOffset { _ in true } != nil
-  }
-
-  private func firstHeaderOffset(
-    where condition: (RecordHeader) -> Bool
-  ) throws(LogError) -> Int? {
+  /// Searches the rest of the segment, once `next` has returned nil.
+  mutating func tail() throws(LogError) -> Tail {
+    var tail = Tail.empty
     let first = position / OnDiskFormat.sectorSize * OnDiskFormat.sectorSize
-    for sector in stride(from: first, to: end, by: OnDiskFormat.sectorSize) {
-      let candidates: [(RecordHeader.MagicNumber, Int)] = [
-        (.copy, sector), (.head, sector + OnDiskFormat.recordHeaderSize),
-        (.head, sector + OnDiskFormat.segmentHeaderSize),
-      ]
-      for (magic, offset) in candidates where offset >= position {
-        if let header = try decode(magic, at: offset), condition(header) {
-          return offset
+    let candidates: [(RecordHeader.MagicNumber, Int)] = [
+      (.copy, 0), (.head, OnDiskFormat.recordHeaderSize), (.head, OnDiskFormat.segmentHeaderSize),
+    ]
+    for sector in stride(from: first, to: header.size, by: OnDiskFormat.sectorSize) {
+      for (magic, offset) in candidates where sector + offset >= position {
+        guard let found = try decode(magic, at: sector + offset, isSearching: true) else {
+          continue
         }
+        if found.durable > position { return .corrupt(proof: sector + offset) }
+        tail = .torn
       }
     }
-    return nil
+    return tail
   }
 
-  private func record(at head: Int) throws(LogError) -> ScannedRecord? {
+  private mutating func record(at head: Int) throws(LogError) -> ScannedRecord? {
     let first = try decode(.head, at: head).flatMap { continuesChain($0, head) ? $0 : nil }
     let second =
       if let first { try copy(of: head, at: first.copyOffset) } else { try searchCopy(of: head) }
@@ -91,31 +91,33 @@ struct SegmentScanner {
     // disk and its retry at the same offset was torn. Use the body's checksum to determine which
     // header is right.
     if let first, let second, first != second {
-      if let body = verifiedBody(second) {
+      if let body = try verifiedBody(second) {
         return ScannedRecord(header: second, body: body, headIsValid: false, copyIsValid: true)
       }
       return ScannedRecord(
-        header: first, body: verifiedBody(first), headIsValid: true, copyIsValid: false)
+        header: first, body: try verifiedBody(first), headIsValid: true, copyIsValid: false)
     }
     return ScannedRecord(
-      header: header, body: verifiedBody(header), headIsValid: first != nil,
+      header: header, body: try verifiedBody(header), headIsValid: first != nil,
       copyIsValid: second != nil)
   }
 
-  private func verifiedBody(_ header: RecordHeader) -> Bytes? {
-    let start = header.offset + OnDiskFormat.recordHeaderSize - origin
-    let body = bytes[start..<start + header.stored]
+  private mutating func verifiedBody(_ header: RecordHeader) throws(LogError) -> Bytes? {
+    let start = header.offset + OnDiskFormat.recordHeaderSize
+    let body = try reader.bytes(start..<start + header.stored)
     let checksum = body.withUnsafeBytes { header.checksum(over: $0) }
     return checksum == header.checksum ? body : nil
   }
 
   private func continuesChain(_ header: RecordHeader, _ head: Int) -> Bool {
-    header.offset == head && header.previous == chain && header.end <= end
+    header.offset == head && header.previous == chain && header.end <= self.header.size
   }
 
-  private func copy(of head: Int, at offset: Int) throws(LogError) -> RecordHeader? {
-    guard let header = try decode(.copy, at: offset), continuesChain(header, head),
-      header.copyOffset == offset
+  private mutating func copy(
+    of head: Int, at offset: Int, isSearching: Bool = false
+  ) throws(LogError) -> RecordHeader? {
+    guard let header = try decode(.copy, at: offset, isSearching: isSearching),
+      continuesChain(header, head), header.copyOffset == offset
     else { return nil }
     return header
   }
@@ -123,22 +125,27 @@ struct SegmentScanner {
   // Finds the second header of a record whose first header is corrupt. The body length is unknown,
   // so every sector boundary is tried. A client cannot forge a header inside a value, because a
   // valid header must contain the record's offset and the previous record's checksum.
-  private func searchCopy(of head: Int) throws(LogError) -> RecordHeader? {
+  private mutating func searchCopy(of head: Int) throws(LogError) -> RecordHeader? {
     let first = OnDiskFormat.copyOffset(head: head, stored: 0)
     let last = min(
-      end, OnDiskFormat.copyOffset(head: head, stored: Limits.rawRecord) + 1)
+      header.size, OnDiskFormat.copyOffset(head: head, stored: Limits.rawRecord) + 1)
     for offset in stride(from: first, to: last, by: OnDiskFormat.sectorSize) {
-      if let header = try copy(of: head, at: offset) { return header }
+      guard try copy(of: head, at: offset, isSearching: true) != nil else { continue }
+      return try copy(of: head, at: offset)
     }
     return nil
   }
 
-  private func decode(
-    _ magic: RecordHeader.MagicNumber, at offset: Int
+  /// - Parameter isSearching: Whether the bytes before `offset` are unlikely to be needed.
+  private mutating func decode(
+    _ magic: RecordHeader.MagicNumber, at offset: Int, isSearching: Bool = false
   ) throws(LogError) -> RecordHeader? {
+    let range = offset..<offset + OnDiskFormat.recordHeaderSize
+    guard range.upperBound <= header.size else { return nil }
+    let block = if isSearching { try reader.peek(range) } else { try reader.bytes(range) }
     do {
-      let header = try RecordHeader.decode(magic, in: bytes, at: offset - origin)
-      return header?.sequence == sequence ? header : nil
+      let found = try RecordHeader.decode(magic, in: block)
+      return found?.sequence == header.sequence ? found : nil
     } catch {
       guard case .unknown("record version", let version) = error else {
         throw .damaged(

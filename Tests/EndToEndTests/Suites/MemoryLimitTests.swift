@@ -7,6 +7,17 @@ import Testing
 extension EndToEnd {
   @Suite("The memory limit")
   struct MemoryLimitTests {
+    @Test("the peak memory of a nearly empty node stays below the size of a log segment")
+    func nearlyEmpty() async throws {
+      try await Cluster.use(nodes: 1) { cluster in
+        try await cluster.client.put("a", "1")
+        let status = TextFile.read("/proc/\(try cluster.process(1).pid)/status")
+        let line = try #require(status.split(separator: "\n").first { $0.hasPrefix("VmHWM:") })
+        let kibibytes = try #require(Int(line.filter(\.isNumber)))
+        #expect(kibibytes < 64 << 10)
+      }
+    }
+
     @Test("compact --keep 1 frees the last deletion's keys only if the leader stays at its limit")
     func staysFull() async throws {
       try await Cluster.use(nodes: 1) { cluster in
