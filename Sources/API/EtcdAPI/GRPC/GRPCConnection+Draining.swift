@@ -24,7 +24,7 @@ extension GRPCConnection: DrainableConnection {
     let calls = Array(streams.values).map { $0.drain(isOverdue: isOverdue) }
     let requests = Array(routeHandlers.values).map { $0.drain(isOverdue: isOverdue) }
     let progress = (calls + requests).max() ?? .waitingForClient
-    flush()
+    flushGoAway()
     // The ping would overtake any frames that are still queued.
     if drainStage == .finishingCalls, streams.isEmpty, routeHandlers.isEmpty, !session.hasOutput {
       ping(entering: .confirming)
@@ -38,7 +38,9 @@ extension GRPCConnection: DrainableConnection {
   func pingAcknowledged(_ payload: UInt64) {
     guard payload == drainStage.rawValue else { return }
     switch drainStage {
-    case .announced: refuseNewStreams()
+    case .announced:
+      refuseNewStreams()
+      flushGoAway()
     case .confirming: drainStage = .confirmed
     case .serving, .finishingCalls, .confirmed: break
     }

@@ -84,7 +84,10 @@ final class GRPCConnection: ChannelInboundHandler, HTTP2SessionDelegate {
   /// Ends the calls at once, because closing TLS waits for the client.
   private func close() {
     guard let context else { return }
-    if let failure = session.failure { writeGoAway(lastStream: lastStream, failure) }
+    if let failure = session.failure {
+      writeGoAway(lastStream: lastStream, failure)
+      context.flush()
+    }
     cleanUp()
     context.close(promise: nil)
   }
@@ -291,15 +294,22 @@ final class GRPCConnection: ChannelInboundHandler, HTTP2SessionDelegate {
     scheduleFlush()
   }
 
+  /// The frame leaves with the next write, or with `flushGoAway`.
   func sendGoAway(lastStream: HTTP2Session.StreamID) {
     // SETTINGS must be the first frame.
     flush()
     writeGoAway(lastStream: lastStream, nil)
   }
 
+  /// Writes the queued frames, and a GOAWAY that precedes them, in one system call.
+  func flushGoAway() {
+    flush()
+    context?.flush()
+  }
+
   private func writeGoAway(lastStream: HTTP2Session.StreamID, _ error: HTTP2ConnectionError?) {
     let frame = HTTP2Session.goAway(lastStream: lastStream, error)
-    context?.writeAndFlush(wrapOutboundOut(frame), promise: nil)
+    context?.write(wrapOutboundOut(frame), promise: nil)
   }
 
   /// Writes the queued frames as one buffer, so that they share TLS records.
