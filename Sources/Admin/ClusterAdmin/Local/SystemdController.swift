@@ -59,21 +59,22 @@ package enum SystemdController {
   }
 
   /// Whether the node is being stopped only to be started again. A later stop replaces that job.
-  package static var isRestarting: Bool {
+  /// Nil if systemd does not say.
+  package static var isRestarting: Bool? {
     get async {
       let jobs = try? await ProgramOutput.lines(of: ["systemctl", "list-jobs", "--no-legend", unit])
-      return jobs?.contains { $0.split(separator: " ").contains("restart") } == true
+      return jobs?.contains { $0.split(separator: " ").contains("restart") }
     }
   }
 
   /// Whether the machine is going down or is about to. `reboot` returns before systemd knows:
-  /// logind first waits for the programs that delay a shutdown.
+  /// logind first waits for the programs that delay a shutdown. True if systemd does not respond.
   static var isShuttingDown: Bool {
     get async {
       guard isPresent else { return false }
       let state = try? await ProgramOutput(
         ["systemctl", "is-system-running"], timeout: Limits.reportTimeout)
-      if state?.text == "stopping" { return true }
+      if state == nil || state?.text == "stopping" { return true }
       let login = "org.freedesktop.login1"
       let delayed = try? await ProgramOutput.lines(of: [
         "busctl", "--auto-start=no", "get-property", login, "/org/freedesktop/login1",

@@ -37,7 +37,13 @@ struct NodeTurnCommand: AsyncParsableCommand {
   func run() async throws {
     // systemd runs ExecStop after a crash too, and then sets no MAINPID.
     if unit == .stop {
-      guard getenv("MAINPID") != nil, await SystemdController.isRestarting else { return }
+      guard getenv("MAINPID") != nil else { return }
+      let isRestarting = await SystemdController.isRestarting
+      guard isRestarting != false else { return }
+      if isRestarting == nil {
+        TerminalProgressMonitor().warn(
+          "warning: systemctl list-jobs failed, so this stop takes a turn")
+      }
     }
     guard geteuid() == 0 else { throw CommandFailure("run this as root", status: .usage) }
     guard unit != nil || InstalledNode.location != nil else {
@@ -53,7 +59,7 @@ struct NodeTurnCommand: AsyncParsableCommand {
     switch unit {
     case .stop:
       try await held?.take(within: turn.wait.duration, otherwise: .proceed) {
-        await SystemdController.isRestarting
+        await SystemdController.isRestarting != false
       }
       held?.keep()
     case .start: try await giveBack(held)
