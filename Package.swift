@@ -339,7 +339,7 @@ let testTargets: [Target] = [
     name: "RequestCost",
     dependencies: (base + [
       "ClientProtocol", "KeyValueStore", "WriteAheadLog", "PeerProtocol", "RaftCore", "Replica",
-      "HTTPAPI", "ClientServices", "LoopEnvironment",
+      "HTTPAPI", "EtcdAPI", "ClientServices", "LoopEnvironment",
     ]).map { .target(name: $0) } + nio + embedded + arguments + system, path: "Tests/RequestCost",
     exclude: ["baseline.txt"], swiftSettings: settings),
   library("Tests/TestTraits"),
@@ -489,8 +489,13 @@ let testTargets: [Target] = [
 ]
 
 // These import modules as testable, which a plain release build does not allow.
-let fuzzTargets: [Target] =
+let testableTargets: [Target] =
   [
+    // Run by scripts/bench/compare-etcd.
+    executable(
+      "Tests/ReplicaLoad",
+      base + ["BlockingWork", "ClientProtocol", "ClientServices", "NodeRuntime", "QuoinServer"],
+      external: nio + log + arguments + ["CHeap", "CProcess"]),
     library(
       "Tests/FuzzTargets",
       base + [
@@ -545,7 +550,7 @@ let package = Package(
     .package(url: "https://github.com/apple/swift-nio-http2", from: "1.46.0"),
   ],
   targets: deterministicTargets + ioTargets + harnessTargets + testTargets
-    + (testable.isEmpty ? [] : fuzzTargets)
+    + (testable.isEmpty ? [] : testableTargets)
 )
 
 // A deterministic module depends only on deterministic modules.

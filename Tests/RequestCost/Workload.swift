@@ -1,7 +1,7 @@
 import Determinism
 import NIOCore
 
-/// Generates puts and gets with 256-byte values on a small set of existing keys.
+/// Generates puts and gets with 256-byte values on a small set of existing keys, and larger writes.
 struct Workload {
   /// A request type and concurrency whose cost is measured.
   enum RequestPattern: String, CaseIterable {
@@ -15,9 +15,12 @@ struct Workload {
     /// The same puts once every key is under one of 1,000 quotas. Gets never look at quotas.
     case putUnderQuota = "quota"
     case putUnderQuota64 = "quota-64"
+    /// `GuardedPuts`, 64 at a time on one connection.
+    case guardedPut64 = "10k-64"
 
     var isPut: Bool { self != .get && self != .get64 }
     var hasQuotas: Bool { self == .putUnderQuota || self == .putUnderQuota64 }
+    var isPlain: Bool { !hasQuotas && self != .guardedPut64 }
     var concurrency: Int { rawValue.hasSuffix("-64") ? 64 : 1 }
   }
 
@@ -27,9 +30,11 @@ struct Workload {
     let requests: Int
   }
 
-  /// The measured phases: each pattern once with `base` requests and once with twice as many.
-  static let phases = RequestPattern.allCases.flatMap {
-    [Phase(load: $0, requests: base), Phase(load: $0, requests: 2 * base)]
+  /// The measured phases: each pattern once with `base` requests and once with twice as many. Large
+  /// writes have fewer, because valgrind copies memory a byte at a time.
+  static let phases = RequestPattern.allCases.flatMap { load in
+    let requests = load == .guardedPut64 ? base / 4 : base
+    return [Phase(load: load, requests: requests), Phase(load: load, requests: 2 * requests)]
   }
   /// Must be a multiple of 64. From 500 requests on, the per-request count is stable to 0.1 %.
   static let base = 512
@@ -43,10 +48,10 @@ struct Workload {
     var workload = Workload()
     for request in workload.preloadRequests() { try cluster.send([request]) }
     // Warm up, so that one-time initialization is not measured.
-    for load in RequestPattern.allCases where !load.hasQuotas {
+    for load in RequestPattern.allCases where load.isPlain {
       try workload.send(Phase(load: load, requests: base), cluster, counted: false)
     }
-    for phase in phases where !phase.load.hasQuotas {
+    for phase in phases where phase.load.isPlain {
       try workload.send(phase, cluster, counted: true)
     }
     try cluster.announceLevels()
@@ -56,6 +61,13 @@ struct Workload {
     for request in quotaRequests() { try cluster.send([request]) }
     for phase in phases where phase.load.hasQuotas {
       try workload.send(phase, cluster, counted: true)
+    }
+    var puts = try GuardedPuts(cluster)
+    let warmUp = (0..<64).map { _ in puts.makeRequest() }
+    try puts.send(warmUp[...])
+    for phase in phases where phase.load == .guardedPut64 {
+      let requests = (0..<phase.requests).map { _ in puts.makeRequest() }
+      try send(requests, of: phase, counted: true, by: puts.send)
     }
   }
 
@@ -69,9 +81,16 @@ struct Workload {
 
   private mutating func send(_ phase: Phase, _ cluster: InMemoryCluster, counted: Bool) throws {
     let requests = (0..<phase.requests).map { _ in request(phase.load) }
+    try Self.send(requests, of: phase, counted: counted, by: cluster.send)
+  }
+
+  private static func send(
+    _ requests: [ByteBuffer], of phase: Phase, counted: Bool,
+    by send: (ArraySlice<ByteBuffer>) throws -> Void
+  ) throws {
     if counted { ProfilePhaseMarker.mark() }
     for start in stride(from: 0, to: requests.count, by: phase.load.concurrency) {
-      try cluster.send(requests[start..<start + phase.load.concurrency])
+      try send(requests[start..<start + phase.load.concurrency])
     }
     if counted { ProfilePhaseMarker.mark() }
   }

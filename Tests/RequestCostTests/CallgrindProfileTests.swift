@@ -69,10 +69,12 @@ struct CallgrindProfileTests {
         """)
     }
     #expect(
-      costs.loads.map(\.cost.load) == ["put", "get", "put-64", "get-64", "quota", "quota-64"])
+      costs.loads.map(\.cost.load) == [
+        "put", "get", "put-64", "get-64", "quota", "quota-64", "10k-64",
+      ])
     // Each workload's cost is the difference between two dumps: 2 and 4, 6 and 8, and so on.
-    #expect(costs.loads.map(\.cost.instructions) == [12, 28, 44, 60, 76, 92])
-    #expect(costs.loads.map(\.cost.allocations) == [2, 2, 2, 2, 2, 2])
+    #expect(costs.loads.map(\.cost.instructions) == [12, 28, 44, 60, 76, 92, 4 * 108])
+    #expect(costs.loads.map(\.cost.allocations) == [2, 2, 2, 2, 2, 2, 8])
   }
 
   @Test("a run that ended early is an error")

@@ -16,7 +16,7 @@ select_build() {
   build_flags=()
   local debug_info=${QUOIN_DEBUG_INFO:+dwarf}
   case $build_variant in
-    release) build_flags+=(--configuration release -Xswiftc -enforce-exclusivity=unchecked) ;;
+    release | optimized) build_flags+=(--configuration release -Xswiftc -enforce-exclusivity=unchecked) ;;
     checked) build_flags+=(--configuration release) ;;
     unoptimized) build_flags+=(--configuration debug) ;;
     asan) build_flags+=(--configuration release --sanitize address) ;;
@@ -76,8 +76,8 @@ with_scratch() {
   mkdir -p "$programs"
   (
     export QUOIN_TESTABLE=1
-    # For --version. A new value recompiles kvnode and kvctl, so only the shipped build has it.
-    if [[ $build_variant == release && -z ${QUOIN_COMMIT:-} ]] &&
+    # For --version. A new value recompiles kvnode and kvctl, so only the shipped builds have it.
+    if [[ $build_variant =~ ^(release|optimized)$ && -z ${QUOIN_COMMIT:-} ]] &&
       commit=$(git -C "$root" describe --always --dirty=+ --exclude '*' 2>/dev/null); then
       export QUOIN_COMMIT=$commit
     fi
@@ -163,7 +163,7 @@ is_built() {
   local stamp=$programs/.built-$1
   [[ -x $programs/$1 && -e $stamp && $(<"$stamp") == "$(build_facts "$1")" ]] || return 1
   [[ -z $(find "$root"/Package.{swift,resolved} "$root"/{Sources,Jepsen-style/Sources} \
-    "$root"/Tests/RequestCost "$root/scripts/lib/build.sh" "${@:2}" \
+    "$root"/Tests/{RequestCost,ReplicaLoad} "$root/scripts/lib/build.sh" "${@:2}" \
     -cnewer "$stamp" -print -quit) ]]
 }
 

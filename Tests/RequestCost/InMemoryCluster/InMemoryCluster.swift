@@ -1,4 +1,5 @@
 import Determinism
+import EtcdAPI
 import HTTPAPI
 import NIOCore
 import NIOEmbedded
@@ -54,6 +55,13 @@ final class InMemoryCluster {
     }
   }
 
+  func connectGRPC() throws -> InMemoryGRPCClient {
+    let channel = EmbeddedChannel(loop: loop)
+    try leader.etcd.serve(channel)
+    channel.connect(to: try SocketAddress(ipAddress: "127.0.0.1", port: 1), promise: nil)
+    return InMemoryGRPCClient(channel)
+  }
+
   /// Does what the handshakes of real nodes do, so that the cluster can leave feature level 1.
   func announceLevels() throws {
     for node in nodes {
@@ -78,7 +86,7 @@ final class InMemoryCluster {
 
   /// Runs until no work is pending. This order overlaps the leader's log sync with replication to
   /// the followers.
-  private func runUntilIdle() throws {
+  func runUntilIdle() throws {
     var isBusy = true
     while isBusy {
       loop.run()

@@ -2,6 +2,7 @@ import BinaryCodec
 import ClientProtocol
 import ClientServices
 import Determinism
+import EtcdAPI
 import HTTPAPI
 import KeyValueStore
 import LoopEnvironment
@@ -12,11 +13,13 @@ import RaftTypes
 import Replica
 import WriteAheadLog
 
-/// A node wired like `kvnode`, but without threads or sockets. The HTTP server, replica, log and
+/// A node wired like `kvnode`, but without threads or sockets. The API servers, replica, log and
 /// frame codec are the production code; only the replica loop and peer connections are replaced.
 final class InMemoryNode {
   let id: NodeID
+  let cluster: ClusterID
   let server: HTTPServer
+  let etcd: EtcdServer
   private(set) var replica: Replica
   private let gateway: InMemoryRequestPort
   private let storage: InMemoryStorage
@@ -27,7 +30,7 @@ final class InMemoryNode {
     _ member: Member, of cluster: ClusterID, genesis: Entry, on loop: EmbeddedEventLoop,
     at now: Instant
   ) throws {
-    id = member.id
+    (id, self.cluster) = (member.id, cluster)
     let files = InMemoryFileSystem()
     // Large enough never to fill, so that segment rollover does not distort the per-request cost.
     let options = LogOptions(segmentSize: 256 << 20, reserveSize: 0)
@@ -50,6 +53,7 @@ final class InMemoryNode {
     let services = ClientRequestDispatcher(
       port: gateway.port, environment: EventLoopTimeAndRandomSource(loop))
     server = HTTPServer(on: loop, port: gateway, services: services)
+    etcd = EtcdServer(on: loop, port: gateway, services: services)
     gateway.node = self
     gateway.port.send = { [weak self] in self?.offer($0) }
   }
@@ -81,6 +85,7 @@ final class InMemoryNode {
     }
     replica.publish(to: gateway.port)
     for response in effects.responses { gateway.port.receive(response) }
+    for notification in effects.notifications { gateway.port.receive(notification) }
     precondition(effects.error == nil && effects.snapshots.isEmpty, "InMemoryNode: \(effects)")
     // Take the deadline from the effects, like the production loop. Querying it would copy the
     // replica.

@@ -1,9 +1,12 @@
 import ClientProtocol
+import ClientServices
+import EtcdAPI
 import HTTPAPI
+import KeyValueStore
 import RaftTypes
 import Replica
 
-/// Connects the HTTP API to an `InMemoryNode`.
+/// Connects both APIs to an `InMemoryNode`.
 final class InMemoryRequestPort: HTTPNodeDelegate {
   let port: ReplicaPort
   weak var node: InMemoryNode?
@@ -22,9 +25,30 @@ final class InMemoryRequestPort: HTTPNodeDelegate {
       status: replica.ownStatus, leader: replica.leaderHint, checks: [])
   }
 
-  var cluster: ClusterID? { condition.cluster }
+  var cluster: ClusterID? { node?.cluster }
 
   func fetchHealth(_ completion: @escaping (Result<NodeHealth, ClientError>) -> Void) {
     completion(.success(condition))
+  }
+}
+
+/// The measured calls need only the header and the leader.
+extension InMemoryRequestPort: EtcdNodeDelegate {
+  var leader: NodeID? { port.leader }
+
+  func fetchSummary(_ completion: @escaping Completion<EtcdNodeSummary>) { unexpected() }
+  func fetchStatus(_ completion: @escaping Completion<EtcdNodeStatus>) { unexpected() }
+  func fetchView(_ completion: @escaping Completion<AccessControlledView>) { unexpected() }
+  func fetchSnapshot(_ completion: @escaping Completion<EtcdSnapshot?>) { unexpected() }
+  func didSendSnapshot() { unexpected() }
+
+  func offload<Value: Sendable>(
+    _ work: @escaping @Sendable () -> Value, _ completion: @escaping (Value) -> Void
+  ) {
+    completion(work())
+  }
+
+  private func unexpected(_ function: String = #function) {
+    preconditionFailure("InMemoryRequestPort: \(function) is not part of the workload")
   }
 }

@@ -11,7 +11,7 @@ import RaftTypes
 public final class Server: Sendable {
   /// The address for clients, as `host:port`.
   public let endpoint: String
-  private let service: NodeRunner
+  let service: NodeRunner
   private let task: Task<Void, any Error>
   private let isFinished = NIOLockedValueBox(false)
 

@@ -26,7 +26,7 @@ final class Node: RunningNode {
   private let log: Logger
   private let replica: ReplicaLoop<PosixFileSystem, PeerConnectionManager>
   private let hub: PeerConnectionManager
-  private let workers: IOWorkerPool
+  let workers: IOWorkerPool
   /// Submits the node's own requests. Those of clients come from the I/O threads.
   private let requests: ClientRequestDispatcher
   private let gateway: ClientAPIBackend

@@ -92,6 +92,9 @@ final class NodeRunner: Sendable {
     }
   }
 
+  /// Nil while no node runs. Use it on the replica's event loop.
+  var node: NIOLoopBound<any RunningNode>? { state.withLockedValue { $0.current?.node } }
+
   /// Begins a clean stop.
   func requestStop() {
     state.withLockedValue { state in

@@ -1,0 +1,53 @@
+import FoundationEssentials
+import NIOCore
+
+/// The generator's counts and the threads' times at one moment.
+struct Sample {
+  /// From /proc/PID/task/TID/schedstat, in nanoseconds.
+  private struct ThreadTimes {
+    let running: Double
+    let waitingForCPU: Double
+
+    init(of name: String) throws {
+      func read(_ thread: String, _ file: String) -> String {
+        (try? String(contentsOfFile: "/proc/self/task/\(thread)/\(file)", encoding: .utf8)) ?? ""
+      }
+      let threads = try FileManager.default.contentsOfDirectory(atPath: "/proc/self/task")
+      let thread = threads.first { read($0, "comm") == name + "\n" }
+      let fields = thread.map {
+        read($0, "schedstat").split(separator: " ").compactMap(Double.init)
+      }
+      guard let fields, fields.count >= 2 else {
+        throw Failure(description: "cannot read the times of the \(name) thread")
+      }
+      (running, waitingForCPU) = (fields[0], fields[1])
+    }
+  }
+
+  private let completed: Int
+  private let failed: Int
+  private let time: NIODeadline
+  private let replica: ThreadTimes
+  private let log: ThreadTimes
+
+  init(_ generator: NIOLoopBound<RequestGenerator>) async throws {
+    (completed, failed) = try await generator.run { ($0.completed, $0.failed) }
+    (time, replica, log) = try (.now(), ThreadTimes(of: "replica"), ThreadTimes(of: "log"))
+  }
+
+  /// One line of JSON.
+  func figures(since first: Sample) throws -> String {
+    let requests = Double(completed - first.completed)
+    guard requests > 0 else { throw Failure(description: "no request succeeded") }
+    let elapsed = Double((time - first.time).nanoseconds)
+    let running = replica.running - first.replica.running
+    let waiting = replica.waitingForCPU - first.replica.waitingForCPU
+    let figures = [
+      "rate": requests * 1e9 / elapsed, "failed": Double(failed),
+      "replica_us": running / requests / 1e3, "ceiling": requests * 1e9 / running,
+      "runnable": 100 * (running + waiting) / elapsed,
+      "log_us": (log.running - first.log.running) / requests / 1e3,
+    ]
+    return String(decoding: try JSONEncoder().encode(figures), as: UTF8.self)
+  }
+}
