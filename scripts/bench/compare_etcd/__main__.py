@@ -208,17 +208,19 @@ def measure(options: argparse.Namespace) -> int:
         raise machine.Unsuitable("--touch-memory takes GiB, 0 or more")
     if min(options.kubernetes_seconds, options.kubernetes_objects) < 1:
         raise machine.Unsuitable("--kubernetes-seconds and --kubernetes-objects must be positive")
-    if options.etcd.is_dir():
-        options.etcd /= "etcd"
-    if not options.etcd.is_file():
-        raise machine.Unsuitable(f"{options.etcd} does not exist: pass an etcd binary to --etcd")
     if min(options.seconds, options.storm_seconds, options.storm_clients // 2) < 1:
         raise machine.Unsuitable("durations must be positive, and --storm-clients at least 2")
     if options.only is None:
         options.only = [name for name in plan.SYSTEMS if name != plan.BASELINE or options.baseline]
+    if plan.ETCD not in options.only:
+        options.etcd = None
+    elif options.etcd.is_dir():
+        options.etcd /= "etcd"
+    if options.etcd and not options.etcd.is_file():
+        raise machine.Unsuitable(f"{options.etcd} does not exist: pass an etcd binary to --etcd")
     if plan.BASELINE in options.only and not options.baseline:
         raise machine.Unsuitable("--only baseline needs --baseline DIR")
-    if any(stage.name == "storms" for stage in stages):
+    if any(stage.name in ("storms", "handover") for stage in stages):
         machine.require_open_files(options.storm_clients)
     options.data.mkdir(parents=True, exist_ok=True)
     machine.require_disk(options.data)

@@ -37,29 +37,23 @@ class CPUMeter:
         """Seconds used by all `nodes`, by the `leader`, and by its `replica` thread."""
         return {name: now - self._before[name] for name, now in self._seconds().items()}
 
-    def per_request(self, requests: float, rate: float) -> dict[str, float]:
+    def per_request(self, requests: float) -> dict[str, float]:
         """Omits the leader's figures if another node has taken over."""
         found = {f"{name}_us": used * 1e6 / requests for name, used in self.elapsed().items()}
         if self._cluster.leader() != self._leader.number:
             return {"nodes_us": found["nodes_us"]}
-        if replica := found.get("replica_us"):
-            found |= {"ceiling": 1e6 / replica, "replica_busy": replica * rate / 1e4}
         return found
 
 
 @contextlib.contextmanager
-def replica_pinned(cluster: Cluster) -> Iterator[None]:
-    """Reserves one core for the leader's replica thread. The nodes' other threads, this process
-    and its new children share the rest."""
+def core_reserved(cluster: Cluster) -> Iterator[int]:
+    """Yields a core that the nodes, this process and its new children do not use."""
     cores = os.sched_getaffinity(0)
-    thread = _replica_thread(cluster.leader_node())
-    if len(cores) < 2 or thread is None:
-        raise RuntimeError("pinning needs two cores and a replica thread")
-    reserved = {max(cores)}
+    if len(cores) < 2:
+        raise RuntimeError("reserving a core needs two")
     try:
-        _confine(cluster, cores - reserved)
-        os.sched_setaffinity(int(thread.name), reserved)
-        yield
+        _confine(cluster, cores - {max(cores)})
+        yield max(cores)
     finally:
         _confine(cluster, cores)
 
@@ -67,6 +61,6 @@ def replica_pinned(cluster: Cluster) -> Iterator[None]:
 def _confine(cluster: Cluster, cores: set[int]) -> None:
     os.sched_setaffinity(0, cores)
     for node in cluster.nodes:
-        for thread in node.threads():
+        for thread in node.threads() if node.is_running else ():
             with contextlib.suppress(ProcessLookupError):
                 os.sched_setaffinity(int(thread.name), cores)

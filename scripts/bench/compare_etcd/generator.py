@@ -49,7 +49,7 @@ def read_figures(process: Process) -> Figures:
 
 def run(
     program: pathlib.Path, cluster: Cluster, workload: str, flags: dict[str, object],
-    user: str = accounts.USER,
+    user: str = accounts.USER, nodes: Sequence[int] = (),
 ) -> Figures:  # fmt: skip
-    with started(program, cluster, workload, flags, user=user) as process:
+    with started(program, cluster, workload, flags, nodes, user) as process:
         return read_figures(process)

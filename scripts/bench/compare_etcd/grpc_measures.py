@@ -1,13 +1,12 @@
 """Measures that use etcd's Go client. Failed calls and elections are counted, not fatal."""
 
-import contextlib
 from collections.abc import Callable
 
 import clients
 import generator
 import machine
 from cluster import Cluster
-from cpu import CPUMeter, replica_pinned
+from cpu import CPUMeter
 from generator import Figures
 from loading import DataSet, is_loaded, load, small
 from measures import Setting
@@ -16,12 +15,18 @@ from measures import Setting
 _JSON_KEYS = 5_000
 # Fixed, because the p99 depends on how much of the run overlaps the work that the load left.
 _JSON_SECONDS = 6
+_FEW_KEYS = 1_000
 
 
 def grpc_load(
-    workload: str, data: DataSet, fill: bool = True, pinned: bool = False, **flags: object
+    workload: str,
+    data: DataSet,
+    fill: bool = True,
+    spread: bool = False,
+    **flags: object,
 ) -> Callable[[Cluster, Setting], Figures]:
-    """One workload of the generator, after loading whatever part of `data` is missing."""
+    """One workload of the generator, after loading whatever part of `data` is missing. It goes to
+    the leader, unless it is `spread` over all nodes."""
 
     def measure(cluster: Cluster, setting: Setting) -> Figures:
         first_term = loaded_term = cluster.settled_term()
@@ -31,14 +36,11 @@ def grpc_load(
             machine.settle()
             loaded_term = cluster.settled_term()
         timed = {**data.flags(), **flags, "duration": f"{setting.seconds}s"}
-        with replica_pinned(cluster) if pinned else contextlib.nullcontext():
-            meter = CPUMeter(cluster)
-            figures = generator.run(setting.generator, cluster, workload, timed)
-            if figures["requests"]:
-                figures |= meter.per_request(figures["requests"], figures["rate"])
-        if workload == "list":
-            # Its rate counts keys, not requests.
-            figures.pop("replica_busy", None)
+        meter = CPUMeter(cluster)
+        nodes = [node.number for node in cluster.nodes if spread]
+        figures = generator.run(setting.generator, cluster, workload, timed, nodes=nodes)
+        if figures["requests"]:
+            figures |= meter.per_request(figures["requests"])
         figures["failed"] += failed
         figures["elections"] = cluster.settled_term() - first_term
         figures["load_elections"] = loaded_term - first_term
@@ -56,3 +58,16 @@ def json_after_load(cluster: Cluster, setting: Setting) -> Figures:
     figures["failed"] = failed + figures.pop("refused") + figures.pop("broken")
     figures["elections"] = cluster.settled_term() - term
     return figures
+
+
+def nearly_empty(cluster: Cluster, setting: Setting) -> Figures:
+    """The memory of the largest node of a cluster that holds little and is used lightly."""
+    data = small(_FEW_KEYS)
+    figures = grpc_load("get", data, callers=4)(cluster, setting)
+    generator.run(setting.generator, cluster, "put", {**data.flags(), "duration": "1s"})
+    return {
+        "failed": figures["failed"],
+        "peak": max(node.memory("VmHWM") for node in cluster.nodes),
+        "follower_peak": min(node.memory("VmHWM") for node in cluster.nodes),
+        "rss": max(node.memory() for node in cluster.nodes),
+    }

@@ -121,7 +121,7 @@ def commit_of(programs: pathlib.Path) -> str | None:
 
 def facts(directory, etcd, commit):
     """What stands above every table."""
-    version = subprocess.run(
+    version = etcd and subprocess.run(
         [etcd, "--version"], check=False, capture_output=True, text=True
     ).stdout
     memory = int(_first("/proc/meminfo", r"^MemTotal:\s+(\d+)")) / (1 << 20)

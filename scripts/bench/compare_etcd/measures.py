@@ -127,7 +127,7 @@ class _Before:
     def account(self, cluster, figures):
         """Adds microseconds of CPU a request, of all nodes and of the client, and elections."""
         each = 1e6 / figures["requests"]
-        figures |= self._meter.per_request(figures["requests"], figures["rate"])
+        figures |= self._meter.per_request(figures["requests"])
         figures["client_us"] = (
             _children_cpu() - self._client - figures.pop("prepared", 0)
         ) * each

@@ -32,16 +32,21 @@ labelled otherwise. Single rounds differ by up to a quarter.
   of those keys, it starts at once and runs for 6 s. With many connections, timing starts after a
   second for the handshakes, which CPU times include. On a virtual machine, pauses that hit all
   nodes' disk writes at once can set the p99 of one connection.
-- **The replica thread** of a release without I/O threads is its event loop. When it is pinned,
-  the client and all other threads share the remaining cores. The **projection** is the rate that
-  would saturate it: an upper bound, not a measurement.
+- **The saturated replica thread** has 1,024 requests in flight from a generator inside the leader.
+  The disk, the followers and the permission checks are real, and the thread's time includes its
+  peer connections. It shares its core with three busy threads, so that it is the bottleneck. The
+  **projection** is its rate per second of CPU time: an upper bound that assumes enough other cores
+  and a fast disk.
 - **Storms.** Each client opens a gRPC connection with a full handshake (X25519) and reads one key.
   Another process writes with pauses of 5 ms; its latency includes retries. Elections are counted
   as terms.
+- **The handover** has one idle watch per connection, half over gRPC and half over `/v1`. They do not
+  reconnect. The writer dials every few milliseconds, so its slowest write is the VIP's pause.
 - **Failover.** Quoin's followers see the killed leader's connections close and elect at once. A
   silent machine failure costs an election timeout, as in etcd.
 - **Memory** is RSS, including etcd's mapped file. **Restarts** have a warm page cache, and with
-  authentication include a new login for etcd.
+  authentication include a new login for etcd. The peak with 1,000 keys includes the start, logins,
+  and a few seconds of gets and puts.
 - **Kubernetes.** Three clients send 1,000 guarded writes a second in an open loop, half of 10 KB
   and half of 500 bytes, and each watches 100 prefixes. Meanwhile 50 keys a second expire, and ten
   compactions, three full lists, a snapshot and a follower's refill run.

@@ -5,11 +5,12 @@ from dataclasses import dataclass, replace
 from fnmatch import fnmatch
 
 from availability import failover, loaded_memory, restart
-from grpc_measures import grpc_load, json_after_load
+from grpc_measures import grpc_load, json_after_load, nearly_empty
 from kubernetes import control_plane
 from loading import pods, small
 from measures import delayed, http_load, lease_load, log_bytes, soak
-from storms import kill_with_clients, storm
+from saturation import saturated
+from storms import handover_with_watches, kill_with_clients, storm
 
 ETCD, BASELINE, QUOIN = "etcd", "baseline", "quoin"
 SYSTEMS = (ETCD, BASELINE, QUOIN)
@@ -78,13 +79,13 @@ def _documents(name, preload):
     )
 
 
-def _busy(workload: str, pinned: bool = False) -> Callable:
-    return grpc_load(workload, small(), pinned=pinned, callers=128, connections=4)
+def _busy(workload: str, spread: bool = False) -> Callable:
+    return grpc_load(workload, small(), spread=spread, callers=128, connections=4)
 
 
-def _guarded(pinned: bool = False) -> Callable:
+def _guarded() -> Callable:
     data = pods(6_400, "/guarded/")
-    return grpc_load("guarded", data, fill=False, pinned=pinned, callers=64, connections=4)
+    return grpc_load("guarded", data, fill=False, callers=64, connections=4)
 
 
 def _json(operation: str, connections: int) -> Measure:
@@ -105,6 +106,7 @@ STAGES = (
             Measure("grpc-put-1", grpc_load("put", small())),
             _json("put", 1),
             Measure("grpc-put", _busy("put")),
+            Measure("grpc-put-spread", _busy("put", spread=True)),
             _json("put", 64),
             _json("put", 256),
             Measure("txn", http_load("txn", 64), group="loads"),
@@ -120,15 +122,16 @@ STAGES = (
         ),
     ),
     Stage(
-        "pinned",
+        "saturated",
         (
-            Measure("pinned-get", _busy("get", pinned=True), _OURS),
-            Measure("pinned-put", _busy("put", pinned=True), _OURS),
-            Measure("pinned-guarded", _guarded(pinned=True), _OURS),
+            Measure("saturated-get", saturated("get"), (QUOIN,)),
+            Measure("saturated-put", saturated("put"), (QUOIN,)),
         ),
-        single_round=True,
+        keys=100_000,
     ),
     Stage("storms", (Measure("storm", storm), Measure("storm-kill", kill_with_clients, _OURS))),
+    Stage("handover", (Measure("handover", handover_with_watches, _OURS),)),
+    Stage("empty", (Measure("empty", nearly_empty),)),
     Stage(
         "huge",
         (

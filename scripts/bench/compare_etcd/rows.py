@@ -43,6 +43,7 @@ def _kubernetes(title: str, unit: str, figure: str) -> Row:
 
 GO_CLIENT = (
     _both("put, 128 callers", "/s", "grpc-put"),
+    _both("… spread over all three nodes", "/s", "grpc-put-spread"),
     _both("put, one caller", "/s", "grpc-put-1"),
     _both("linearizable get, 128 callers", "/s", "grpc-get"),
     _both("read-only transaction, 128 callers", "/s", "grpc-read-txn"),
@@ -68,13 +69,15 @@ CPU = tuple(
     )
 )
 
-PINNED = tuple(
+SATURATED = tuple(
     row
-    for name, title in _OPERATIONS.items()
+    for name in ("put", "get")
     for row in (
-        _both(f"{title}, measured", "/s", f"pinned-{name}"),
-        _both("… utilization of that core", "%", f"pinned-{name}", "replica_busy"),
-        _both("… projection for more cores", "/s", f"pinned-{name}", "ceiling"),
+        _both(f"CPU time per {name}", "µs", f"saturated-{name}", "replica_us"),
+        _both("… of the log thread", "µs", f"saturated-{name}", "log_us"),
+        _both("… measured with a quarter of a core", "/s", f"saturated-{name}"),
+        _both("… share of the time in which it had work", "%", f"saturated-{name}", "runnable"),
+        _both("… projection for a whole core", "/s", f"saturated-{name}", "ceiling"),
     )
 )
 
@@ -91,6 +94,11 @@ STORMS = (
     _both("… elections, worst round", "", "storm-kill", "elections", max),
     _both("… until all are served or time out", "s", "storm-kill", "seconds"),
     _both("… timed out, worst round", "", "storm-kill", "unserved", max),
+    _both("watch connections at the VIP in a planned handover", "", "handover", "watches"),
+    _both("… slowest write", "ms", "handover", "max"),
+    _both("… failed writes, total", "", "handover", "failed", sum),
+    _both("… failed transfers, total", "", "handover", "stayed", sum),
+    _both("… watches that were reset instead of ended", "", "handover", "broken"),
 )
 
 KUBERNETES = (
@@ -127,6 +135,8 @@ AGAINST_ETCD = (
     _both("… CPU of all nodes for a get", "µs", "get-64", "nodes_us"),
     _both("JSON linearizable get, 256 connections", "/s", "get-256", "rate"),
     _both("transactions of 100 puts, 64 connections", "keys/s", "txn", "rate"),
+    _both("peak memory with 1,000 keys: the leader", "MiB", "empty", "peak"),
+    _both("… a follower", "MiB", "empty", "follower_peak"),
     _both("memory per node, 1.1 M keys, 20 s after the load", "MiB", "memory", "rss"),
     _both("… not backed by files", "MiB", "memory", "anonymous"),
     _both("… immediately after the load", "MiB", "memory", "busy"),
@@ -173,7 +183,7 @@ SOAK = (
 TABLES = (
     ("gRPC, etcd's Go client", GO_CLIENT),
     ("CPU time per gRPC call", CPU),
-    ("replica thread on its own core", PINNED),
+    ("the saturated replica thread", SATURATED),
     ("connection storms", STORMS),
     ("JSON, memory and recovery", AGAINST_ETCD),
     ("Kubernetes load", KUBERNETES),

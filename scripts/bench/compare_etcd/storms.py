@@ -14,10 +14,10 @@ _AFTERMATH_SECONDS = 1
 
 
 @contextlib.contextmanager
-def _steady_writer(cluster: Cluster, setting: Setting) -> Iterator[Figures]:
+def _steady_writer(cluster: Cluster, setting: Setting, redial: bool = False) -> Iterator[Figures]:
     """The writer is a process of its own: otherwise it queues behind the storm's goroutines."""
     figures: Figures = {}
-    with generator.started(setting.generator, cluster, "steady", {}) as writer:
+    with generator.started(setting.generator, cluster, "steady", {"redial": redial}) as writer:
         generator.read_line(writer)
         yield figures
         time.sleep(_AFTERMATH_SECONDS)
@@ -56,3 +56,16 @@ def kill_with_clients(cluster: Cluster, setting: Setting) -> Figures:
         figures = generator.read_figures(clients)
     time.sleep(_AFTERMATH_SECONDS)
     return figures | {"elections": cluster.settled_term() - term}
+
+
+def handover_with_watches(cluster: Cluster, setting: Setting) -> Figures:
+    """Transfers leadership while every client at the VIP has a watch. The writer connects again
+    as soon as it can, so its slowest write is the pause."""
+    flags = {"connections": setting.storm_clients, "duration": f"{setting.storm_seconds}s"}
+    with generator.started(setting.generator, cluster, "watchers", flags) as watchers:
+        generator.read_line(watchers)
+        leader = cluster.leader_node().number
+        with _steady_writer(cluster, setting, redial=True) as writes:
+            cluster.ask(leader, "POST", "/v1/cluster/leader/transfer")
+            figures = generator.read_figures(watchers)
+    return figures | writes | {"stayed": int(cluster.leader_node().number == leader)}

@@ -5,7 +5,7 @@ import pathlib
 
 from plan import BASELINE, ETCD, QUOIN, SYSTEMS
 from results import Results
-from rows import AGAINST_ETCD, AGAINST_ITSELF, GO_CLIENT, PINNED, TABLES, Row
+from rows import AGAINST_ETCD, AGAINST_ITSELF, GO_CLIENT, SATURATED, TABLES, Row
 
 Line = tuple[str, ...]
 
@@ -82,7 +82,7 @@ def earlier_tables(results: Results) -> list[list[Line]]:
 
 def incidents(results: Results) -> str:
     """Failed calls and elections that have no row of their own, and aborted measures."""
-    rows = GO_CLIENT + PINNED + AGAINST_ETCD + AGAINST_ITSELF
+    rows = GO_CLIENT + SATURATED + AGAINST_ETCD + AGAINST_ITSELF
     names = {ETCD: "etcd", BASELINE: results.facts().get("baseline"), QUOIN: "Quoin"}
     sentences = []
     for title, figure in (("Failed calls", "failed"), ("Unplanned elections", "elections")):

@@ -24,6 +24,7 @@ var (
 	keys        = flag.Int("keys", 100000, "keys in the data set")
 	valueSize   = flag.Int("size", 256, "bytes in a value")
 	pageSize    = flag.Int("page", 0, "keys in a page of a list; 0 for no limit")
+	redial      = flag.Bool("redial", false, "retry a connection every few milliseconds")
 	probe       = flag.Bool("probe", false, "send small gets on the connection of the lists")
 )
 
@@ -40,6 +41,7 @@ var workloads = map[string]func() figures{
 	"storm":     storm,
 	"reconnect": reconnect,
 	"steady":    steadyWrites,
+	"watchers":  watchConnections,
 
 	"key-watches":    idleWatches(keyEnd),
 	"prefix-watches": idleWatches(prefixEnd),
