@@ -13,7 +13,7 @@ jobs:
       matrix:
         runner: [ubuntu-24.04, ubuntu-24.04-arm]
     runs-on: ${{ matrix.runner }}
-    timeout-minutes: 90
+    timeout-minutes: 120
     container:
       image: swift:6.3-bookworm
       # buildah creates namespaces.
@@ -22,9 +22,12 @@ jobs:
       - uses: actions/checkout@v4
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: apt-get update && apt-get install --yes dpkg-dev python3 xz-utils
-      - run: scripts/package && scripts/package --image
+      - run: scripts/test optimized
+      - run: scripts/package --programs .build/optimized && scripts/package --programs .build/optimized --image
+      - name: Keep the profile, which reproduces kvnode
+        run: xz --stdout .build/optimized/kvnode.profdata >"var/package/quoin-${GITHUB_REF_NAME#v}-linux-$(uname -m).profdata.xz"
       - name: Compare the tag with the version
-        run: test "v$(.build/release/kvctl --version | cut -d' ' -f2)" = "$GITHUB_REF_NAME"
+        run: test "v$(.build/optimized/kvctl --version | cut -d' ' -f2)" = "$GITHUB_REF_NAME"
       - uses: actions/upload-artifact@v4
         with:
           name: ${{ matrix.runner }}
