@@ -134,6 +134,26 @@ struct BackpressureTests {
     #expect(try empty.messages.map { try fields(try fields($0).last).numbers } == [[1]])
   }
 
+  @Test("large events for many watches are written over several iterations")
+  func fanOut() throws {
+    let grpc = try EmbeddedGRPCConnection()
+    let value = value("v", size: 1_000_000)
+    grpc.port.apply(.put(Put(key: bytes("k"), value: value)))
+    var create = ProtobufWriter()
+    create.write(1) {
+      $0.write(1, "k")
+      $0.write(3, Int64(1))
+    }
+    let ids = (0..<5).map { _ in grpc.openStream("/etcdserverpb.Watch/Watch") }
+    for id in ids { grpc.send(create.bytes, on: id, isLast: false) }
+    _ = try grpc.receive()
+    for id in ids + [.rootStream] { grpc.growWindow(16 << 20, on: id) }
+    let bound = Limits.chunkBytesPerIteration + 2 * Limits.chunkBytes
+    #expect(1...bound ~= (try grpc.outputBeforePoll()))
+    let responses = try grpc.receive()
+    #expect(ids.allSatisfy { responses[$0]?.messages.first?.count ?? 0 > value.count })
+  }
+
   @Test("a deletion of many large values reaches a watch as one message")
   func largeRevision() throws {
     for index in 400..<900 {

@@ -59,6 +59,20 @@ final class EmbeddedGRPCConnection {
     }
   }
 
+  /// Delivers the client's frames, and returns how much the server writes before it would poll.
+  func outputBeforePoll() throws -> Int {
+    while case .byteBuffer(let bytes)? = try clientChannel.readOutbound(as: IOData.self) {
+      try serverChannel.writeInbound(bytes)
+    }
+    loop.run()
+    var count = 0
+    while case .byteBuffer(let bytes)? = try serverChannel.readOutbound(as: IOData.self) {
+      count += bytes.readableBytes
+      try clientChannel.writeInbound(bytes)
+    }
+    return count
+  }
+
   struct Response: Equatable {
     var status = ""
     var messages: [[UInt8]] = []

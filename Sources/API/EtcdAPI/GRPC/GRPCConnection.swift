@@ -313,12 +313,14 @@ final class GRPCConnection: ChannelInboundHandler, HTTP2SessionDelegate {
   }
 
   /// Writes the queued frames as one buffer, so that they share TLS records.
-  func flush() {
-    guard !isWriting, let context else { return }
+  /// - Returns: Their size.
+  @discardableResult
+  func flush() -> Int {
+    guard !isWriting, let context else { return 0 }
     if bandwidthSample + session.queuedBytes >= Limits.bandwidthSampleBytes {
       acknowledgeBandwidthPing()
     }
-    guard let output = session.takeOutput() else { return }
+    guard let output = session.takeOutput() else { return 0 }
     let (count, callbacks) = (output.bytes.readableBytes, output.callbacks)
     isWriting = true
     bandwidthSample += count
@@ -333,6 +335,7 @@ final class GRPCConnection: ChannelInboundHandler, HTTP2SessionDelegate {
       continueOrClose()
     }
     for id in output.closedStreams { streamClosed(id) }
+    return count
   }
 
   private func continueOrClose() {
@@ -343,14 +346,22 @@ final class GRPCConnection: ChannelInboundHandler, HTTP2SessionDelegate {
     }
   }
 
-  // Coalesces all writes of an event-loop iteration into one flush.
+  // Coalesces all writes of an event-loop iteration into one flush. Bulk output waits for its turn.
   func scheduleFlush() {
     guard !isFlushScheduled, !isWriting, let context else { return }
     isFlushScheduled = true
-    context.eventLoop.assumeIsolated().execute {
-      self.isFlushScheduled = false
-      self.flush()
+    context.eventLoop.assumeIsolated().execute { [self] in
+      if session.queuedBytes > Limits.chunkBytes {
+        server.chunkScheduler.add { self.runScheduledFlush() + Limits.unsentOverhead }
+      } else {
+        _ = runScheduledFlush()
+      }
     }
+  }
+
+  private func runScheduledFlush() -> Int {
+    isFlushScheduled = false
+    return flush()
   }
 
   // MARK: Timeouts
