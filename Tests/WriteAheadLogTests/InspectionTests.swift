@@ -22,6 +22,24 @@ struct InspectionTests {
     return disk
   }
 
+  @Test("records that a running node writes during the inspection are not reported as damage")
+  func running() throws {
+    let (disk, log) = try LogFixtures.log(LogOptions(segmentSize: 1 << 20, reserveSize: 4096))
+    var found: [LogInspectionResult] = []
+    try LogInspection(disk).run { result in
+      found.append(result)
+      guard case .record(let record, _) = result, record.last.index == LogIndex(1) else { return }
+      #expect(throws: Never.self) {
+        for index in UInt64(2)...9 {
+          try log.append([LogFixtures.entry(1, index, size: 50_000)])
+          try log.sync()
+        }
+      }
+    }
+    #expect(found.filter(\.isTrouble) == [])
+    #expect(found.count { if case .record = $0 { true } else { false } } == 9)
+  }
+
   @Test("inspection reports every file and record and changes nothing")
   func healthy() throws {
     let disk = try written()

@@ -63,16 +63,18 @@ enum LogFixtures {
     return []
   }
 
-  static func formatted() throws -> SimulatedDisk {
+  static func formatted(_ options: LogOptions = options) throws -> SimulatedDisk {
     let disk = emptyDisk()
     try WriteAheadLog.format(disk, identity, genesis: genesis, options)
     return disk
   }
 
   /// A formatted disk and its log.
-  static func log() throws -> (SimulatedDisk, WriteAheadLog<SimulatedDisk>) {
-    let disk = try formatted()
-    return (disk, try open(disk).log)
+  static func log(
+    _ options: LogOptions = options
+  ) throws -> (SimulatedDisk, WriteAheadLog<SimulatedDisk>) {
+    let disk = try formatted(options)
+    return (disk, try open(disk, options).log)
   }
 
   /// Returns a log with entries 2...last in term 1, one per batch, and snapshots at the given

@@ -11,9 +11,7 @@ struct SegmentScannerTests {
 
   /// A log whose last batch has several records and spans several reads.
   private static func disk() throws -> (SimulatedDisk, [Entry]) {
-    let disk = LogFixtures.emptyDisk()
-    try WriteAheadLog.format(disk, LogFixtures.identity, genesis: LogFixtures.genesis, options)
-    let log = try LogFixtures.open(disk, options).log
+    let (disk, log) = try LogFixtures.log(options)
     let entries = LogFixtures.entries(1, 2...31, size: 100_000)
     for batch in [entries[..<1], entries[1..<8], entries[8...]] {
       try log.append(Array(batch))

@@ -90,22 +90,12 @@ public struct LogInspection<Files: FileSystem> {
   private func inspectRecords(
     _ scanner: inout SegmentScanner<Files>, isLast: Bool, _ visit: (LogInspectionResult) -> Void
   ) throws(LogError) {
-    while let record = try scanner.next() {
-      let description = RecordDescription(record, path: scanner.path)
-      guard let body = record.body else {
-        visit(.faulty(description))
-        continue
-      }
-      do {
-        let entries = try RecordBody.decode(body, as: record.header)
-        visit(.record(description, entries: entries))
-      } catch {
-        throw .damaged(
-          CorruptionReport(path: scanner.path, offset: description.offset, finding: "\(error)"))
-      }
+    var next = try step(&scanner)
+    while case .record(let record) = next {
+      try inspect(record, in: scanner.path, visit)
+      next = try step(&scanner)
     }
-    let tail = try scanner.tail()
-    if case .corrupt(let proof) = tail {
+    if case .end(.corrupt(let proof)) = next {
       throw .damaged(
         CorruptionReport(
           path: scanner.path, offset: scanner.position,
@@ -113,8 +103,45 @@ public struct LogInspection<Files: FileSystem> {
             "unreadable record; the data at byte \(proof) shows that the record was synced to disk")
       )
     }
-    if isLast, tail == .torn {
+    if isLast, next == .end(.torn) {
       visit(.tornTail(path: scanner.path, offset: scanner.position))
+    }
+  }
+
+  private enum Step: Equatable {
+    case record(ScannedRecord)
+    case end(SegmentScanner<Files>.Tail)
+  }
+
+  /// Reads apparent damage again until the finding repeats. If the node runs, the parts of one scan
+  /// may be of different ages.
+  private func step(_ scanner: inout SegmentScanner<Files>) throws(LogError) -> Step {
+    let start = (scanner.position, scanner.chain)
+    var findings: [Step] = []
+    while true {
+      let step: Step =
+        if let record = try scanner.next() { .record(record) } else { .end(try scanner.tail()) }
+      switch step {
+      case .record(let record) where record.body != nil && record.headIsValid && record.copyIsValid:
+        return step
+      case .end(.empty): return step
+      case .record, .end: break
+      }
+      if findings.last == step || findings.count == Limits.inspectionRereads { return step }
+      findings.append(step)
+      scanner = try SegmentScanner(files, scanner.header, from: start)
+    }
+  }
+
+  private func inspect(
+    _ record: ScannedRecord, in path: String, _ visit: (LogInspectionResult) -> Void
+  ) throws(LogError) {
+    let description = RecordDescription(record, path: path)
+    guard let body = record.body else { return visit(.faulty(description)) }
+    do {
+      visit(.record(description, entries: try RecordBody.decode(body, as: record.header)))
+    } catch {
+      throw .damaged(CorruptionReport(path: path, offset: description.offset, finding: "\(error)"))
     }
   }
 
