@@ -68,13 +68,17 @@ package enum SystemdController {
   }
 
   /// Whether the machine is going down or is about to. `reboot` returns before systemd knows:
-  /// logind first waits for the programs that delay a shutdown. True if systemd does not respond.
-  static var isShuttingDown: Bool {
+  /// logind first waits for the programs that delay a shutdown. Nil if systemd does not say.
+  static var isShuttingDown: Bool? {
     get async {
       guard isPresent else { return false }
       let state = try? await ProgramOutput(
         ["systemctl", "is-system-running"], timeout: Limits.reportTimeout)
-      if state == nil || state?.text == "stopping" { return true }
+      // Most states have a nonzero exit status, so only the text tells them from a failure.
+      let awake = ["initializing", "starting", "running", "degraded", "maintenance"]
+      guard let text = state?.text, awake.contains(text) else {
+        return state?.text == "stopping" ? true : nil
+      }
       let login = "org.freedesktop.login1"
       let delayed = try? await ProgramOutput.lines(of: [
         "busctl", "--auto-start=no", "get-property", login, "/org/freedesktop/login1",
@@ -88,7 +92,7 @@ package enum SystemdController {
     access("/run/systemd/shutdown/scheduled", F_OK) == 0
   }
 
-  /// Never waits for a turn.
+  /// Waits for no turn, unless systemd cannot tell the stop from a restart.
   static func stop() async throws(CommandFailure) { try await control("stop", unit) }
 
   /// A systemd unit's `ActiveState`, reduced to running, starting or stopped.

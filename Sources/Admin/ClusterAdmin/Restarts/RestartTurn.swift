@@ -127,7 +127,8 @@ package final class RestartTurn {
     var obstacle: String?
     var standbyDeadline: ContinuousClock.Instant?
     while lease != nil || !isWaived {
-      guard await !SystemdController.isShuttingDown else { return nil }
+      let isShuttingDown = await SystemdController.isShuttingDown
+      if isShuttingDown == true { return nil }
       do throws(ClientError) {
         if lease == nil, try await holder() != node { break }
         let (check, pending) = try await readiness.poll(client)
@@ -135,7 +136,9 @@ package final class RestartTurn {
         obstacle = pending ?? unable?.message
         // The node may never have been able to hold the VIP, so that wait is short.
         if readiness.isSettled { standbyDeadline = standbyDeadline ?? .now + Limits.turnStandby }
-        if readiness.isSettled, unable == nil || .now >= standbyDeadline ?? end {
+        if isShuttingDown == nil {
+          obstacle = "systemctl is-system-running does not say whether this machine is going down"
+        } else if readiness.isSettled, unable == nil || .now >= standbyDeadline ?? end {
           if let unable { warn("node \(node.number) \(unable.message)") }
           try await lease?.revoke()
           break
