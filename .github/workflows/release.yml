@@ -16,8 +16,8 @@ jobs:
     timeout-minutes: 120
     container:
       image: swift:6.3-bookworm
-      # buildah creates namespaces.
-      options: --privileged
+      # buildah and the tests create namespaces, and the tests need orphans to be reaped.
+      options: --privileged --init
     steps:
       - uses: actions/checkout@v4
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"

@@ -42,6 +42,8 @@ final class RequestGenerator: ClientReplyReceiver {
     }
   }
 
+  var term: UInt64 { worker.link.header.term.number }
+
   /// - Returns: Whether this node leads already.
   func requestLeadership() -> Bool {
     let node = worker.link.header.node

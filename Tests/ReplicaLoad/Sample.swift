@@ -26,12 +26,13 @@ struct Sample {
 
   private let completed: Int
   private let failed: Int
+  private let term: UInt64
   private let time: NIODeadline
   private let replica: ThreadTimes
   private let log: ThreadTimes
 
   init(_ generator: NIOLoopBound<RequestGenerator>) async throws {
-    (completed, failed) = try await generator.run { ($0.completed, $0.failed) }
+    (completed, failed, term) = try await generator.run { ($0.completed, $0.failed, $0.term) }
     (time, replica, log) = try (.now(), ThreadTimes(of: "replica"), ThreadTimes(of: "log"))
   }
 
@@ -39,6 +40,7 @@ struct Sample {
   func figures(since first: Sample) throws -> String {
     let requests = Double(completed - first.completed)
     guard requests > 0 else { throw Failure(description: "no request succeeded") }
+    guard term == first.term else { throw Failure(description: "the leader changed") }
     let elapsed = Double((time - first.time).nanoseconds)
     let running = replica.running - first.replica.running
     let waiting = replica.waitingForCPU - first.replica.waitingForCPU

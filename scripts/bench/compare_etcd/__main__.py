@@ -46,6 +46,7 @@ def arguments():
     parser.add_argument("--only", type=_systems)
     parser.add_argument("--baseline", type=_place)
     parser.add_argument("--insecure", action="store_true")
+    parser.add_argument("--stop-cleanly", action="store_true")
     parser.add_argument("--io-threads", type=int)
     parser.add_argument("--storm-clients", type=int, default=10_000)
     parser.add_argument("--storm-seconds", type=int, default=30)
@@ -166,6 +167,8 @@ class Comparison:
                 load(options.generator, cluster, small(stage.keys))
                 machine.settle()
             yield cluster
+            if options.stop_cleanly:
+                cluster.stop()
         except Exception:
             # The logs are deleted with the data.
             for node in cluster.nodes:

@@ -61,13 +61,13 @@ def json_after_load(cluster: Cluster, setting: Setting) -> Figures:
 
 
 def nearly_empty(cluster: Cluster, setting: Setting) -> Figures:
-    """The memory of the largest node of a cluster that holds little and is used lightly."""
+    """The memory of a cluster that holds little and is used lightly."""
     data = small(_FEW_KEYS)
-    figures = grpc_load("get", data, callers=4)(cluster, setting)
-    generator.run(setting.generator, cluster, "put", {**data.flags(), "duration": "1s"})
+    gets = grpc_load("get", data, callers=4)(cluster, setting)
+    puts = generator.run(setting.generator, cluster, "put", {**data.flags(), "duration": "1s"})
+    leader = cluster.leader_node()
     return {
-        "failed": figures["failed"],
-        "peak": max(node.memory("VmHWM") for node in cluster.nodes),
-        "follower_peak": min(node.memory("VmHWM") for node in cluster.nodes),
-        "rss": max(node.memory() for node in cluster.nodes),
+        "failed": gets["failed"] + puts["failed"],
+        "peak": leader.memory("VmHWM"),
+        "follower_peak": max(node.memory("VmHWM") for node in cluster.nodes if node is not leader),
     }

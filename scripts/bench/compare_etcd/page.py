@@ -32,7 +32,8 @@ labelled otherwise. Single rounds differ by up to a quarter.
   of those keys, it starts at once and runs for 6 s. With many connections, timing starts after a
   second for the handshakes, which CPU times include. On a virtual machine, pauses that hit all
   nodes' disk writes at once can set the p99 of one connection.
-- **The saturated replica thread** has 1,024 requests in flight from a generator inside the leader.
+- **The saturated replica thread** has 1,024 requests in flight from a generator inside the leader,
+  which has default settings and no profile-guided optimization.
   The disk, the followers and the permission checks are real, and the thread's time includes its
   peer connections. It shares its core with three busy threads, so that it is the bottleneck. The
   **projection** is its rate per second of CPU time: an upper bound that assumes enough other cores

@@ -98,7 +98,7 @@ STORMS = (
     _both("… slowest write", "ms", "handover", "max"),
     _both("… failed writes, total", "", "handover", "failed", sum),
     _both("… failed transfers, total", "", "handover", "stayed", sum),
-    _both("… watches that were reset instead of ended", "", "handover", "broken"),
+    _both("… watches that were reset instead of ended, total", "", "handover", "broken", sum),
 )
 
 KUBERNETES = (
@@ -136,7 +136,7 @@ AGAINST_ETCD = (
     _both("JSON linearizable get, 256 connections", "/s", "get-256", "rate"),
     _both("transactions of 100 puts, 64 connections", "keys/s", "txn", "rate"),
     _both("peak memory with 1,000 keys: the leader", "MiB", "empty", "peak"),
-    _both("… a follower", "MiB", "empty", "follower_peak"),
+    _both("… the larger follower", "MiB", "empty", "follower_peak"),
     _both("memory per node, 1.1 M keys, 20 s after the load", "MiB", "memory", "rss"),
     _both("… not backed by files", "MiB", "memory", "anonymous"),
     _both("… immediately after the load", "MiB", "memory", "busy"),
