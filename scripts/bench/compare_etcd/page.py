@@ -42,7 +42,7 @@ labelled otherwise. Single rounds differ by up to a quarter.
   Another process writes with pauses of 5 ms; its latency includes retries. Elections are counted
   as terms.
 - **The handover** has one idle watch per connection, half over gRPC and half over `/v1`. They do not
-  reconnect. The writer dials every few milliseconds, so its slowest write is the VIP's pause.
+  reconnect. The pause is the longest time in which the VIP accepted no connection.
 - **Failover.** Quoin's followers see the killed leader's connections close and elect at once. A
   silent machine failure costs an election timeout, as in etcd.
 - **Memory** is RSS, including etcd's mapped file. **Restarts** have a warm page cache, and with

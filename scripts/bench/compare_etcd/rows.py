@@ -95,7 +95,7 @@ STORMS = (
     _both("… until all are served or time out", "s", "storm-kill", "seconds"),
     _both("… timed out, worst round", "", "storm-kill", "unserved", max),
     _both("watch connections at the VIP in a planned handover", "", "handover", "watches"),
-    _both("… slowest write", "ms", "handover", "max"),
+    _both("… pause of the VIP", "ms", "handover", "pause"),
     _both("… failed writes, total", "", "handover", "failed", sum),
     _both("… failed transfers, total", "", "handover", "stayed", sum),
     _both("… watches that were reset instead of ended, total", "", "handover", "broken", sum),

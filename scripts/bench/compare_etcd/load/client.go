@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
-	"net"
 	"os"
 	"strings"
 	"sync"
@@ -23,8 +22,6 @@ const (
 	callTimeout = time.Minute
 	// Keeps a rejected caller from taking the CPU that the cluster needs to recover.
 	retryPause = 50 * time.Millisecond
-
-	redialInterval = 10 * time.Millisecond
 )
 
 var (
@@ -66,30 +63,11 @@ func connect() *clientv3.Client {
 		TLS:         tlsConfig(),
 		LogConfig:   &logging,
 	}
-	if *redial {
-		config.DialOptions = append(config.DialOptions, grpc.WithContextDialer(dialUntilConnected))
-	}
 	client, err := clientv3.New(config)
 	if err != nil {
 		fatal("cannot connect to %s: %v", *endpoints, err)
 	}
 	return client
-}
-
-// dialUntilConnected shows how long an address is away. TCP's retransmission of a SYN and gRPC's
-// backoff would both round that up to a second.
-func dialUntilConnected(ctx context.Context, address string) (net.Conn, error) {
-	if _, host, found := strings.Cut(address, "://"); found {
-		address = host
-	}
-	dialer := net.Dialer{Timeout: redialInterval}
-	for {
-		connection, err := dialer.DialContext(ctx, "tcp", address)
-		if err == nil || ctx.Err() != nil {
-			return connection, err
-		}
-		time.Sleep(time.Millisecond)
-	}
 }
 
 func connectMany(count int) []*clientv3.Client {

@@ -24,7 +24,6 @@ var (
 	keys        = flag.Int("keys", 100000, "keys in the data set")
 	valueSize   = flag.Int("size", 256, "bytes in a value")
 	pageSize    = flag.Int("page", 0, "keys in a page of a list; 0 for no limit")
-	redial      = flag.Bool("redial", false, "retry a connection every few milliseconds")
 	probe       = flag.Bool("probe", false, "send small gets on the connection of the lists")
 )
 
