@@ -49,6 +49,7 @@ struct GuardedPuts {
   func send(_ requests: ArraySlice<ByteBuffer>) throws {
     for request in requests { writer.send(request) }
     try cluster.runUntilIdle()
+    try cluster.poll()
     guard try writer.takeData().frames == requests.count else {
       throw InMemoryClusterError.requestFailed(connection: 0)
     }

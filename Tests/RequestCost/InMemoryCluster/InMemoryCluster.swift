@@ -84,6 +84,12 @@ final class InMemoryCluster {
     }
   }
 
+  /// Lets the work run that the servers have deferred until after a poll.
+  func poll() throws {
+    loop.advanceTime(by: .milliseconds(1))
+    try runUntilIdle()
+  }
+
   /// Runs until no work is pending. This order overlaps the leader's log sync with replication to
   /// the followers.
   func runUntilIdle() throws {

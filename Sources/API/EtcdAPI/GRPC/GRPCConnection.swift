@@ -313,14 +313,12 @@ final class GRPCConnection: ChannelInboundHandler, HTTP2SessionDelegate {
   }
 
   /// Writes the queued frames as one buffer, so that they share TLS records.
-  /// - Returns: Their size.
-  @discardableResult
-  func flush() -> Int {
-    guard !isWriting, let context else { return 0 }
+  func flush() {
+    guard !isWriting, let context else { return }
     if bandwidthSample + session.queuedBytes >= Limits.bandwidthSampleBytes {
       acknowledgeBandwidthPing()
     }
-    guard let output = session.takeOutput() else { return 0 }
+    guard let output = session.takeOutput() else { return }
     let (count, callbacks) = (output.bytes.readableBytes, output.callbacks)
     isWriting = true
     bandwidthSample += count
@@ -335,7 +333,6 @@ final class GRPCConnection: ChannelInboundHandler, HTTP2SessionDelegate {
       continueOrClose()
     }
     for id in output.closedStreams { streamClosed(id) }
-    return count
   }
 
   private func continueOrClose() {
@@ -346,22 +343,14 @@ final class GRPCConnection: ChannelInboundHandler, HTTP2SessionDelegate {
     }
   }
 
-  // Coalesces all writes of an event-loop iteration into one flush. Bulk output waits for its turn.
+  // Coalesces all writes of an event-loop iteration into one flush.
   func scheduleFlush() {
     guard !isFlushScheduled, !isWriting, let context else { return }
     isFlushScheduled = true
-    context.eventLoop.assumeIsolated().execute { [self] in
-      if session.queuedBytes > Limits.chunkBytes {
-        server.chunkScheduler.add { self.runScheduledFlush() + Limits.unsentOverhead }
-      } else {
-        _ = runScheduledFlush()
-      }
+    context.eventLoop.assumeIsolated().execute {
+      self.isFlushScheduled = false
+      self.flush()
     }
-  }
-
-  private func runScheduledFlush() -> Int {
-    isFlushScheduled = false
-    return flush()
   }
 
   // MARK: Timeouts

@@ -170,15 +170,12 @@ final class GRPCStream: RPCResponseSink {
       connection.write(GRPCHeaders.response, on: id)
     }
     let onSent = onSent ?? trackUnsent(message.bytes.count + Limits.unsentOverhead)
-    // An encoded message would only be copied into chunks. One that holds reserved memory needs
-    // them nevertheless, because they show whether its client still reads.
-    let isWhole = message.size <= Limits.chunkBytes || responsePermits == nil
-    guard message.splices.isEmpty, isWhole, queue?.isEmpty ?? true else {
+    guard message.splices.isEmpty, message.size <= Limits.chunkBytes, queue?.isEmpty ?? true else {
       if queue == nil { queue = ResponseQueue(id, on: connection) }
       return queue?.append(message, onSent: onSent) ?? ()
     }
     let segment = HTTP2SendQueue.Segment(
-      lengthBytes: GRPCMessageDecoder.prefixBytes, bytes: message.bytes, onSent: onSent)
+      lengthBytes: GRPCMessageDecoder.prefixBytes, bytes: message.bytes[...], onSent: onSent)
     connection.write(segment, on: id)
   }
 

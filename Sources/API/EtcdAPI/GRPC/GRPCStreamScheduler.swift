@@ -1,12 +1,11 @@
 internal import LoopEnvironment
 internal import NIOCore
 
-/// Schedules chunk encoding, bulk output and decompression round-robin, yielding to the event loop
-/// in between. One fast client could otherwise block the loop for seconds.
+/// Schedules chunk encoding and decompression round-robin across all streams, yielding to the event
+/// loop in between. One fast client could otherwise block the loop for seconds.
 final class GRPCStreamScheduler {
   private let loop: any EventLoop
   private var ready = CircularBuffer<() -> Int>()
-  private var budget = Limits.chunkBytesPerIteration
   private var isScheduled = false
 
   init(_ loop: any EventLoop) { self.loop = loop }
@@ -20,12 +19,11 @@ final class GRPCStreamScheduler {
     loop.assumeIsolated().execute { self.run() }
   }
 
-  /// The budget outlasts a run, because a step can cause the next one through a task of its own.
   private func run() {
+    var budget = Limits.chunkBytesPerIteration
     while budget > 0, let step = ready.popFirst() { budget -= step() }
-    isScheduled = budget <= 0
+    isScheduled = !ready.isEmpty
     guard isScheduled else { return }
-    budget = Limits.chunkBytesPerIteration
     loop.scheduleAfterPoll(run)
   }
 }

@@ -1,3 +1,4 @@
+internal import BinaryCodec
 internal import NIOCore
 
 /// The send queue for a gRPC stream's large responses. Smaller responses that follow a large one
@@ -43,23 +44,10 @@ final class ResponseQueue {
 
   /// - Returns: The number of bytes written.
   private func writeChunk() -> Int {
-    guard let connection, let first = messages.first else { return 0 }
-    // Leave headroom in the chunk buffer, because the encoder may exceed `limit` by one key-value
-    // pair. Overflowing the buffer would double its capacity, which is always a power of two.
-    let limit = Limits.chunkBytes - Limits.smallResponseBytes
-    var chunk = ProtobufWriter(capacity: min(Limits.chunkBytes, first.message.size + 5))
+    guard let connection, !messages.isEmpty else { return 0 }
     var callbacks: [() -> Void] = []
-    while chunk.size < limit, let (message, onSent) = messages.first {
-      if encoder == nil {
-        chunk.append(raw: GRPCMessageDecoder.prefix(length: message.size))
-        encoder = ChunkedProtobufEncoder(message)
-      }
-      guard encoder?.write(to: &chunk, upTo: limit) == true else { break }
-      encoder = nil
-      messages.removeFirst()
-      if let onSent { callbacks.append(onSent) }
-    }
-    let segment = HTTP2SendQueue.Segment(bytes: chunk.bytes) { [self] in
+    let chunk = nextChunk(&callbacks)
+    let segment = HTTP2SendQueue.Segment(bytes: chunk) { [self] in
       (isBusy, secondsWaited) = (false, 0)
       schedule()
       for callback in callbacks { callback() }
@@ -69,7 +57,38 @@ final class ResponseQueue {
       connection.finish(stream, with: trailers)
     }
     connection.flush()
-    return chunk.size
+    return chunk.count
+  }
+
+  /// - Parameter callbacks: Receives those of the messages that the chunk completes.
+  private func nextChunk(_ callbacks: inout [() -> Void]) -> Bytes {
+    // Leave headroom in the chunk buffer, because the encoder may exceed `limit` by one key-value
+    // pair. Overflowing the buffer would double its capacity, which is always a power of two.
+    let limit = Limits.chunkBytes - Limits.smallResponseBytes
+    func completeMessage() {
+      encoder = nil
+      if let onSent = messages.removeFirst().taken { callbacks.append(onSent) }
+    }
+    if let (slice, isComplete) = encoder?.takeEncoded(limit) {
+      if isComplete { completeMessage() }
+      return slice
+    }
+    // Such a message is sent in slices of its own buffer, after a chunk that ends with its prefix.
+    func isSliced(_ message: ProtobufWriter) -> Bool {
+      message.splices.isEmpty && message.size > limit
+    }
+    let size = messages.first.map { isSliced($0.message) ? 0 : $0.message.size } ?? 0
+    var chunk = ProtobufWriter(capacity: min(Limits.chunkBytes, size + 5))
+    while chunk.size < limit, let message = messages.first?.message {
+      if encoder == nil {
+        chunk.append(raw: GRPCMessageDecoder.prefix(length: message.size))
+        encoder = ChunkedProtobufEncoder(message)
+        if isSliced(message) { break }
+      }
+      guard encoder?.write(to: &chunk, upTo: limit) == true else { break }
+      completeMessage()
+    }
+    return chunk.bytes[...]
   }
 
   private func schedule() {

@@ -23,7 +23,7 @@ final class HTTP2RouteStream: HTTP2ResponseSink {
       }
     }
     connection.session.send(
-      HTTP2SendQueue.Segment(bytes: bytes, onSent: onSent), on: id, isLast: isLast)
+      HTTP2SendQueue.Segment(bytes: bytes[...], onSent: onSent), on: id, isLast: isLast)
     connection.scheduleFlush()
   }
 

@@ -1,3 +1,4 @@
+internal import BinaryCodec
 internal import NIOCore
 
 /// A stream's response data that is not yet in DATA frames.
@@ -6,7 +7,7 @@ struct HTTP2SendQueue {
     /// If positive, `bytes` is preceded by its length as a big-endian number of this many bytes.
     /// That saves copying a message just to frame it.
     var lengthBytes = 0
-    let bytes: [UInt8]
+    let bytes: Bytes
     /// Called once the segment is written to the socket, unless the stream is reset before.
     let onSent: (() -> Void)?
 
@@ -42,7 +43,9 @@ struct HTTP2SendQueue {
       }
       if offset < end {
         let range = offset - segment.lengthBytes..<end - segment.lengthBytes
-        segment.bytes[range].withUnsafeBytes { _ = output.bytes.writeBytes($0) }
+        segment.bytes.withUnsafeBytes {
+          _ = output.bytes.writeBytes(UnsafeRawBufferPointer(rebasing: $0[range]))
+        }
         offset = end
       }
       guard offset == segment.count else { return }

@@ -1,3 +1,4 @@
+internal import BinaryCodec
 internal import KeyValueStore
 
 /// Encodes a protobuf message chunk by chunk, copying in the large contents that it holds by
@@ -20,6 +21,14 @@ struct ChunkedProtobufEncoder {
     )
     _ = encoder.write(to: &output, upTo: .max)
     return output.bytes
+  }
+
+  /// Returns the next `count` bytes of the message, or the rest. Nil if it has splices.
+  mutating func takeEncoded(_ count: Int) -> (bytes: Bytes, isComplete: Bool)? {
+    guard message.splices.isEmpty else { return nil }
+    let bytes = message.bytes[offset...].prefix(count)
+    offset = bytes.endIndex
+    return (bytes, offset == message.bytes.count)
   }
 
   /// Appends to `output` until it has `limit` bytes, or slightly more, because a key is never
