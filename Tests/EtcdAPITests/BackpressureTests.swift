@@ -148,8 +148,10 @@ struct BackpressureTests {
     for id in ids { grpc.send(create.bytes, on: id, isLast: false) }
     _ = try grpc.receive()
     for id in ids + [.rootStream] { grpc.growWindow(16 << 20, on: id) }
-    let bound = Limits.chunkBytesPerIteration + 2 * Limits.chunkBytes
-    #expect(1...bound ~= (try grpc.outputBeforePoll()))
+    // Each stream had one chunk waiting for its window.
+    let bound = Limits.chunkBytesPerIteration + (ids.count + 1) * Limits.chunkBytes
+    let output = try grpc.outputBeforePoll()
+    #expect(output > 0 && output <= bound)
     let responses = try grpc.receive()
     #expect(ids.allSatisfy { responses[$0]?.messages.first?.count ?? 0 > value.count })
   }

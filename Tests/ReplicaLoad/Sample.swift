@@ -1,5 +1,7 @@
-import FoundationEssentials
+import Glibc
 import NIOCore
+
+@testable import QuoinServer
 
 /// The generator's counts and the threads' times at one moment.
 struct Sample {
@@ -9,14 +11,15 @@ struct Sample {
     let waitingForCPU: Double
 
     init(of name: String) throws {
-      func read(_ thread: String, _ file: String) -> String {
-        (try? String(contentsOfFile: "/proc/self/task/\(thread)/\(file)", encoding: .utf8)) ?? ""
+      var threads = glob_t()
+      defer { globfree(&threads) }
+      glob("/proc/self/task/*", 0, nil, &threads)
+      let paths = (0..<threads.gl_pathc).compactMap { index in
+        threads.gl_pathv[Int(index)].map { String(cString: $0) }
       }
-      let threads = try FileManager.default.contentsOfDirectory(atPath: "/proc/self/task")
-      let thread = threads.first { read($0, "comm") == name + "\n" }
-      let fields = thread.map {
-        read($0, "schedstat").split(separator: " ").compactMap(Double.init)
-      }
+      let thread = paths.first { KernelFile.read($0 + "/comm") == name + "\n" }
+      let text = thread.flatMap { KernelFile.read($0 + "/schedstat") }
+      let fields = text?.split(separator: " ").compactMap { Double($0) }
       guard let fields, fields.count >= 2 else {
         throw Failure(description: "cannot read the times of the \(name) thread")
       }
@@ -50,6 +53,6 @@ struct Sample {
       "runnable": 100 * (running + waiting) / elapsed,
       "log_us": (log.running - first.log.running) / requests / 1e3,
     ]
-    return String(decoding: try JSONEncoder().encode(figures), as: UTF8.self)
+    return "{" + figures.map { "\"\($0.key)\": \($0.value)" }.joined(separator: ", ") + "}"
   }
 }

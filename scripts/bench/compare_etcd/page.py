@@ -41,8 +41,8 @@ labelled otherwise. Single rounds differ by up to a quarter.
 - **Storms.** Each client opens a gRPC connection with a full handshake (X25519) and reads one key.
   Another process writes with pauses of 5 ms; its latency includes retries. Elections are counted
   as terms.
-- **The handover** has one idle watch per connection, half over gRPC and half over `/v1`. They do not
-  reconnect. The pause is the longest time in which the VIP accepted no connection.
+- **The handover** has one idle watch per connection, half over gRPC and half over `/v1`. They do
+  not reconnect. The pause is the longest time in which the VIP accepted no connection.
 - **Failover.** Quoin's followers see the killed leader's connections close and elect at once. A
   silent machine failure costs an election timeout, as in etcd.
 - **Memory** is RSS, including etcd's mapped file. **Restarts** have a warm page cache, and with

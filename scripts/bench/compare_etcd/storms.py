@@ -87,5 +87,5 @@ def handover_with_watches(cluster: Cluster, setting: Setting) -> Figures:
             with _steady_writer(cluster, setting) as writes:
                 cluster.ask(leader, "POST", "/v1/cluster/leader/transfer")
                 figures = generator.read_figures(watchers)
-    stayed = cluster.leader_node().number == leader
-    return figures | {"pause": pause.result() * 1000, "failed": writes["failed"], "stayed": int(stayed)}
+    stayed = int(cluster.leader_node().number == leader)
+    return figures | {"pause": pause.result() * 1000, "failed": writes["failed"], "stayed": stayed}
