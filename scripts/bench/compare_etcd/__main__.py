@@ -60,6 +60,7 @@ def arguments():
     parser.add_argument("--generator", type=_place)
     parser.add_argument("--programs", type=_place)
     parser.add_argument("--commit", default="unknown")
+    parser.add_argument("--check-options", action="store_true")
     return parser.parse_args()
 
 
@@ -204,15 +205,27 @@ def describe(options: argparse.Namespace) -> dict[str, object]:
     }
 
 
-def measure(options: argparse.Namespace) -> int:
-    """Returns the number of measures that this run aborted."""
-    stages = plan.chosen([name for name in options.rows.split(",") if name])
+def checked_stages(options: argparse.Namespace) -> list[plan.Stage]:
+    """Checks what needs no build or download, and returns the chosen stages."""
+    stages: list[plan.Stage] = plan.chosen([name for name in options.rows.split(",") if name])
     if options.touch_memory < 0:
         raise machine.Unsuitable("--touch-memory takes GiB, 0 or more")
     if min(options.kubernetes_seconds, options.kubernetes_objects) < 1:
         raise machine.Unsuitable("--kubernetes-seconds and --kubernetes-objects must be positive")
     if min(options.seconds, options.storm_seconds, options.storm_clients // 2) < 1:
         raise machine.Unsuitable("durations must be positive, and --storm-clients at least 2")
+    if plan.BASELINE in (options.only or ()) and not options.baseline:
+        raise machine.Unsuitable("--only baseline needs --baseline DIR")
+    for directory in filter(None, (options.programs, options.baseline)):
+        for name in ("kvnode", "kvctl"):
+            if not (directory / name).is_file():
+                raise machine.Unsuitable(f"{directory} has no {name}")
+    return stages
+
+
+def measure(options: argparse.Namespace) -> int:
+    """Returns the number of measures that this run aborted."""
+    stages = checked_stages(options)
     if options.only is None:
         options.only = [name for name in plan.SYSTEMS if name != plan.BASELINE or options.baseline]
     if plan.ETCD not in options.only:
@@ -221,8 +234,6 @@ def measure(options: argparse.Namespace) -> int:
         options.etcd /= "etcd"
     if options.etcd and not options.etcd.is_file():
         raise machine.Unsuitable(f"{options.etcd} does not exist: pass an etcd binary to --etcd")
-    if plan.BASELINE in options.only and not options.baseline:
-        raise machine.Unsuitable("--only baseline needs --baseline DIR")
     if any(stage.name in ("storms", "handover") for stage in stages):
         machine.require_open_files(options.storm_clients)
     options.data.mkdir(parents=True, exist_ok=True)
@@ -239,6 +250,9 @@ def measure(options: argparse.Namespace) -> int:
 
 def main() -> None:
     options = arguments()
+    if options.check_options:
+        checked_stages(options)
+        return
     # A stop from outside unwinds like Ctrl-C: clusters end and their data goes.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     # In the background of a script it would be ignored.
