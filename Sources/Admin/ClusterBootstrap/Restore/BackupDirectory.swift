@@ -70,11 +70,6 @@ package struct BackupDirectory {
   }
 
   private func read(overwritesKeys: Bool) async throws -> Reader.RestoredState {
-    guard try Paths.exists(directory), FileKind.of(directory) == .directory else {
-      throw CommandFailure(
-        "\(directory) is not a directory; to restore a single snapshot, use kvctl snapshot restore",
-        status: .usage)
-    }
     guard access(directory, R_OK | X_OK) == 0 else {
       throw CommandFailure("cannot read \(directory): permission denied; run as its owner, or root")
     }

@@ -7,12 +7,14 @@ internal import DataTransfer
 internal import JSONText
 internal import KeyValueStore
 internal import RaftTypes
+internal import WriteAheadLog
 
 struct RestoreCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "restore", abstract: "Restore to a point in time from a backup directory.",
+    commandName: "restore", abstract: "Restore from a backup directory or a snapshot file.",
     discussion: """
-      Rebuilds and verifies the state at the given time, to the second, and prints a summary.
+      Rebuilds and verifies the state at the given time, to the second, and prints a summary. \
+      A snapshot file has only one state, so it takes no --at.
 
       --file saves that state as a snapshot for kvctl snapshot restore.
 
@@ -26,10 +28,11 @@ struct RestoreCommand: AsyncParsableCommand {
         kvctl restore /var/backups/quoin
         kvctl restore /var/backups/quoin --at '2 days ago' --file then.snap
         kvctl restore /var/backups/quoin --at '1 hour ago' --prefix shop/ --dry-run
+        kvctl restore before.snap --prefix shop/
       """)
 
-  @Argument(help: "Backup directory (a node's backup.to), or a copy of it.")
-  var directory: String
+  @Argument(help: "Backup directory (a node's backup.to, or a copy), or a snapshot file.")
+  var source: String
   @Option(
     help: ArgumentHelp(
       "Time to restore: '10 minutes ago', 14:05, '2026-12-01 14:05:30'. Default: latest.",
@@ -81,7 +84,7 @@ struct RestoreCommand: AsyncParsableCommand {
     let store = try await completeState().store
     var reverter: KeyRangeReverter?
     if let prefix {
-      if at == nil {
+      if at == nil, isDirectory {
         Terminal.printError(
           "warning: without --at, the keys return to the last backed-up state, as of "
             + "\(store.appliedTime.utc). This undoes later writes, and no earlier change")
@@ -124,11 +127,18 @@ struct RestoreCommand: AsyncParsableCommand {
       + "hash \(NumberFormat.hash(store.stateHash)), as of \(store.appliedTime.utc)"
   }
 
-  private func completeState() async throws -> BackupDirectory.State {
-    try await BackupDirectory(
-      directory, at: at?.time, cluster: cluster, monitor: TerminalProgressMonitor()
-    )
-    .state(overwritesKeys: prefix != nil)
+  private var isDirectory: Bool { FileKind.of(source) == .directory }
+
+  private func completeState() async throws -> (store: Store, descriptor: SnapshotDescriptor) {
+    let monitor = TerminalProgressMonitor()
+    guard isDirectory else {
+      let state = try await BackedUpState(
+        from: source, at: at?.time, cluster: cluster, monitor: monitor)
+      return (state.store, state.descriptor)
+    }
+    let state = try await BackupDirectory(source, at: at?.time, cluster: cluster, monitor: monitor)
+      .state(overwritesKeys: prefix != nil)
+    return (state.store, state.descriptor)
   }
 
   private func restoreKeys(_ range: KeyRange, from store: Store, dialer: Dialer) async throws
