@@ -48,6 +48,9 @@ extension EndToEnd {
           "login", "\(cluster.endpoint(3))", "root:secret", "--cacert", ca)
         try #require(login.code == 0, "\(login.errors)")
         #expect(try await kvctl("logout").errors.contains("kvctl context unset"))
+        for command in [try await kvctl("get", "a"), try await kvctl("status")] {
+          #expect(command.errors.contains("kvctl context unset"), "\(command.errors)")
+        }
 
         #expect(try await cluster.stop(3) == .exit(0))
         let foreign = try cluster.launch(programs.kvnode, ["--config", other + "/n3/node.yaml"])

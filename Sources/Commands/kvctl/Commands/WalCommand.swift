@@ -85,10 +85,10 @@ struct WalCommand: ParsableCommand {
       try Printer.print(as: output.format, json: summary.document, summary.lines)
       guard summary.problems.isEmpty else {
         throw CommandFailure(
-          "\(subject.directory): \(summary.problems.count) problems found. Corrupt records "
-            + "are repaired from the other nodes when the node runs. For any other problem, "
-            + "if the others have a quorum, move the directory aside and start the node to "
-            + "resynchronize it. Without a quorum, keep it for kvctl recover plan")
+          "\(subject.directory): \(NumberFormat.counted(summary.problems.count, "problem")) found. "
+            + "Corrupt records are repaired from the other nodes when the node runs. For any other "
+            + "problem, if the others have a quorum, move the directory aside and start the node "
+            + "to resynchronize it. Without a quorum, keep it for kvctl recover plan")
       }
     }
   }

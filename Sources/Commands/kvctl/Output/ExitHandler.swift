@@ -17,9 +17,13 @@ enum ExitHandler {
   static let context = Mutex<SavedClusterContext?>(nil)
 
   /// If a saved context is in use, replaces the generic untrusted-certificate advice in `message`
-  /// with the `kvctl login` command that updates the context's CA.
+  /// with the `kvctl login` command that updates the context's CA. After a logout, the context
+  /// still keeps root on a member from using the node's certificates, so it says how to leave it.
   static func advice(_ message: String, in context: SavedClusterContext?) -> String {
     guard let context, let url = context.urls.first else { return message }
+    if message.contains("authentication is required"), context.name == SavedClusterContext.current {
+      return "\(message); to leave the context \(context.name), run kvctl context unset"
+    }
     return message.replacing(
       TLSConnector.untrustedAdvice,
       with: "if the cluster's CA has changed, update the context with kvctl login \(url) "
