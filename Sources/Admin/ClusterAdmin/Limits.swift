@@ -43,6 +43,9 @@ enum Limits {
   static let copiedBytes = 1 << 20
   /// How long `setup` waits for a new member to catch up. Catching up continues after the timeout.
   static let joinTimeout: Duration = .seconds(600)
+
+  /// How long a membership plan waits for the nodes that it needs. It covers several statuses.
+  static let planCheckTimeout = Duration.seconds(3)
   /// A site switch stops after this many leadership transfers that deposed the leader in vain.
   static let failedTransferElections = 5
   /// The timeout for querying which cluster holds the VIP, equal to the client's connect timeout.

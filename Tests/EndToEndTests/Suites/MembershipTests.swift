@@ -192,6 +192,22 @@ extension EndToEnd {
       }
     }
 
+    @Test("a site switch waits for a voter whose status is late")
+    func switchToLateNode() async throws {
+      try await Cluster.use { cluster in
+        let leader = try await cluster.leader()
+        let late = leader % 3 + 1
+        try cluster.signal(late, SIGSTOP)
+        async let run = cluster.kvctl([
+          "site", "switch", "1,2,3", "--endpoints", "\(cluster.endpoint(leader))",
+        ])
+        try await Task.sleep(for: .seconds(1))
+        try cluster.signal(late, SIGCONT)
+        let result = try await run
+        #expect(result.code == 0, "\(result.errors)")
+      }
+    }
+
     @Test("a node takes another's place in one step")
     func replace() async throws {
       try await Cluster.use { cluster in

@@ -77,14 +77,27 @@ package enum MembershipPlan {
     }
   }
 
+  /// One status is not enough to reject a plan: it omits a node whose response is 250 ms late, as
+  /// can happen on a busy host or between sites.
+  private func checkedStatus(of cluster: KeyValueClient) async throws -> ClusterStatus {
+    let end = ContinuousClock.now + Limits.planCheckTimeout
+    while true {
+      let status = try await cluster.status()
+      do {
+        try check(status)
+        return status
+      } catch { if ContinuousClock.now >= end { throw error } }
+      try await Task.sleep(for: .milliseconds(100))
+    }
+  }
+
   /// Carries the plan out.
   /// - Parameter report: receives each step that the cluster has accepted.
   package func run(
     _ configuration: ClientConfiguration, monitor: any ProgressMonitor,
     report: (String) throws -> Void
   ) async throws {
-    let status = try await KeyValueClient(configuration).status()
-    try check(status)
+    let status = try await checkedStatus(of: KeyValueClient(configuration))
     // Prefer to connect directly to the nodes that the plan keeps. While the plan runs, the VIP may
     // move, and the nodes at the configured endpoints may be removed.
     var direct = configuration
