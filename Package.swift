@@ -426,7 +426,8 @@ let testTargets: [Target] = [
       "ClientProtocol", "EntryFormat", "WriteAheadLog", "KeyValueStore", "NetworkTypes",
       "PosixStorage", "KeyValueClient", "kvctl", "ServedStore", "ChildProcesses", "Certificates",
       "JSONText", "ClusterAdmin", "ClusterBootstrap", "DataTransfer", "NodeConfig", "Benchmark",
-      "CommandSupervision", "AdminSupport", "CommandOutput",
+      "CommandSupervision", "AdminSupport", "CommandOutput", "AddressDefinition",
+      "ClusterManifest",
     ], external: arguments),
   tests(
     "Tests/NodeRuntimeTests",

@@ -15,7 +15,7 @@ count_packages=(valgrind binutils)
 
 swift_sources=(Package.swift Sources Tests Jepsen-style)
 shell_sources=(scripts/{address-trials,api-docs,apt-to-tsv,check,down,faultlab,fix,fuzz}
-  scripts/{instructions,lab,optimize,package,test,up} scripts/packaging/{preinst,postinst,prerm,postrm}
+  scripts/{instructions,lab,manual,optimize,package,test,up} scripts/packaging/{preinst,postinst,prerm,postrm}
   Jepsen-style/live-matrix .ci/run)
 
 say() { printf '==> %s\n' "$*"; }

@@ -96,19 +96,24 @@ def leaves(command: Entry, path: str = "") -> Iterator[tuple[str, Entry]]:
         yield from leaves(one, path)
 
 
-def command_line(root: Entry, version: str) -> Iterator[str]:
-    """kvctl(1): one section for all commands, with their common options listed once."""
-    commands = list(leaves(root))
+def common_options(commands: list[tuple[str, Entry]]) -> dict[str, Entry]:
+    """The options that most commands have, by their identity."""
     seen: dict[str, tuple[int, Entry]] = {}
     for _, command in commands:
         for argument in command.get("arguments", []):
             count = seen.get(identity(argument), (0, argument))[0]
             seen[identity(argument)] = (count + 1, argument)
-    common = {
+    return {
         name: argument
         for name, (count, argument) in seen.items()
         if count > len(commands) / 2 and argument["kind"] != "positional"
     }
+
+
+def command_line(root: Entry, version: str) -> Iterator[str]:
+    """kvctl(1): one section for all commands, with their common options listed once."""
+    commands = list(leaves(root))
+    common = common_options(commands)
     yield from head("kvctl", 1, version, root["abstract"].rstrip("."))
     yield ".SH SYNOPSIS\n\\fBkvctl\\fR \\fIcommand\\fR [options]"
     yield ".SH DESCRIPTION"

@@ -33,7 +33,7 @@ struct RandomWalkTests {
 
   // No progress is demanded: where two nodes lost the same entry's body, and the third has it only
   // within a snapshot, nobody can lead until a person copies that snapshot
-  // (docs/guides/RECOVERY.md). Seed 48 is such a walk.
+  // (docs/guides/NODE-REPAIR.md). Seed 48 is such a walk.
   @Test(
     "corruption on every disk loses nothing while an intact copy exists", .optimized,
     arguments: blocks)

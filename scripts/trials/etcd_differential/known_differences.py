@@ -1,4 +1,4 @@
-"""The only accepted differences. Each names its row in docs/guides/ETCD.md.
+"""The only accepted differences. Each names its row in docs/reference/ETCD-API.md.
 
 Quoin's documented behaviour is still checked. A request that Quoin rejects by design is not sent
 to etcd, because the stores would diverge.

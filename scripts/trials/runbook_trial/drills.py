@@ -14,8 +14,10 @@ from bird_drill import BirdDrill
 from cloud_drill import CloudDrill
 from fault_drill import FaultDrill
 from fleet_drill import FleetDrill
+from guide_drill import GuideDrill
 from host_drill import HostDrill
 from interference_drill import InterferenceDrill
+from kubernetes_drill import KubernetesDrill
 from maintenance_drill import MaintenanceDrill
 from neighbor_drill import NeighborDrill
 from nspawn import Failed, Machine, prepare_network, wait_until
@@ -32,6 +34,7 @@ from site_drill import SiteDrill
 from throughput_drill import ThroughputDrill
 from unit_drill import UnitDrill
 from upgrade_drill import UpgradeDrill
+from vault_drill import VaultDrill
 
 _ADDRESSES = {
     "n1": "0.1", "n2": "0.2", "n3": "0.3", "n4": "0.4", "laptop": "0.50",
@@ -57,13 +60,18 @@ _SERVICE_DRILLS: dict[str, Callable[[ServiceCluster, int], None]] = {
     "cloud": lambda cluster, _: CloudDrill(cluster).run(),
     "pin": lambda cluster, _: PinDrill(cluster).run(),
     "fleet": lambda cluster, _: FleetDrill(cluster).run(),
+    "guides": lambda cluster, _: GuideDrill(cluster).run(),
+    "vault": lambda cluster, _: VaultDrill(cluster).run(),
+    "kubernetes": lambda cluster, _: KubernetesDrill(cluster).run(),
     "faults": lambda cluster, seed: FaultDrill(cluster, seed).run(),
     "maintenance": lambda cluster, _: MaintenanceDrill(cluster).run(),
     "backends": lambda cluster, _: BackendDrill(cluster).run(),
     "throughput": lambda cluster, _: ThroughputDrill(cluster).run(),
     "interference": lambda cluster, seed: InterferenceDrill(cluster, seed).run(),
 }
-_LONG_DRILLS = ("faults", "maintenance", "backends", "throughput", "interference")
+_LONG_DRILLS = (
+    "vault", "kubernetes", "faults", "maintenance", "backends", "throughput", "interference",
+)  # fmt: skip
 
 
 class Drills:
@@ -207,6 +215,7 @@ class Drills:
         before = self.n1.must(f"cat {_CONFIGURATION}")
         self.book.run("Upgrade or reinstall the package")
         self.book.run("Change a setting")
+        self.book.run("Take a machine out of service")
         self.n1.must("cp /var/lib/quoin/n1/tls/node.* /etc/quoin")
         files = "--tls-certificate /etc/quoin/node.pem --tls-key /etc/quoin/node.key"
         rejected(self.n1, f"kvnode --config {_CONFIGURATION} {files} --check-config", "denied")
@@ -224,7 +233,7 @@ class Drills:
         self.n2.boot()
         self.n3.boot()
         self.settled()
-        self.book.run("When the cluster does not serve")
+        self.book.run("Read the status")
 
     def sites(self) -> None:
         for machine in self.second_site:

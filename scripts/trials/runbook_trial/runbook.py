@@ -2,16 +2,18 @@
 
 import pathlib
 import re
+import shlex
 from collections.abc import Iterable, Iterator
 
 from nspawn import Failed, Machine
+from testbed.transcript import Example, ExampleFailed, Page, Shell, as_displayed
 
-_PAGES = (
-    "getting-started/INSTALL.md", "guides/OPERATIONS.md", "guides/SECOND-SITE.md",
-    "guides/KEEPALIVED.md", "guides/LOAD-BALANCING.md", "guides/ROUTED-NETWORKS.md",
-    "guides/AUTOMATION.md",
+_GUIDES = (
+    "OPERATIONS", "CA-ROTATION", "RESTORE", "TROUBLESHOOTING", "SECOND-SITE", "KEEPALIVED",
+    "LOAD-BALANCING", "ROUTED-NETWORKS", "AUTOMATION", "VIRTUAL-IP", "ADDRESSES", "PINS", "APPLY",
+    "USERS", "BACKUPS",
 )  # fmt: skip
-_COMMAND = re.compile(r"(\w+)[#$] (.+)")
+_PAGES = ("getting-started/INSTALL.md", *(f"guides/{name}.md" for name in _GUIDES))
 # Typed at every prompt.
 PASSWORD = "correct-horse"
 
@@ -20,34 +22,23 @@ class Runbook:
     def __init__(
         self, docs: pathlib.Path, machines: dict[str, Machine], pages: Iterable[str] = _PAGES
     ) -> None:
-        self._machines = machines
-        self._sections: dict[str, list[tuple[str, str]]] = {}
+        self._docs, self._machines = docs, machines
+        self._sections: dict[str, list[Example]] = {}
         self._listings: dict[str, list[str]] = {}
         self._done: set[str] = set()
         self._printed: list[str] = []
-        for page in pages:
-            self._read((docs / page).read_text())
+        for page in (Page(docs / name) for name in pages):
+            self._listings |= page.listings
+            for example in page.examples:
+                self._sections.setdefault(example.heading, []).append(example)
 
-    def _read(self, text: str) -> None:
-        heading, language = "", None
-        for line in text.splitlines():
-            if line.startswith("```"):
-                language = line[3:] if language is None else None
-                if language not in (None, "console"):
-                    self._listings.setdefault(heading, []).append("")
-            elif language == "console":
-                found = _COMMAND.fullmatch(line)
-                if not found:
-                    raise Failed(f"'{line}' has no prompt")
-                self._sections.setdefault(heading, []).append((found[1], found[2]))
-            elif language is not None:
-                self._listings[heading][-1] += line + "\n"
-            elif line.startswith("## "):
-                heading = line[3:]
+    def of(self, *pages: str) -> "Runbook":
+        """Other pages, on the same machines."""
+        return Runbook(self._docs, self._machines, pages)
 
     def commands(self, heading: str) -> list[tuple[str, str]]:
         """A section's commands, each after the name of its machine."""
-        return self._sections[heading]
+        return [(example.machine, example.command) for example in self._sections[heading]]
 
     def listings(self, heading: str) -> list[str]:
         """A section's other code blocks, such as configuration files."""
@@ -59,17 +50,33 @@ class Runbook:
         With `confirmation`, the first one runs on a terminal, where that is typed.
         """
         print(f"==> {heading}", flush=True)
-        for name, command in self._sections[heading]:
-            typed = self._completed(command)
-            print(f"{name}# {typed}", flush=True)
-            line = typed if confirmation is None else f"script -qec '{typed}' /dev/null"
-            text = self._machines[name].must(line, (confirmation or PASSWORD) + "\n")
+        for example in self._sections[heading]:
+            typed = self._completed(example.command)
+            print(f"{example.machine}# {typed}", flush=True)
+            try:
+                text = example.run(self._shell(example, typed, confirmation))
+            except ExampleFailed as error:
+                raise Failed(error) from None
             confirmation = None
             if not typed.startswith("apt "):
                 print("".join(f"    {line}\n" for line in text.splitlines()), end="", flush=True)
             self._printed = [line.strip() for line in text.splitlines()] + self._printed
             yield text
         self._done.add(heading)
+
+    def _shell(self, example: Example, line: str, confirmation: str | None) -> Shell:
+        keys = (confirmation or PASSWORD) + "\n"
+        if example.is_report:
+            # Its tables are narrower on a terminal.
+            line, keys = f"script -qec {shlex.quote(f'stty cols 80; {line}')} /dev/null", ""
+        elif confirmation:
+            line = f"script -qec {shlex.quote(line)} /dev/null"
+
+        def shell(_: str) -> tuple[int, str]:
+            result = self._machines[example.machine].run(line, keys)
+            return result.status, as_displayed(result.text)
+
+        return shell
 
     def run(self, heading: str) -> str:
         return "".join(self.steps(heading))

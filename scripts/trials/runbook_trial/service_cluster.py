@@ -68,6 +68,14 @@ class ServiceCluster:
         expect(self.book.run(SETUP), "two voters tolerate no failure")
         self.wait_for("kvctl status", "witness")
 
+    def create_voters(self) -> None:
+        """Runs INSTALL.md's setup instead, on machines that have a package installed."""
+        (_, first), *_ = (c for c in self.book.commands("Create the cluster") if "setup" in c[1])
+        joins = re.findall(r"kvctl setup --join \S+", self.nodes[0].must(first))
+        for node, line in zip(self.nodes[1:], joins, strict=False):
+            node.must(line)
+        self.wait_for_all_nodes()
+
     def wait_for(self, command: str, text: str) -> None:
         wait_until(f"'{text}' from {command}", lambda: text in self.witness.run(command).text)
 

@@ -1,4 +1,4 @@
-"""The drill of "Managed units" in KEEPALIVED.md: a wrapper whose member resists being stopped."""
+"""The drill of UNITS.md: a wrapper whose member resists being stopped."""
 
 import contextlib
 import json

@@ -39,7 +39,7 @@ extension UnitGraph {
       .first { $0 != managed }
     return other.map {
       "\(managed) is the same unit as \($0), which is also set up on this host; use that name, or "
-        + "stop managing it (see \"Managed units\" in docs/guides/KEEPALIVED.md)"
+        + "stop managing it (see docs/guides/UNITS.md)"
     }
   }
 

@@ -11,7 +11,7 @@ struct StatusCommand: AsyncParsableCommand {
       Queries every endpoint and combines the responses. -o json prints the response of GET \
       /v1/cluster from the most up-to-date node. Exits with 4 if the cluster has no leader. \
       Fails if the endpoints belong to different clusters, recovery epochs or recoveries. \
-      docs/reference/HEALTH.md explains the codes in the STATE column.
+      docs/reference/CONDITIONS.md explains the codes in the STATE column.
 
       Examples:
         kvctl status
