@@ -8,7 +8,7 @@
 
 #include "child.h"
 
-#define QUOIN_VERSION "0.3.0"
+#define QUOIN_VERSION "0.4.0"
 
 /// Permanently limits this thread's permitted, effective and bounding sets to `mask`, where bit n
 /// is capability n of linux/capability.h. Call it before starting any other thread.
