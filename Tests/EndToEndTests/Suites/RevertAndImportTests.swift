@@ -163,6 +163,22 @@ extension EndToEnd {
       }
     }
 
+    @Test("a restore that stops halfway says so, and can be repeated")
+    func partialRestore() async throws {
+      try await Cluster.use(nodes: 1) { cluster in
+        let file = cluster.scratch.path + "/saved"
+        for number in 0..<300 { try await cluster.client.put("a/\(number)", "old") }
+        #expect(try await cluster.ctl("snapshot", "save", file).code == 0)
+        #expect(try await cluster.ctl("del", "--prefix", "a/").code == 0)
+        #expect(try await cluster.ctl("quota", "set", "a/", "--keys", "200").code == 0)
+        let stopped = try await cluster.ctl("restore", file, "--prefix", "a/")
+        #expect(stopped.code == 1 && stopped.errors.contains("only partly"), "\(stopped.errors)")
+        #expect(try await cluster.ctl("quota", "rm", "a/").code == 0)
+        #expect(try await cluster.ctl("restore", file, "--prefix", "a/").code == 0)
+        #expect(try await cluster.ctl("ls", "a/", "--count").output == "300\n")
+      }
+    }
+
     @Test("a node's backups bring keys back whose history is gone, and make a snapshot")
     func backups() async throws {
       try await Cluster.use(nodes: 1, starting: false) { cluster in
@@ -184,6 +200,10 @@ extension EndToEnd {
         #expect(try await cluster.ctl("ls", "--values").output == "a/1\told\nb\tnew\n")
         #expect(try await cluster.kvctl(["restore", backups, "--file", file]).code == 0)
         #expect(try await cluster.kvctl(["snapshot", "verify", file]).output.contains(" 1 key "))
+        let first = try #require(Directory.names(in: backups).first { $0.hasSuffix(".snapshot") })
+        let stale = try await cluster.ctl(
+          "restore", "\(backups)/\(first)", "--prefix", "a/", "--dry-run")
+        #expect(stale.errors.contains("pass its directory"), "\(stale.errors)")
         let early = try await cluster.kvctl(["restore", backups, "--at", "2h"])
         #expect(early.code == 1 && early.errors.contains("the backups begin at"))
       }

@@ -40,7 +40,9 @@ package struct Diagnosis: Sendable {
     if let statusError {
       var problem = ClusterAssessment.Problem(
         .noStatus, statusError.message, isOutage: isMistake == false)
-      if isMistake == true { problem.remedy = "correct that; root on a member needs no options" }
+      if isMistake == true {
+        problem.remedy = "correct that; root on a member needs no options and no context"
+      }
       findings.append(Finding(problem: problem))
     }
     notes = observations.filter { $0.check.result == .note }.map(\.description)

@@ -35,6 +35,18 @@ package struct KeyRangeReverter {
     _ range: KeyRange, to before: () async throws -> KeyValue?,
     preview: (_ key: Bytes, _ isDeletion: Bool) throws -> Void
   ) async throws {
+    do { try await revert(range, to: before, preview: preview) } catch let error as ClientError {
+      if restored + deleted > 0 {
+        monitor.warn("only partly done: \(summary); correct the error, and repeat the command")
+      }
+      throw error
+    }
+  }
+
+  private mutating func revert(
+    _ range: KeyRange, to before: () async throws -> KeyValue?,
+    preview: (Bytes, Bool) throws -> Void
+  ) async throws {
     var current = client.range(RangeQuery(range: range)).makeAsyncIterator()
     var (old, new) = (try await before(), try await current.next())
     while let key = [old?.key, new?.key].compactMap(\.self).min(by: {

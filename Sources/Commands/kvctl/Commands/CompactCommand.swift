@@ -42,6 +42,9 @@ struct CompactCommand: AsyncParsableCommand {
       try await client.compact(before: oldest)
     } else {
       let compacted = try await Self.compact(client, keeping: keep ?? 1000)
+      if keep == nil, compacted.number <= 1 {
+        Terminal.printError("nothing was discarded: the latest 1000 revisions stay; see --keep")
+      }
       if keep == 1, try await Self.staysAtMemoryLimit(client) {
         // A deletion is kept while its revision is the oldest, and puts cannot start another one.
         try await client.raiseRevision(to: compacted.next)

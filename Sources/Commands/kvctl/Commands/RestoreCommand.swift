@@ -88,6 +88,12 @@ struct RestoreCommand: AsyncParsableCommand {
         Terminal.printError(
           "warning: without --at, the keys return to the last backed-up state, as of "
             + "\(store.appliedTime.utc). This undoes later writes, and no earlier change")
+      } else if !isDirectory,
+        BackupFile(name: String(source.split(separator: "/").last ?? "")) != nil
+      {
+        Terminal.printError(
+          "warning: this snapshot of a backup lacks the writes after \(store.appliedTime.utc); "
+            + "for a later state, pass its directory and --at")
       }
       reverter = try await restoreKeys(.prefix(prefix.bytes), from: store, dialer: dialer)
     }

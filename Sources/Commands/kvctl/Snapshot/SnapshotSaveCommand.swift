@@ -20,7 +20,7 @@ struct SnapshotSaveCommand: AsyncParsableCommand {
 
       Examples:
         kvctl snapshot save backup.snap
-        kvctl snapshot save - | gzip > backup.snap.gz
+        kvctl snapshot save - | ssh archive 'cat >backup.snap'
       """)
 
   @Argument(help: "Output file, or - for standard output. An existing file is replaced.")
