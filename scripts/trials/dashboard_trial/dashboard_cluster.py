@@ -67,5 +67,9 @@ class Cluster(QuoinCluster):
     def post(self, path: str, **body: object) -> Any:
         return self.request(path, json.dumps(body))
 
+    def define_address(self, **fields: object) -> None:
+        """The nodes share one interface, so none can probe another's addresses from outside."""
+        self.post("v1/addresses", probe="off", **fields)
+
     def put(self, key: str, value: str) -> None:
         self.request(f"v1/kv/{key}", value, "PUT")

@@ -231,7 +231,7 @@ def manage_access(visitor: Visitor, _: Cluster) -> None:
 
 def serve_addresses(visitor: Visitor, cluster: Cluster) -> None:
     visitor.view("overview")
-    cluster.post("v1/addresses", address=_WEB, name="web", nodes=[1, 2])
+    cluster.define_address(address=_WEB, name="web", nodes=[1, 2])
     visitor.see(row("addresses", _WEB), "Healthy")
     visitor.see(_HEALTHY, "service address is up")
     holder = cluster.request("v1/addresses")["addresses"][0]["holder"]
@@ -242,7 +242,7 @@ def serve_addresses(visitor: Visitor, cluster: Cluster) -> None:
     # Nothing listens on this port.
     check = "tcp://127.0.0.1:5432"
     for policy, problem in (("spread", "down on its holder"), ("follow", "has no holder")):
-        cluster.post("v1/addresses", address=_DATABASE, name="db", check=check, policy=policy)
+        cluster.define_address(address=_DATABASE, name="db", check=check, policy=policy)
         visitor.see("#banner[data-level=bad]", problem)
     visitor.inspect("service-down")
     cluster.request(f"v1/addresses/{_DATABASE}", method="DELETE")
@@ -250,8 +250,7 @@ def serve_addresses(visitor: Visitor, cluster: Cluster) -> None:
 
 
 def define_balancer(cluster: Cluster, *backends: str) -> None:
-    cluster.post(
-        "v1/addresses",
+    cluster.define_address(
         address=_BALANCER,
         name="shop",
         port=80,
