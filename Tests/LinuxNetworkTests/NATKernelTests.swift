@@ -164,6 +164,24 @@ extension KernelTests {
       }
     }
 
+    @Test("the replies of a backend on the holder are counted once", arguments: families)
+    func localBackend(family: IPAddress.Family) async throws {
+      try await NATLab.run(family) { lab in
+        let own = try NATLab.address(78, lab.host.number, family)
+        let listener = try lab.host.listen(on: own, port: 8080)
+        var rule = VIPHolder.forwarding(to: own, ports: [8080])
+        rule.source = lab.source
+        try lab.install([rule])
+        let client = try lab.client(0)
+        try lab.check(client.connect(to: lab.vip, port: 80, within: 3000), "the client connects")
+        let connection = try LabConnection(client, [listener])
+        _ = connection.server.send(String(repeating: "x", count: 1000))
+        try lab.check(Self.read(client) == 1000, "the data arrives")
+        let traffic = try lab.scan().backends.compactMap(\.traffic)
+        try lab.check(traffic.map { $0.bytesFromBackend / 1000 } == [1], "replies are counted")
+      }
+    }
+
     @Test("flows outlast a repair, and stop with the source's fence", arguments: families)
     func repair(family: IPAddress.Family) async throws {
       try await NATLab.run(family) { lab in

@@ -23,7 +23,7 @@ final class NATLab {
     try await NamespaceLab.run(hosts: 4) { try body(NATLab($0, family)) }
   }
 
-  private static func address(_ network: Int, _ host: Int, _ family: IPAddress.Family) throws
+  static func address(_ network: Int, _ host: Int, _ family: IPAddress.Family) throws
     -> IPAddress
   {
     try NamespaceLab.require(

@@ -14,6 +14,8 @@ enum LoadBalancerDispatch {
   }
 
   private static let probes = "untrack_probes"
+  /// The replies of a backend on this host do not pass the prerouting hook.
+  private static let localReplies = "account_local"
   /// The first NAT rule that matches wins, so these precede Docker's, kube-proxy's and
   /// masquerading. The kernel rejects a priority of -200 or less.
   private static let natPriority: Int32 = -190
@@ -27,6 +29,7 @@ enum LoadBalancerDispatch {
     batch.addChain(Stage.screen.rawValue, at: .prerouting, priority: -150)
     batch.addChain(Stage.toBackend.rawValue, type: "nat", at: .prerouting, priority: natPriority)
     batch.addChain(Stage.account.rawValue, at: .prerouting, priority: -90)
+    batch.addChain(localReplies, at: .output, priority: -90)
     batch.addChain(Stage.setSource.rawValue, type: "nat", at: .postrouting, priority: natPriority)
     addProbeExemption(in: &batch)
     for state in [NFTablesExpression.FlowState.established, .untracked] {
@@ -56,6 +59,9 @@ enum LoadBalancerDispatch {
           to: stage.rawValue, stage.isAfterDNAT ? loadOriginal : family.loadDestination,
           [.dispatch(by: map)])
       }
+      batch.addRule(
+        to: localReplies, [.load(.direction), .compare(.equal, [1])], loadOriginal,
+        [.dispatch(by: family.set(Stage.account.rawValue))])
     }
   }
 
@@ -76,7 +82,7 @@ enum LoadBalancerDispatch {
   }
 
   static func deleteHooks(in batch: inout NFTablesBatch) {
-    batch.delete(chain: probes)
+    for chain in [probes, localReplies] { batch.delete(chain: chain) }
     for stage in Stage.allCases {
       batch.delete(chain: stage.rawValue)
       for family in IPAddress.Family.both { batch.delete(set: family.set(stage.rawValue)) }
