@@ -234,7 +234,7 @@ extension EndToEnd {
         let gone = try #require(cluster.ids.first { $0 != leader })
         let endpoint = cluster.endpoint(gone)
         let removed = try await cluster.kvctl([
-          "member", "remove", "\(gone)", "--patience", "20s", "--endpoints", "\(endpoint)",
+          "member", "remove", "\(gone)", "--wait-timeout", "20s", "--endpoints", "\(endpoint)",
         ])
         #expect(removed.code == 0, "\(removed.errors)")
         _ = try await eventually("the node says that it is no member") {

@@ -18,6 +18,16 @@ extension EndToEnd {
       }
     }
 
+    @Test("compact says that it has discarded nothing, also after an earlier compaction")
+    func discardsNothing() async throws {
+      try await Cluster.use(nodes: 1) { cluster in
+        for key in ["a", "b"] { try await cluster.client.put(key, "1") }
+        #expect(try await cluster.ctl("compact").errors.contains("nothing was discarded"))
+        #expect(try await cluster.ctl("compact", "--keep", "1").errors.isEmpty)
+        #expect(try await cluster.ctl("compact").errors.contains("nothing was discarded"))
+      }
+    }
+
     @Test("compact --keep 1 frees the last deletion's keys only if the leader stays at its limit")
     func staysFull() async throws {
       try await Cluster.use(nodes: 1) { cluster in

@@ -47,6 +47,7 @@ extension EndToEnd {
         let login = try await kvctl(
           "login", "\(cluster.endpoint(3))", "root:secret", "--cacert", ca)
         try #require(login.code == 0, "\(login.errors)")
+        #expect(try await kvctl("login", "root:secret").errors == "logged in as root\n")
         #expect(try await kvctl("logout").errors.contains("kvctl context unset"))
         for command in [try await kvctl("get", "a"), try await kvctl("status")] {
           #expect(command.errors.contains("kvctl context unset"), "\(command.errors)")

@@ -107,8 +107,8 @@ struct LoginCommand: AsyncParsableCommand {
       $0.member("endpoints", endpoints.map(\.description))
       if let context { $0.member("context", context.name) }
     }
-    guard let context else { return }
-    Terminal.write("logged in as \(name); the current context is \(context.name)\n", to: .error)
+    let selection = context.map { "; the current context is \($0.name)" } ?? ""
+    Terminal.write("logged in as \(name)\(selection)\n", to: .error)
   }
 
   /// Saves the members' addresses, at which later commands find the cluster if its VIP is down.

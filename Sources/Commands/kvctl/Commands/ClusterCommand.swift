@@ -13,10 +13,10 @@ struct ClusterCommand: AsyncParsableCommand {
 
   struct Secret: ParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Create the shared secret for a cluster that runs in containers.",
+      abstract: "Create the shared secret from which founders create a cluster.",
       discussion: """
         Writes a CA (tls.crt, tls.key) and a password for root (root-password). Existing files are \
-        kept. See docs/guides/CONTAINERS.md.
+        kept. See docs/guides/AUTOMATION.md and docs/guides/CONTAINERS.md.
 
         Examples:
           kvctl cluster secret ./quoin-secret

@@ -41,8 +41,9 @@ struct CompactCommand: AsyncParsableCommand {
       oldest = Revision(revision)
       try await client.compact(before: oldest)
     } else {
+      let before = try await client.node().oldestRevision ?? Revision(1)
       let compacted = try await Self.compact(client, keeping: keep ?? 1000)
-      if keep == nil, compacted.number <= 1 {
+      if keep == nil, compacted <= before {
         Terminal.printError("nothing was discarded: the latest 1000 revisions stay; see --keep")
       }
       if keep == 1, try await Self.staysAtMemoryLimit(client) {

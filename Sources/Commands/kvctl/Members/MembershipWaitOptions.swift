@@ -9,7 +9,10 @@ struct MembershipWaitOptions: ParsableArguments {
   @Flag(help: "Return once the change has started. Follow it with kvctl member ls.")
   var noWait = false
   @Option(help: ArgumentHelp("How long to wait for the change to complete.", valueName: "time"))
-  var patience: DurationArgument = DurationArgument(.seconds(600))
+  var waitTimeout = DurationArgument(.seconds(600))
+  /// The name of --wait-timeout up to release 0.3.0.
+  @Option(help: .hidden)
+  var patience: DurationArgument?
 
   /// Shows progress until `node` reaches the status `goal`, then prints the result.
   func waitForMember(
@@ -19,7 +22,7 @@ struct MembershipWaitOptions: ParsableArguments {
       InterruptSignal.watch()
       var waiter = MembershipChangeWaiter(
         node: node, goal: goal, monitor: TerminalProgressMonitor())
-      try await waiter.wait(client, until: .now + patience.duration)
+      try await waiter.wait(client, until: .now + (patience ?? waitTimeout).duration)
     }
     if format == .json {
       let (membership, document) = try await client.membersDocument()

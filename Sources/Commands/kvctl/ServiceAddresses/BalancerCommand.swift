@@ -77,7 +77,8 @@ struct BalancerCommand: AsyncParsableCommand {
       abstract: "Change individual options of a balancer.",
       discussion: """
         A name that several addresses share changes the balancer on each. --backends sets all \
-        weights, which ends the drain of a backend unless you list it as IP:PORT=0.
+        weights, which ends the drain of a backend unless you list it as IP:PORT=0. To change \
+        the port or the protocol, repeat kvctl balancer add with the same name.
 
         Examples:
           kvctl balancer set web --backends 10.0.0.11:8080,10.0.0.13:8080
