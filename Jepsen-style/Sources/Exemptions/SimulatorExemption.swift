@@ -21,7 +21,7 @@ package enum SimulatorExemption: String, Exemption {
 
   // Extended deadlines.
   case degradedSyncAwaited, repairAwaited
-  case delayedFrameAwaited, stuckDrainAwaited, finalReadRepeated, plannedWorkRepeated
+  case stuckDrainAwaited, finalReadRepeated, plannedWorkRepeated
   case stalledVoteAwaited, secondSplitVote
 
   // Checks that were skipped or abandoned.
@@ -99,7 +99,6 @@ package enum SimulatorExemption: String, Exemption {
     case .foundersLostMajority: (0, 0, 140)
     case .degradedSyncAwaited: (8, 160, 16)
     case .repairAwaited: (50, 80, 110)
-    case .delayedFrameAwaited: (8, 80, 16)
     case .stuckDrainAwaited: (8, 80, 16)
     case .finalReadRepeated: (8, 80, 16)
     case .plannedWorkRepeated: (8, 80, 16)
@@ -193,8 +192,6 @@ package enum SimulatorExemption: String, Exemption {
     case .foundersLostMajority: "Only manual recovery helps once most founders' disks are wiped."
     case .degradedSyncAwaited: "A slow sync that began before its disk was healed has not ended."
     case .repairAwaited: "A node must fetch its corrupt entries before it can lead."
-    case .delayedFrameAwaited:
-      "A frame that was delayed before the network healed blocks its connection."
     case .stuckDrainAwaited:
       "An injected stuck drain lasts until its deadline, which resets requests."
     case .finalReadRepeated: "A read may time out on a slow disk, or meet an election."

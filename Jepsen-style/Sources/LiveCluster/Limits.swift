@@ -49,8 +49,8 @@ enum Limits {
   static let standbyRecoveryTime = Duration.seconds(150)
   /// The share of one core that an idle kvnode and its guard must stay below.
   static let idleProcessorPercent = 5.0
-  /// The leader misses that target (PERFORMANCE.md), most of all when it holds every address. These
-  /// limits catch regressions from the figures measured on 2 GHz cores.
+  /// The leader needs more, most of all when it holds every address. These limits
+  /// catch regressions from the figures measured on 2 GHz cores.
   static let idleLeaderPercent = 12.0
   static let idleSoleHolderPercent = 19.0
   /// The rates that a host at rest must stay below. ARP inspection counts unicast frames too, and

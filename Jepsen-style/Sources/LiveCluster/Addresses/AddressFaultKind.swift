@@ -14,7 +14,7 @@ package enum AddressFaultKind: String, CaseIterable, Sendable {
   /// Returns the maximum allowed median and 99th percentile of the downtime, in milliseconds.
   func bounds(sublease: UInt64, checkInterval: UInt64) -> (median: UInt64, high: UInt64) {
     switch self {
-    // The target of 20 ms is missed when the five nodes share two 2 GHz cores (PERFORMANCE.md).
+    // A move takes up to 33 ms when the five nodes share two 2 GHz cores.
     case .move: (40, 100)
     case .sick: (checkInterval + 30, .max)
     case .kill: (100, 400)

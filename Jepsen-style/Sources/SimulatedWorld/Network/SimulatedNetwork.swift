@@ -116,10 +116,6 @@ struct SimulatedNetwork {
 
   var maxRedialDelay: TimeSpan { parameters.redialMost }
 
-  /// When the last frame in flight arrives. Calls on its connection wait behind it, even after the
-  /// network has healed.
-  var lastArrival: Instant? { connections.map(\.lastArrival).max() }
-
   /// The generation of the current or most recent connection on this path.
   func generation(_ from: Int, _ to: Int) -> UInt64 { connections[from * count + to].generation }
 

@@ -148,9 +148,7 @@ extension SimulatedCluster {
     try heal(restartRemainingNodes())
     guard try waitForConvergence() else { return }
     // A node that has just started does not vote yet.
-    let (votesAt, lastArrival) = (now + settings.electionMost * 2, network.lastArrival ?? now)
-    if lastArrival > votesAt { exempt(.delayedFrameAwaited) }
-    try run(until: max(votesAt, lastArrival))
+    try run(until: now + settings.electionMost * 2)
     guard !isChangingMembers else { return exempt(.membershipIsChanging) }
     if clientRandom.chance(1, in: 3) { return try requireFailoverOnSlowDisks() }
     try MaintenanceChecker(self).run()
@@ -380,9 +378,11 @@ extension SimulatedCluster {
   }
 
   // Restores a connection: sends the frames queued by a stall, and resets the connection at once if
-  // it was about to break.
+  // it was about to break, or if a delayed frame would go on blocking it.
   private func restore(_ from: Int, _ to: Int) {
-    if network[from, to].isBreaking { disconnect(from, to, reset: true) }
+    let isBlocked = network[from, to].lastArrival > now + settings.electionMost * 2
+    if isBlocked { network[from, to].lastArrival = now }
+    if isBlocked || network[from, to].isBreaking { disconnect(from, to, reset: true) }
     let waiting = network[from, to].waiting
     network[from, to].waiting = []
     for frame in waiting { resend(frame, from, to) }
