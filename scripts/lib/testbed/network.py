@@ -1,8 +1,10 @@
 """Bridges, and network namespaces that are connected to them. Call `isolate` first."""
 
+import contextlib
 import ctypes
 import os
 import subprocess
+from collections.abc import Iterator
 
 _CLONE_NEWNS, _CLONE_NEWNET = 0x20000, 0x40000000
 
@@ -16,6 +18,11 @@ def isolate() -> None:
     # `ip netns` keeps its names in /run.
     subprocess.run(["mount", "-t", "tmpfs", "run", "/run"], check=True)
     _ip("link set lo up")
+
+
+def _enter(namespace: int) -> None:
+    if ctypes.CDLL(None, use_errno=True).setns(namespace, _CLONE_NEWNET):
+        raise OSError(f"cannot enter a namespace: {os.strerror(ctypes.get_errno())}")
 
 
 def _ip(*commands: str, namespace: str | None = None) -> None:
@@ -58,6 +65,16 @@ class Namespace:
         self._ports.append(port)
         setup = f"address add {address}/24 dev {interface}", f"link set {interface} up"
         _ip(*setup, namespace=self.name)
+
+    @contextlib.contextmanager
+    def entered(self) -> Iterator[None]:
+        """Sockets that this thread creates in the block belong to the namespace."""
+        with open("/proc/thread-self/ns/net") as own, open(self.path) as other:
+            _enter(other.fileno())
+            try:
+                yield
+            finally:
+                _enter(own.fileno())
 
     def unplug(self) -> None:
         while self._ports:

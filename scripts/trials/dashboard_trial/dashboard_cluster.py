@@ -1,8 +1,9 @@
-"""A local cluster for the dashboard trial."""
+"""The clusters of the dashboard trial."""
 
 import json
 import re
-import socket
+import socketserver
+import threading
 from pathlib import Path
 from typing import Any
 
@@ -11,22 +12,24 @@ from testbed.cluster import QuoinCluster, own_session
 
 NODES = (1, 2, 3)
 _NETWORK = "192.0.2.0/24"
-HOST = "192.0.2.1"
+_MACHINES = [network.Namespace(f"n{node}", f"192.0.2.1{node}") for node in NODES]
+# The backends' host.
+HOST = _MACHINES[0].address
 
 
 def create_network() -> None:
-    """Creates an interface on which the nodes can hold service addresses."""
+    """Creates a network on which the nodes can hold service addresses."""
     network.isolate()
-    network.add_bridge("lan0", HOST)
-    # A bridge has a carrier only while one of its ports has.
-    network.Namespace("neighbor", "192.0.2.2").create("lan0")
-    # Balancers need it. The setting belongs to this network namespace.
-    Path("/proc/sys/net/ipv4/ip_forward").write_text("1")
+    network.add_bridge("lan0", "192.0.2.1")
+    for machine in _MACHINES:
+        machine.create("lan0")
 
 
-def listen(port: int) -> socket.socket:
-    """A backend that passes TCP checks: the kernel completes the handshakes."""
-    return socket.create_server((HOST, port), backlog=4096)
+def start_backend(port: int) -> None:
+    """It closes every connection at once, and runs until the trial ends."""
+    with _MACHINES[0].entered():
+        server = socketserver.TCPServer((HOST, port), socketserver.BaseRequestHandler)
+    threading.Thread(target=server.serve_forever, daemon=True).start()
 
 
 class Cluster(QuoinCluster):
@@ -34,21 +37,33 @@ class Cluster(QuoinCluster):
 
     root_password: str
 
-    def __init__(self, programs: Path, data: Path, is_secure: bool) -> None:
-        super().__init__(programs, data, vip="127.0.0.100:7379", tls=is_secure, prefix=own_session)
-        self.add_guards(_NETWORK)
+    def __init__(self, programs: Path, data: Path, is_secure: bool, is_local: bool) -> None:
+        """Only a local cluster has a VIP and takes new nodes. Only the nodes of another one can
+        probe each other's addresses."""
+        super().__init__(
+            programs,
+            data,
+            vip="127.0.0.100:7379",
+            tls=is_secure,
+            machines=() if is_local else [machine.address for machine in _MACHINES],
+            prefix=own_session if is_local else lambda n: ["setsid", *_MACHINES[n - 1].prefix],
+        )
+        self._is_local = is_local
+        self.add_guards(_NETWORK, "--forwarding", "ipv4")
         self.nodes[0].command += ["--backup-to", self.directory / "backups"]
         # The node that requests go to.
         self.node = 1
 
     def start(self) -> None:
         super().start()
+        if not self._is_local:
+            return
         self.wait_until("the VIP", lambda: self.send(self.leader() or 1, "GET", "/readyz/vip"))
         if self.tls:
             self.enable_authentication()
 
     def page(self, node: int) -> str:
-        return self.url("127.0.0.1", self.client_port(node)) + "/"
+        return self.url(self.nodes[node - 1].host, self.nodes[node - 1].port) + "/"
 
     def start_empty_node(self, is_witness: bool = False) -> str:
         """Runs the next node, which is not yet a member, and returns its disk ID."""
@@ -66,10 +81,6 @@ class Cluster(QuoinCluster):
 
     def post(self, path: str, **body: object) -> Any:
         return self.request(path, json.dumps(body))
-
-    def define_address(self, **fields: object) -> None:
-        """The nodes share one interface, so none can probe another's addresses from outside."""
-        self.post("v1/addresses", probe="off", **fields)
 
     def put(self, key: str, value: str) -> None:
         self.request(f"v1/kv/{key}", value, "PUT")

@@ -4,10 +4,11 @@ import argparse
 import shutil
 import time
 from base64 import b64decode
+from collections.abc import Callable
 from contextlib import ExitStack
 from pathlib import Path
 
-from dashboard_cluster import HOST, NODES, Cluster, create_network, listen
+from dashboard_cluster import HOST, NODES, Cluster, create_network, start_backend
 from dashboard_visitor import Visitor, require
 
 _WIDTHS = (390, 1440)
@@ -231,7 +232,7 @@ def manage_access(visitor: Visitor, _: Cluster) -> None:
 
 def serve_addresses(visitor: Visitor, cluster: Cluster) -> None:
     visitor.view("overview")
-    cluster.define_address(address=_WEB, name="web", nodes=[1, 2])
+    cluster.post("v1/addresses", address=_WEB, name="web", nodes=[1, 2])
     visitor.see(row("addresses", _WEB), "Healthy")
     visitor.see(_HEALTHY, "service address is up")
     holder = cluster.request("v1/addresses")["addresses"][0]["holder"]
@@ -242,7 +243,7 @@ def serve_addresses(visitor: Visitor, cluster: Cluster) -> None:
     # Nothing listens on this port.
     check = "tcp://127.0.0.1:5432"
     for policy, problem in (("spread", "down on its holder"), ("follow", "has no holder")):
-        cluster.define_address(address=_DATABASE, name="db", check=check, policy=policy)
+        cluster.post("v1/addresses", address=_DATABASE, name="db", check=check, policy=policy)
         visitor.see("#banner[data-level=bad]", problem)
     visitor.inspect("service-down")
     cluster.request(f"v1/addresses/{_DATABASE}", method="DELETE")
@@ -250,7 +251,8 @@ def serve_addresses(visitor: Visitor, cluster: Cluster) -> None:
 
 
 def define_balancer(cluster: Cluster, *backends: str) -> None:
-    cluster.define_address(
+    cluster.post(
+        "v1/addresses",
         address=_BALANCER,
         name="shop",
         port=80,
@@ -346,7 +348,8 @@ def show_witness(visitor: Visitor, cluster: Cluster) -> None:
     visitor.see(_HEALTHY, "4 of 4 voters")
     visitor.miss('[aria-label="Make leader: node 5"], [aria-label="Drain node 5"]')
     visitor.inspect("witness")
-    visitor.act(f"Move {_BALANCER}")
+    cluster.post("v1/addresses", address=_WEB, name="web")
+    visitor.act(f"Move {_WEB}")
     visitor.see_match("#dialog select", r"^(?![^]*node 5)node")
     visitor.confirm("#dismiss")
     cluster.kill(5)
@@ -430,11 +433,27 @@ def lose_quorum(visitor: Visitor, cluster: Cluster) -> None:
     visitor.inspect("offline")
 
 
-def try_secure_cluster(visitor: Visitor, cluster: Cluster) -> str:
+def follow_steps(
+    visitor: Visitor, cluster: Cluster, *steps: Callable[[Visitor, Cluster], None]
+) -> str:
+    """Runs them as root, on a follower's page."""
     leader = cluster.leader_node().number
     cluster.node = next(node for node in NODES if node != leader)
     visitor.visit(cluster.page(cluster.node), "root", cluster.root_password)
-    for step in (
+    for step in steps:
+        step(visitor, cluster)
+        print(f"    passed: {step.__name__.replace('_', ' ')}", flush=True)
+    return cluster.page(cluster.node)
+
+
+def try_membership(visitor: Visitor, cluster: Cluster) -> str:
+    return follow_steps(visitor, cluster, add_and_remove_node, show_witness)
+
+
+def try_secure_cluster(visitor: Visitor, cluster: Cluster) -> str:
+    return follow_steps(
+        visitor,
+        cluster,
         log_out_and_in,
         show_node_details,
         browse_keys,
@@ -448,14 +467,9 @@ def try_secure_cluster(visitor: Visitor, cluster: Cluster) -> str:
         balance_connections,
         show_graphs,
         drain_and_transfer,
-        add_and_remove_node,
-        show_witness,
         work_as_restricted_user,
         lose_quorum,
-    ):
-        step(visitor, cluster)
-        print(f"    passed: {step.__name__.replace('_', ' ')}", flush=True)
-    return cluster.page(cluster.node)
+    )
 
 
 def try_failover(visitor: Visitor, cluster: Cluster) -> str:
@@ -496,13 +510,17 @@ def main() -> None:
     options = parser.parse_args()
     require(shutil.which(options.chromium), f"no {options.chromium}: apt-get install chromium")
     create_network()
+    for port in _BACKEND_PORTS:
+        start_backend(port)
     for width in [options.width] if options.width else _WIDTHS:
         print(f"At {width} pixels:", flush=True)
-        for is_secure, scenario in ((False, try_failover), (True, try_secure_cluster)):
-            cluster = Cluster(options.programs, options.data, is_secure)
+        for is_secure, is_local, scenario in (
+            (False, True, try_failover),
+            (True, True, try_membership),
+            (True, False, try_secure_cluster),
+        ):
+            cluster = Cluster(options.programs, options.data, is_secure, is_local)
             with ExitStack() as stack:
-                for port in _BACKEND_PORTS:
-                    stack.enter_context(listen(port))
                 stack.callback(cluster.close)
                 cluster.start()
                 visitor = stack.enter_context(Visitor(options.chromium, width, options.pictures))
