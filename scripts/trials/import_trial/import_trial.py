@@ -16,7 +16,9 @@ from typing import Any
 from json_gateway import HOST, Gateway, Message, encode
 from lease_workload import SHORT_TTLS, Workload, repeating
 from local_servers import servers
+from testbed.transcript import Page
 
+_GUIDE = Path(__file__).parents[3] / "docs/guides/MIGRATING.md"
 _SCENARIOS = ("repeated", "undisturbed", "frozen")
 _ALL_KEYS = {"key": encode(b"\0"), "range_end": encode(b"\0")}
 _OWN_KEY = encode(b"only in Quoin")
@@ -152,6 +154,8 @@ def run_seed(seed: int, etcd: Gateway, quoin: Gateway, kvctl: Path, leases: int)
         own_keys = set() if scenario == "repeated" else {_OWN_KEY}
         compared = check_cutover(etcd, quoin, run.finish(), own_keys)
         require("'only in Quoin'" in run.output or not own_keys, f"no warning:\n{run.output}")
+        if scenario == "undisturbed":
+            Page(_GUIDE).examples[0].run(lambda _: (0, run.output))
     require(compared > leases // 2, f"only {compared} leases survived in etcd; is it overloaded?")
     print(f"{compared} leases and their keys match after {workload.steps} random steps")
 
