@@ -58,28 +58,15 @@ labelled otherwise. Single rounds differ by up to a quarter.
 Not measured: a real network, separate disks or more cores.
 """
 
-_EARLIER = """## Rows from an earlier version
-
-These were recorded at commit 290e71dd, **before I/O threads and without authentication**, against
-etcd 3.5.30 on two cores (AMD EPYC). Only the Kubernetes load used TLS; etcd could not sustain that
-load on this machine."""
-
 
 def write(path: pathlib.Path, results: Results) -> None:
     """Writes the page, and its pictures beside it."""
     path.parent.mkdir(parents=True, exist_ok=True)
     current = [*map(table.markdown, table.tables(results)), table.incidents(results)]
-    earlier = [*map(table.markdown, table.earlier_tables(results))]
     for operation, title in (("put", "JSON put"), ("get", "JSON linearizable get")):
-        old, new = (path.with_name(f"{prefix}{operation}.svg") for prefix in ("", "sweep-"))
-        caption = f"![{title}: latency against throughput]"
         if picture := plots.draw(results, operation, title):
-            new.write_text(picture)
-            current.append(f"{caption}({new.name})")
-        elif old.exists():
-            earlier.append(f"{caption}({old.name})")
-    if earlier:
-        current += [_EARLIER, *earlier]
+            path.with_name(f"{operation}.svg").write_text(picture)
+            current.append(f"![{title}: latency against throughput]({operation}.svg)")
     # scripts/bench/degraded writes the last section.
     _, heading, matrix = (path.read_text() if path.exists() else "").partition("\n## Sick nodes\n")
     page = _PAGE.format(figures="\n\n".join(current), **results.facts())

@@ -1,7 +1,6 @@
 """The tables for people: aligned text for a terminal, Markdown for the page."""
 
 import collections
-import pathlib
 
 from plan import BASELINE, ETCD, QUOIN, SYSTEMS
 from results import Results
@@ -10,8 +9,6 @@ from rows import AGAINST_ETCD, AGAINST_ITSELF, GO_CLIENT, SATURATED, TABLES, Row
 Line = tuple[str, ...]
 
 _SCALE = {"MiB": 1 << 20}
-# Published figures, shown for the rows that a run omits. page.py states their configuration.
-_EARLIER = pathlib.Path(__file__).with_name("earlier.tsv")
 
 
 def number(value: float) -> str:
@@ -61,22 +58,6 @@ def tables(results: Results) -> list[list[Line]]:
             base, ours = _names(rows)
             head = (title, base, f"Quoin {baseline}", ours, f"÷ {base}", f"÷ {baseline}", "rounds")
             found.append(_without_empty_columns(head, lines))
-    return found
-
-
-def earlier_tables(results: Results) -> list[list[Line]]:
-    """The published rows that this run has not replaced."""
-    records = (line.split("\t") for line in _EARLIER.read_text(encoding="utf-8").splitlines()[1:])
-    cells = {
-        (QUOIN, measure, figure): rest
-        for measure, figure, *rest in records
-        if not results.rounds(QUOIN, measure)
-    }
-    found = []
-    for title, rows in TABLES:
-        if lines := [(row.title, *cells[row.ours]) for row in rows if row.ours in cells]:
-            base, ours = _names(rows)
-            found.append(_without_empty_columns((title, base, ours, f"÷ {base}", "rounds"), lines))
     return found
 
 
