@@ -163,6 +163,35 @@ extension EndToEnd {
       }
     }
 
+    @Test("a restore reports the keys that it skips for a lease, and an interruption")
+    func incompleteRestore() async throws {
+      try await Cluster.use(nodes: 1) { cluster in
+        let file = cluster.scratch.path + "/saved"
+        try await cluster.client.put("a/1", "old")
+        #expect(try await cluster.ctl("snapshot", "save", file).code == 0)
+        #expect(try await cluster.ctl("put", "a/1", "new", "--ttl", "10m").code == 0)
+        let restore = ["restore", file, "--prefix", "a/", "--timeout", "60s"] + cluster.clientFlags
+        let preview = try await cluster.kvctl(restore + ["--dry-run"])
+        #expect(preview.errors.contains("would skip 1 key"), "\(preview)")
+        let done = try await cluster.kvctl(restore + ["-o", "json"])
+        #expect(done.output.contains(#""skipped_leased":1"#), "\(done)")
+
+        try cluster.signal(1, SIGSTOP)
+        let run = try cluster.launch(ExecutablePaths.find().kvctl, restore)
+        _ = try await eventually("kvctl handles SIGINT") {
+          let status = TextFile.read("/proc/\(run.process.pid)/status").split(separator: "\n")
+          let mask = status.first { $0.hasPrefix("SigCgt:") }.flatMap {
+            UInt64($0.suffix(16), radix: 16)
+          }
+          return (mask ?? 0) & 1 << (SIGINT - 1) != 0 ? true : nil
+        }
+        run.process.signal(SIGINT)
+        try cluster.signal(1, SIGCONT)
+        let stopped = try await run.finish()
+        #expect(stopped.code == 1 && stopped.errors.contains("interrupted: restored"), "\(stopped)")
+      }
+    }
+
     @Test("a restore that stops halfway says so, and can be repeated")
     func partialRestore() async throws {
       try await Cluster.use(nodes: 1) { cluster in

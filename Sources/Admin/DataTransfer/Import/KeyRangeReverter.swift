@@ -11,7 +11,7 @@ package struct KeyRangeReverter {
   private let isDryRun: Bool
   package private(set) var restored = 0
   package private(set) var deleted = 0
-  private var leased = 0
+  package private(set) var leased = 0
   /// The number of keys skipped for exceeding `SizeLimits`. In release 0.2.0, the etcd lock and
   /// election APIs could create such keys.
   private var skipped = 0
@@ -52,6 +52,9 @@ package struct KeyRangeReverter {
     while let key = [old?.key, new?.key].compactMap(\.self).min(by: {
       $0.lexicographicallyPrecedes($1)
     }) {
+      guard !monitor.isInterrupted else {
+        throw CommandFailure("interrupted: \(summary); repeat the command for the rest")
+      }
       let oldItem = old?.key == key ? old : nil
       let item = new?.key == key ? new : nil
       if oldItem != nil { old = try await before() }
@@ -66,6 +69,9 @@ package struct KeyRangeReverter {
       try await undo(key, item, oldItem, preview)
     }
     try await write()
+    if isDryRun, leased > 0 {
+      monitor.warn("would skip \(NumberFormat.counted(leased, "key")) attached to a lease")
+    }
     guard skipped > 0, !isDryRun else { return }
     throw CommandFailure(
       "\(summary), but skipped \(NumberFormat.counted(skipped, "key")) over the size limits")

@@ -44,7 +44,7 @@ struct CompactCommand: AsyncParsableCommand {
       let before = try await client.node().oldestRevision ?? Revision(1)
       let compacted = try await Self.compact(client, keeping: keep ?? 1000)
       if keep == nil, compacted <= before {
-        Terminal.printError("nothing was discarded: the latest 1000 revisions stay; see --keep")
+        Terminal.printError("nothing was discarded: up to 1000 revisions are kept; see --keep")
       }
       if keep == 1, try await Self.staysAtMemoryLimit(client) {
         // A deletion is kept while its revision is the oldest, and puts cannot start another one.

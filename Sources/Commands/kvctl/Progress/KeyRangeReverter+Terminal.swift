@@ -13,6 +13,7 @@ extension InputRecordStream {
 
 extension KeyRangeReverter {
   init(_ client: KeyValueClient, isDryRun: Bool) {
+    if !isDryRun { InterruptSignal.watch() }
     self.init(client, isDryRun: isDryRun, monitor: TerminalProgressMonitor())
   }
 
@@ -36,5 +37,6 @@ extension KeyRangeReverter {
   func writeCounts(to json: inout JSONWriter) {
     json.member("restored", UInt64(restored))
     json.member("deleted", UInt64(deleted))
+    json.member("skipped_leased", UInt64(leased))
   }
 }
