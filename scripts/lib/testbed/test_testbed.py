@@ -15,6 +15,7 @@ from pathlib import Path
 from testbed import network
 from testbed.cluster import QuoinCluster, own_session
 from testbed.skips import report_skip
+from testbed.transcript import Example, ExampleFailed
 
 _PROGRAMS = Path(os.environ["QUOIN_BIN"]).resolve()
 
@@ -25,6 +26,27 @@ def setUpModule() -> None:
     except OSError as error:
         report_skip(f"the testbed's tests: {error}")
         raise unittest.SkipTest(str(error)) from error
+
+
+class TranscriptTests(unittest.TestCase):
+    def run_example(self, command: str, shown: str, printed: str, status: int = 0) -> None:
+        Example(Path("page"), "", "", command, 0, shown.split("\n")).run(lambda _: (status, printed))
+
+    def test_numbers_that_vary_may_differ(self) -> None:
+        self.run_example("put", "revision 2 in 5 ms", "revision 30 in 1.5 s")
+        self.run_example("get  # exits with 3", "kvctl: not…", "kvctl: not found", status=3)
+
+    def test_wrong_output_and_wrong_statuses_fail(self) -> None:
+        for command, shown, printed, status in (
+            ("upgrade", "at level 6", "at level 5", 0),
+            ("wait", "3 of 3 voters", "2 of 3 voters", 0),
+            ("restore", "delete shop/2", "delete shop/1", 0),
+            ("list", "n1 ok\nn2 ok", "n1 ok\nn2 down", 0),
+            ("join", "kvctl: warning", "kvctl: warning", 1),
+            ("get  # exits with 3", "kvctl: not found", "kvctl: not found", 0),
+        ):
+            with self.subTest(command), self.assertRaises(ExampleFailed):
+                self.run_example(command, shown, printed, status)
 
 
 class ClusterTests(unittest.TestCase):

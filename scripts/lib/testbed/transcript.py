@@ -1,8 +1,9 @@
 """The `console` blocks of the manual: commands after a prompt, and what they print.
 
-A shown line must be among the printed ones, apart from numbers, IDs and spacing. A page may leave
-lines out, mark that with `...`, and shorten a line with `…`. With QUOIN_UPDATE_MANUAL set, output
-that differs is written into the page.
+Each shown line must match a printed line of its own, apart from spacing, IDs and the numbers that
+vary between runs. A page may leave lines out, mark that with `...`, and shorten a line with `…`. A
+command must succeed, unless it ends with a comment like `# exits with 3`. With QUOIN_UPDATE_MANUAL
+set, output that differs is written into the page.
 """
 
 import os
@@ -16,9 +17,12 @@ from pathlib import Path
 Shell = Callable[[str], tuple[int, str]]
 
 _PROMPT = re.compile(r"(\w*)[#$] (.+)")
+# The group has the numbers that carry a meaning.
 _VARIABLE = re.compile(
-    r"\b(?=[a-f]*\d)[0-9a-f]{6,}\b|\d[\d,.:]*( ?(ms|µs|s|min|h|d|B|KiB|MiB|GiB)\b)?"
+    r"((?:level|lose) \d+|\d+ of \d+|\d+ problems?|(?<=[a-z])/\d{1,5}\b)"
+    r"|\b(?=[a-f]*\d)[0-9a-f]{6,}\b|\d[\d,.:]*(?: ?(?:ms|µs|s|min|h|d|B|KiB|MiB|GiB)\b)?"
 )
+_STATUS = re.compile(r"# exits with (\d+)$")
 # These change nothing, so they are repeated until a change has shown, as a reader would do.
 _REPORT = re.compile(r"kvctl (\w+ )?(status|ls|usage|doctor|history|endpoints)\b")
 _SETTLE_SECONDS = 20
@@ -29,7 +33,7 @@ class ExampleFailed(RuntimeError):
 
 
 def _masked(line: str) -> str:
-    return " ".join(_VARIABLE.sub("#", line).split())
+    return " ".join(_VARIABLE.sub(lambda found: found[1] or "#", line).split())
 
 
 def as_displayed(text: str) -> str:
@@ -54,7 +58,6 @@ class Example:
         return bool(self.shown and _REPORT.match(self.command))
 
     def run(self, shell: Shell) -> str:
-        """A command may fail only if its shown output ends with kvctl's error."""
         updates = "QUOIN_UPDATE_MANUAL" in os.environ
         deadline = time.monotonic() + (_SETTLE_SECONDS / 3 if updates else _SETTLE_SECONDS)
         while True:
@@ -67,18 +70,24 @@ class Example:
             self._rewrite(text.strip("\n").splitlines())
         elif missing:
             raise ExampleFailed(f"{self.page}: {self.command} printed no '{missing[0]}':\n{text}")
-        if status != 0 and not (self.shown and self.shown[-1].startswith("kvctl: ")):
+        if status != (int(stated[1]) if (stated := _STATUS.search(self.command)) else 0):
             raise ExampleFailed(f"{self.page}: {self.command} exited with {status}:\n{text}")
         return text
 
     def _missing_from(self, text: str) -> list[str]:
         printed = [_masked(line) for line in text.split("\n")]
 
-        def is_printed(line: str) -> bool:
+        def take(line: str) -> bool:
             start, cut, _ = _masked(line).partition("…")
-            return any(other.startswith(start) if cut else other == start for other in printed)
+            for number, other in enumerate(printed):
+                if other.startswith(start) if cut else other == start:
+                    del printed[number]
+                    return True
+            return False
 
-        return [line for line in self.shown if line not in ("", "...") and not is_printed(line)]
+        # A shortened line could take the only match of a whole one.
+        shown = sorted(self.shown, key=lambda line: "…" in line)
+        return [line for line in shown if line not in ("", "...") and not take(line)]
 
     def _rewrite(self, printed: list[str]) -> None:
         lines = self.page.read_text().split("\n")
