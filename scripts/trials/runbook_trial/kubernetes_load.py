@@ -2,9 +2,10 @@
 
 usage: kubernetes_load.py PKI FIRST COUNT
 
-Creates deployments FIRST to FIRST + COUNT - 1 with one replica, and scales each to two. Returns
-when every deployment so far has two pods, which the scheduler has bound. Like kubectl's users, it
-repeats a request that fails, and prints how many did.
+Creates deployments FIRST to FIRST + COUNT - 1 with one replica, and scales each to two. Keeps
+writing until its input ends, so that the load outlasts a fault. Returns when every deployment so
+far has two pods, which the scheduler has bound. Like kubectl's users, it repeats a request that
+fails, and prints how many did.
 """
 
 import base64
@@ -13,6 +14,7 @@ import http.client
 import json
 import pathlib
 import re
+import select
 import ssl
 import sys
 import time
@@ -91,8 +93,12 @@ def main() -> None:
             time.sleep(0.1)
         for future in futures:
             future.result()
+    while not select.select([sys.stdin], [], [], 0.1)[0]:
+        change = {"metadata": {"annotations": {"written": str(time.time())}}}
+        server.call("PATCH", f"{_DEPLOYMENTS}/app-{first}", change)
+    deadline = time.monotonic() + _SETTLE_SECONDS
     while not _is_settled(server, first + count):
-        if time.monotonic() > began + _SETTLE_SECONDS:
+        if time.monotonic() > deadline:
             sys.exit("error: not every deployment has two scheduled pods")
         time.sleep(3)
     print(

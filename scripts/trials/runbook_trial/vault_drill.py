@@ -42,17 +42,17 @@ class VaultDrill:
         )
         self._wait_for_writes()
         cluster.leader().kill("quoin-kvnode")
-        self._wait_for_writes()
+        self._require_same_server(servers)
         cluster.wait_for_all_nodes()
         leader = cluster.leader()
         leader.cut_power()
-        self._wait_for_writes()
+        self._require_same_server(servers)
         cluster.client.must("touch stop failed")
         writer.communicate()
         failures = len(cluster.client.must("cat failed").split())
         print(f"    {len(self._written())} writes succeeded and {failures} failed", flush=True)
-        if [self._is_active(server) for server in servers] != [True, False]:
-            raise Failed("Vault's active server has changed")
+        if failures > 2:
+            raise Failed("more than the write in flight at each fault has failed")
         print("==> The active Vault is killed, and the standby has every secret", flush=True)
         active.kill("vault")
         wait_until("the standby to take over", lambda: self._is_active(standby), 60)
@@ -62,6 +62,11 @@ class VaultDrill:
         leader.boot()
         cluster.wait_for_all_nodes()
         self._book.run("Check the result")
+
+    def _require_same_server(self, servers: Sequence[Machine]) -> None:
+        self._wait_for_writes()
+        if [self._is_active(server) for server in servers] != [True, False]:
+            raise Failed("Vault's active server has changed")
 
     def _start(self, servers: Sequence[Machine]) -> None:
         storage = self._book.listings(_SECTION)[0].replace("PASSWORD", PASSWORD)
