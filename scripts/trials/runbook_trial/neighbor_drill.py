@@ -64,8 +64,9 @@ class NeighborDrill:
             connections = self._connect(_BALANCER, 80)
             self._firewalld(connections)
             self._radvd()
+            last_move = time.monotonic()
             self._kube_proxy(connections)
-            self._at_rest()
+            self._at_rest(last_move)
 
     def _create(self) -> None:
         cluster = self._cluster
@@ -213,9 +214,10 @@ class NeighborDrill:
         ready = f"curl -fsk -H 'Authorization: Bearer {token}' https://127.0.0.1:6443/readyz"
         wait_until("kube-apiserver", lambda: server.run(ready).status == 0, 90)
 
-    def _at_rest(self) -> None:
+    def _at_rest(self, last_move: float) -> None:
         print("==> At rest, the ruleset's generation does not change", flush=True)
-        time.sleep(3)
+        # A former holder removes its fence at the first announcement after two minutes.
+        time.sleep(max(3, last_move + 160 - time.monotonic()))
         before = [_generation(host) for host in self._cluster.hosts]
         time.sleep(20)
         after = [_generation(host) for host in self._cluster.hosts]
