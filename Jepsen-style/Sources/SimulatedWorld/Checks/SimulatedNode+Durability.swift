@@ -1,7 +1,9 @@
 internal import Determinism
 internal import Exemptions
 internal import PeerProtocol
+internal import RaftCore
 internal import RaftTypes
+internal import Replica
 
 extension SimulatedNode {
   /// Checks that outgoing acknowledgments and votes are backed by durable state (Raft §5.2, §5.3).
@@ -54,7 +56,11 @@ extension SimulatedNode {
       throw SimulationViolation(
         "\(id) votes for \(candidate) in \(term), its disk says \(hardState)")
     }
-    if let other = votes[term], other != candidate {
+    if let index = termsOfFormerDisks.firstIndex(of: term),
+      process?.replica.state.core.membership?.members[id]?.incarnation == incarnation
+    {
+      termsOfFormerDisks.remove(at: index)
+    } else if let other = votes[term], other != candidate {
       throw SimulationViolation("\(id) votes for \(other) and for \(candidate) in \(term)")
     }
     votes[term] = candidate

@@ -37,6 +37,9 @@ final class SimulatedNode {
   var hardState = HardState.blank
   /// The node's vote in each term, across restarts. It must never vote twice in a term (pitfall 2).
   var votes = SortedMap<Term, NodeID>()
+  /// The terms in which a former disk has voted. The configuration identifies a voter by its disk,
+  /// so the new one may vote in them once it has been admitted.
+  var termsOfFormerDisks: [Term] = []
   /// Nil for a witness, and if the VIP is a loopback socket.
   var host: SimulatedHost?
   /// The highest index acknowledged to each term's leader, across restarts.
@@ -102,6 +105,7 @@ final class SimulatedNode {
     synced = .origin
     replacedFrom = nil
     hardState = .blank
+    termsOfFormerDisks = Array(votes.keys)
     lastConfiguration = nil
     logEndBeforeRollback = nil
   }
