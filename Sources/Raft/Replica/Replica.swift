@@ -685,8 +685,11 @@ extension Replica {
   package func isServing(_ address: IPAddress) -> Bool { servedServiceAddresses.contains(address) }
 
   package var servedServiceAddresses: [IPAddress] {
-    services.held.filter(services.isServing)
-      .flatMap { state.store.services.entries[$0]?.service.addresses ?? [$0] }
+    services.held.filter(services.isServing).flatMap { definition(of: $0)?.addresses ?? [$0] }
+  }
+
+  package func definition(of address: IPAddress) -> ServiceAddress? {
+    services.definition(of: address, state)
   }
 
   /// The condition of each service address. Nil except on the leader.
@@ -699,7 +702,7 @@ extension Replica {
   package var addressPins: SortedMap<IPAddress, Bool> { services.pins(state) }
   package var rejectedPins: [IPAddress] { services.rejectedPins(at: state.now) }
   package var heldServiceAddresses: [IPAddress] {
-    services.held.flatMap { state.store.services.entries[$0]?.service.addresses ?? [] }
+    services.held.flatMap { definition(of: $0)?.addresses ?? [] }
   }
 
   var ownReport: NodeStatusReport {

@@ -192,6 +192,27 @@ struct AddressPinTests {
     #expect(hosted == (isFormerGroupRemoved ? [service] : [service, former]))
   }
 
+  @Test("after a forced pin, readiness follows the group in the unapplied log")
+  mutating func readinessOfGroup() throws {
+    let (left, joined) = (
+      ServiceAddressTestCluster.address(112), ServiceAddressTestCluster.address(113)
+    )
+    var service = ServiceAddressTestCluster.service(101)
+    service.options.group = [left]
+    cluster.change(.redefine(service, ifVersion: nil))
+    cluster.advance(.seconds(2))
+    _ = cluster.replicas.call(try #require(cluster.replicas.leader), .takeSnapshot)
+    cluster.advance(.seconds(1))
+    service.options.group = [joined]
+    cluster.change(.redefine(service, ifVersion: nil))
+    cluster.advance(.seconds(2))
+    let survivor = restartAlone()
+    let applied = cluster.replicas[survivor].replica.store.services.entries[address]
+    try #require(applied?.service.options.group == [left])
+    #expect(force(on: survivor) == "done")
+    #expect(cluster.replicas[survivor].replica.servedServiceAddresses == [address, joined])
+  }
+
   @Test("a forced pin needs root, even if only the unapplied log enables authentication")
   mutating func permissions() {
     let record = PasswordRecord(salt: [1], cost: 1, passes: 1, publicKey: [1])

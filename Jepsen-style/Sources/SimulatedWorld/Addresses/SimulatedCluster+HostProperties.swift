@@ -16,7 +16,7 @@ extension SimulatedCluster {
     schedule(at: now + .milliseconds(250)) { [unowned self] in
       fleet?.exclusivity.sample([HostFleet.vip] + serviceAddresses.flatMap(\.addresses))
       fleet?.reachability.sample(nodes.flatMap(statusClaims), at: now) {
-        nodes[$0].process?.replica.state.store.services.entries[$1]?.service
+        nodes[$0].process?.replica.definition(of: $1)
       }
       scheduleObservation()
     }

@@ -19,7 +19,7 @@ struct ForcedPinCoordinator: Sendable {
   private var pending: [Request] = []
   private var preview: AddressTablePreview?
   /// Definitions from the unapplied log, which the host uses until the store has caught up.
-  private var definitions = SortedMap<IPAddress, ServiceAddress>()
+  private(set) var definitions = SortedMap<IPAddress, ServiceAddress>()
   private var definitionsIndex = LogIndex.zero
   private(set) var nextDeadline = Instant.distantFuture
   /// The addresses according to the whole log, if this node has restarted and finds no leader. It

@@ -95,6 +95,11 @@ struct ServiceAddressController: Sendable {
 
   var held: [IPAddress] { holder.held }
 
+  /// The definition that the host uses. After a forced pin, the store's may be older.
+  func definition(of address: IPAddress, _ node: ReplicaState) -> ServiceAddress? {
+    forcedPins.definitions[address] ?? node.store.services.entries[address]?.service
+  }
+
   func isServing(_ address: IPAddress) -> Bool { holder.isServing(address) }
 
   func isSound(_ address: IPAddress) -> Bool { holder.isSound(address) }
