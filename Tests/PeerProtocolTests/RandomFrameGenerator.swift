@@ -231,6 +231,7 @@ struct RandomFrameGenerator {
     var report = PeerProbe.Report()
     report.syncTime = .microseconds(random.below(1 << 32))
     report.slowdown = .microseconds(random.below(1 << 32))
+    report.relayedSlowdown = .microseconds(random.below(1 << 32))
     report.isAvoided = random.chance(1, in: 2)
     if report.isAvoided { report.link = LinkProblem(.loss, random.below(100)) }
     return report

@@ -53,6 +53,22 @@ struct SlownessTests {
     #expect(replicas[leader].addressActions.contains(.drain))
   }
 
+  @Test(
+    "a slow leader that reaches only a witness hands over through it, if a voter is faster",
+    arguments: [true, false])
+  mutating func throughWitness(isOtherRunning: Bool) {
+    let (witness, other) = (followers[0], followers[1])
+    replicas.kill(witness)
+    replicas.start(witness) { $0.isWitness = true }
+    replicas.advance(.seconds(2))
+    replicas.cutLinks = [[UInt64(leader), UInt64(other)], [UInt64(other), UInt64(leader)]]
+    if !isOtherRunning { replicas.kill(other) }
+    replicas[leader].storage.syncTime = .milliseconds(100)
+    replicas.advance(.seconds(60))
+    #expect(replicas.leader == (isOtherRunning ? other : leader))
+    #expect(replicas[leader].replica.slowHandovers == (isOtherRunning ? 1 : 0))
+  }
+
   @Test("health.moves: off reports a slow leader, and moves nothing")
   mutating func movesOff() throws {
     (replicas, leader, followers) = Self.cluster { $0.movesFromSlowNodes = false }
@@ -100,6 +116,21 @@ struct SlownessTests {
     #expect(replicas.elect() == healthy)
     replicas.advance(.seconds(30))
     #expect(!replicas[slow].replica.isAvoided)
+  }
+
+  @Test("a planned handover goes to a recently slow follower if the other cannot catch up")
+  mutating func laggingSuccessor() {
+    let (recovered, lagging) = (followers[0], followers[1])
+    replicas[recovered].storage.syncTime = .milliseconds(40)
+    replicas.advance(.seconds(20))
+    replicas[recovered].storage.syncTime = .zero
+    replicas.advance(.seconds(15))
+    replicas[lagging].storage.isStalled = true
+    _ = replicas.call(leader, .put("a", "1"))
+    #expect(replicas[leader].replica.core.successor == NodeID(UInt64(lagging)))
+    _ = replicas.call(leader, .transferLeadership(to: nil))
+    replicas.advance(.seconds(1))
+    #expect(replicas.leader == recovered)
   }
 
   @Test("a disk that hangs in an idle cluster lowers the tolerance")

@@ -20,6 +20,9 @@ package enum PeerProbe: Hashable, Sendable {
     /// The delay that slow nodes and links would add to a write if the sender led. Nil if it should
     /// not lead.
     package var leaderSlowdown: TimeSpan?
+    /// From a sender that should not lead: the same for the best voter to which it could pass
+    /// leadership on. The receiver may have no link to that voter.
+    package var relayedSlowdown: TimeSpan?
     package var isAvoided = false
     /// The sender's finding about its link to the receiver.
     package var link: LinkProblem?
@@ -45,7 +48,7 @@ package enum PeerProbe: Hashable, Sendable {
       writer.write(UInt8(3))
       for span in [
         report.syncTime, report.schedulingDelay, report.fastestRoundTrip, report.slowdown,
-        report.leaderSlowdown,
+        report.leaderSlowdown, report.relayedSlowdown,
       ] {
         // The width keeps the receiver's arithmetic from overflowing.
         writer.write(optional: span) { $0.write(UInt32(clamping: $1.nanoseconds / 1000)) }
@@ -68,7 +71,8 @@ package enum PeerProbe: Hashable, Sendable {
       var report = Report()
       (report.syncTime, report.schedulingDelay) = (try span(), try span())
       (report.fastestRoundTrip, report.slowdown) = (try span(), try span() ?? .zero)
-      (report.leaderSlowdown, report.isAvoided) = (try span(), try reader.readBool())
+      (report.leaderSlowdown, report.relayedSlowdown) = (try span(), try span())
+      report.isAvoided = try reader.readBool()
       report.link = LinkProblem(text: try reader.readText(limit: 32))
       self = .report(report)
     case let tag: throw .unknown("probe kind", value: UInt64(tag))

@@ -248,6 +248,16 @@ struct MembershipPitfallTests {
     #expect(!harness.node.hasPassed(n2, probe))
   }
 
+  @Test("pitfall 3: a member on another disk is no successor, and no spare voter")
+  func successorOnReplacedDisk() throws {
+    var harness = SingleNodeHarness()
+    try harness.becomeLeaderAndCommit()
+    try harness.acknowledgeHeartbeat(from: n2)
+    #expect(harness.node.successor == n2 && harness.node.votersInStep.contains(n2))
+    try harness.step(.peerDisk(n2, DiskIncarnation(77)))
+    #expect(harness.node.successor != n2 && !harness.node.votersInStep.contains(n2))
+  }
+
   @Test("pitfall 3: a new leader ignores incarnations that it saw as a follower")
   func staleIncarnationReport() throws {
     var harness = SingleNodeHarness()

@@ -10,7 +10,8 @@ extension RaftNode {
   public var votersInStep: [NodeID] {
     guard case .leader(let leadership) = role, let membership else { return [] }
     return membership.members.keys.filter { peer in
-      guard membership.isVoter(peer) else { return false }
+      // A new disk can store entries before the configuration has it, but cannot vote.
+      guard membership.isVoter(peer), changedDisks[peer] == nil else { return false }
       if peer == id { return log.durable >= leadership.lagThreshold.requiredIndex }
       guard let progress = leadership.progress[peer], let contact = progress.contact else {
         return false

@@ -60,17 +60,28 @@ extension RaftNode {
   }
 
   /// The voter that a transfer without a target would choose now.
-  package var successor: NodeID? { role.leadership.flatMap(bestSuccessor) }
+  package var successor: NodeID? { role.leadership.flatMap { bestSuccessor($0) } }
+
+  /// The same, among the voters that are fit to lead and have passed `probe`.
+  package func fitSuccessor(passing probe: LivenessProbe) -> NodeID? {
+    guard case .leader(let leadership) = role else { return nil }
+    return bestSuccessor(leadership) {
+      leadership.progress[$0]?.isFit == true && hasPassed($0, probe)
+    }
+  }
 
   /// Picks a successor among the recently active voters. It prefers voters that report being fit to
   /// lead (`isFit`), then fallbacks, then those that are not `avoided`, then the longest log, then
   /// the lowest ID.
-  func bestSuccessor(_ leadership: CopyOnWriteBox<LeaderState>) -> NodeID? {
+  func bestSuccessor(
+    _ leadership: CopyOnWriteBox<LeaderState>, where isCandidate: (NodeID) -> Bool = { _ in true }
+  ) -> NodeID? {
     var best: (id: NodeID, rank: Int, match: LogIndex)?
     for (peer, progress) in leadership.progress where membership?.isVoter(peer) == true {
-      guard let contact = progress.contact, now < contact + settings.electionLeast else {
-        continue
-      }
+      // A voter on a new disk cannot campaign until the configuration has that disk.
+      guard let contact = progress.contact, now < contact + settings.electionLeast,
+        changedDisks[peer] == nil, isCandidate(peer)
+      else { continue }
       let rank =
         (progress.isFit ? 4 : progress.isFallback ? 2 : 0) + (avoided.contains(peer) ? 0 : 1)
       if let best, (best.rank, best.match) >= (rank, progress.match) { continue }

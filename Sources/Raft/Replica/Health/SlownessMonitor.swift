@@ -99,7 +99,8 @@ struct SlownessMonitor: Sendable {
   }
 
   private func wouldLeadBetter(_ peer: NodeID) -> Bool {
-    links[peer]?.report?.leaderSlowdown.map { leaderSlowdown > $0 * 2 } ?? false
+    let theirs = links[peer]?.report.flatMap { $0.leaderSlowdown ?? $0.relayedSlowdown }
+    return theirs.map { leaderSlowdown > $0 * 2 } ?? false
   }
 
   private func send(probing probed: [NodeID], _ node: inout ReplicaState) {
@@ -113,8 +114,14 @@ struct SlownessMonitor: Sendable {
     }
     report.isAvoided = record.isAvoided(at: node.now)
     if node.core.isFit, !report.isAvoided { report.leaderSlowdown = leaderSlowdown }
+    // A witness or a drained node hands over as soon as it leads.
+    let relays =
+      !node.core.isFit && !report.isAvoided && !node.core.hasFailedDisk && !node.isLeaving
     for (peer, link) in links {
       report.link = link.ownProblem
+      let others = probed.filter { relays && $0 != peer }
+      let best = others.compactMap { links[$0]?.report?.leaderSlowdown }.min()
+      report.relayedSlowdown = best.map { max($0, leaderSlowdown) }
       node.send(.probe(.report(report)), to: peer)
     }
     for peer in probed { node.send(.probe(.request(sentAt: node.now)), to: peer) }

@@ -64,6 +64,8 @@ struct LeaderHandover: Sendable {
     _ probe: LivenessProbe, _ vip: VIPController, _ node: inout ReplicaState
   ) -> LeaderTransferOutcome? {
     let isOverdue = node.now >= nextDeadline
+    // A voter that was slow recently is a better successor than one that cannot catch up.
+    if isOverdue, target == nil { target = node.core.fitSuccessor(passing: probe) }
     guard let successor = target ?? node.core.successor, node.core.hasPassed(successor, probe)
     else { return isOverdue ? end(.abandoned) : nil }
     if vip.isHeld {
