@@ -176,20 +176,29 @@ extension EndToEnd {
         let done = try await cluster.kvctl(restore + ["-o", "json"])
         #expect(done.output.contains(#""skipped_leased":1"#), "\(done)")
 
-        try cluster.signal(1, SIGSTOP)
-        let run = try cluster.launch(ExecutablePaths.find().kvctl, restore)
-        _ = try await eventually("kvctl handles SIGINT") {
-          let status = TextFile.read("/proc/\(run.process.pid)/status").split(separator: "\n")
-          let mask = status.first { $0.hasPrefix("SigCgt:") }.flatMap {
-            UInt64($0.suffix(16), radix: 16)
-          }
-          return (mask ?? 0) & 1 << (SIGINT - 1) != 0 ? true : nil
+        // Signals are asynchronous, so on a busy machine the restore can finish first.
+        let stopped = try await eventually("the restore is interrupted") {
+          let result = try await interrupt(restore, on: cluster)
+          return result.code == 0 ? nil : result
         }
-        run.process.signal(SIGINT)
-        try cluster.signal(1, SIGCONT)
-        let stopped = try await run.finish()
         #expect(stopped.code == 1 && stopped.errors.contains("interrupted: restored"), "\(stopped)")
       }
+    }
+
+    /// Sends SIGINT to kvctl while it waits for node 1.
+    private func interrupt(_ arguments: [String], on cluster: Cluster) async throws
+      -> Cluster.CommandResult
+    {
+      try cluster.signal(1, SIGSTOP)
+      let run = try cluster.launch(ExecutablePaths.find().kvctl, arguments)
+      _ = try await eventually("kvctl handles SIGINT") {
+        let status = TextFile.read("/proc/\(run.process.pid)/status").split(separator: "\n")
+        let caught = status.first { $0.hasPrefix("SigCgt:") }?.suffix(16) ?? ""
+        return (UInt64(caught, radix: 16) ?? 0) & 1 << (SIGINT - 1) != 0 ? true : nil
+      }
+      run.process.signal(SIGINT)
+      try cluster.signal(1, SIGCONT)
+      return try await run.finish()
     }
 
     @Test("a restore that stops halfway says so, and can be repeated")
