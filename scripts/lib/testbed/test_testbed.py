@@ -30,7 +30,8 @@ def setUpModule() -> None:
 
 class TranscriptTests(unittest.TestCase):
     def run_example(self, command: str, shown: str, printed: str, status: int = 0) -> None:
-        Example(Path("page"), "", "", command, 0, shown.split("\n")).run(lambda _: (status, printed))
+        example = Example(Path("page"), "", "", command, 0, shown.split("\n"))
+        example.run(lambda _: (status, printed))
 
     def test_numbers_that_vary_may_differ(self) -> None:
         self.run_example("put", "revision 2 in 5 ms", "revision 30 in 1.5 s")
