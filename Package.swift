@@ -200,12 +200,13 @@ let ioTargets: [Target] = [
       "NetworkTypes", "NodeRuntime", "PeerProtocol", "DurableFiles", "BlockingWork",
     ], external: nio + tls + log + ["CProcess"]),
   library(
-    "Sources/Server/PeerSockets", base + ["NetworkTypes", "PeerProtocol"], external: nio + log),
+    "Sources/Server/PeerSockets", base + ["LoopEnvironment", "NetworkTypes", "PeerProtocol"],
+    external: nio + log),
   library(
     "Sources/Server/NodeRuntime",
     base + [
       "ClientProtocol", "EntryFormat", "RaftCore", "WriteAheadLog", "KeyValueStore", "PeerProtocol",
-      "VirtualIP", "Replica", "Backups", "BlockingWork",
+      "VirtualIP", "Replica", "Backups", "BlockingWork", "LoopEnvironment",
     ], external: nio + concurrency + log + ["CProcess"]),
   library(
     "Sources/Server/Credentials",

@@ -1,6 +1,8 @@
 import ClientProtocol
+import Glibc
 import NIOCore
 import NIOEmbedded
+import NIOPosix
 import RaftTypes
 import Testing
 
@@ -52,6 +54,25 @@ struct NodeQueryTests {
     query.request { results.append($0) }
     fetches.last?(.success(2))
     #expect(results == [.success(2)])
+  }
+
+  @Test("a fetch that completes after a stall of the loop does not time out afterwards")
+  func stalledLoop() async throws {
+    let loop = MultiThreadedEventLoopGroup.singleton.next()
+    let second = try await loop.flatSubmit {
+      let query = QueryCoalescer<Int>(on: loop, timeout: .milliseconds(5)) { finish in
+        loop.assumeIsolated().scheduleTask(in: .milliseconds(1)) { finish(.success(1)) }
+      }
+      let result = loop.makePromise(of: Outcome.self)
+      query.request { _ in }
+      loop.assumeIsolated().scheduleTask(in: .milliseconds(10)) {
+        query.request { result.succeed($0) }
+      }
+      // All three timers are now due at once.
+      usleep(20_000)
+      return result.futureResult
+    }.get()
+    #expect(second == .success(1))
   }
 
   @Test("a flood is served by few fetches")

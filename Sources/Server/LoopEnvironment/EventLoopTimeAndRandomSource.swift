@@ -12,7 +12,7 @@ package final class EventLoopTimeAndRandomSource: TimeAndRandomSource {
 
   package func schedule(after delay: TimeSpan, _ body: @escaping () -> Void) -> () -> Void {
     let delay = TimeAmount.nanoseconds(Int64(clamping: delay.nanoseconds))
-    return loop.assumeIsolated().scheduleTask(in: delay) { body() }.cancel
+    return loop.scheduleTimer(in: delay, body).cancel
   }
 
   /// Uses the system's cryptographic generator.

@@ -1,6 +1,7 @@
 internal import BinaryCodec
 internal import Determinism
 internal import Glibc
+internal import LoopEnvironment
 internal import NIOCore
 internal import NIOPosix
 internal import PeerProtocol
@@ -201,7 +202,7 @@ final class OutgoingPeerLink {
     if case .stopped = state { return false }
     let delay = hub.jitter { self.backOff.next(&$0) }
     state = .backingOff(
-      hub.eventLoop.assumeIsolated().scheduleTask(in: delay.amount) { self.dial() })
+      hub.eventLoop.scheduleTimer(in: delay.amount) { self.dial() })
     return true
   }
 
@@ -248,7 +249,7 @@ final class OutgoingPeerLink {
       configuration: hub.view.configuration, address: hub.ownAddress)
     var writer = ByteWriter()
     Handshake.write(hello, to: &writer)
-    let deadline = hub.eventLoop.assumeIsolated().scheduleTask(in: hub.timing.handshake.amount) {
+    let deadline = hub.eventLoop.scheduleTimer(in: hub.timing.handshake.amount) {
       self.abortHandshake(on: channel, self.unreachable("the handshake timed out"))
     }
     state = .handshaking(channel, deadline: deadline)

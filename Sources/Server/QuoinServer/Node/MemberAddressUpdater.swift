@@ -2,6 +2,7 @@ import ClientProtocol
 import Determinism
 import HTTPAPI
 import Logging
+import LoopEnvironment
 import NIOCore
 import NIOPosix
 import NodeRuntime
@@ -53,7 +54,7 @@ final class MemberAddressUpdater {
   private func poll() {
     reconcile()
     guard !isStopped else { return }
-    next = loop.assumeIsolated().scheduleTask(in: Self.pollInterval) { [weak self] in self?.poll() }
+    next = loop.scheduleTimer(in: Self.pollInterval) { [weak self] in self?.poll() }
   }
 
   private func reconcile() {

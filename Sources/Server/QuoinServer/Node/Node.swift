@@ -198,7 +198,7 @@ final class Node: RunningNode {
 
   private func watchMemory() {
     checkMemory()
-    nextMemoryCheck = loop.assumeIsolated().scheduleTask(in: memory.interval) { [weak self] in
+    nextMemoryCheck = loop.scheduleTimer(in: memory.interval) { [weak self] in
       self?.watchMemory()
     }
   }

@@ -5,6 +5,7 @@ internal import Determinism
 import EntryFormat
 import KeyValueStore
 import Logging
+import LoopEnvironment
 import NIOCore
 import NodeRuntime
 import PosixStorage
@@ -86,7 +87,7 @@ final class NodeBackupScheduler {
     // Schedule the next tick 5 ms after the next full wall-clock second, so that its linearizable
     // read (see `confirm()`) covers all writes of the preceding second.
     let wait = 1005 - Int64(BackupBatch.wallClock.milliseconds % 1000)
-    next = loop.assumeIsolated().scheduleTask(in: .milliseconds(wait)) { [weak self] in
+    next = loop.scheduleTimer(in: .milliseconds(wait)) { [weak self] in
       self?.tick()
     }
   }
@@ -123,7 +124,7 @@ final class NodeBackupScheduler {
   ) {
     command?.poll(version, now: loop.now)
     if command?.isFinished(version) == false, loop.now < deadline {
-      loop.assumeIsolated().scheduleTask(in: .milliseconds(20)) {
+      loop.scheduleTimer(in: .milliseconds(20)) {
         self.finishCopy(of: version, by: deadline, done)
       }
       return

@@ -5,6 +5,7 @@ internal import ClientServices
 import Determinism
 import Glibc
 import KeyValueStore
+import LoopEnvironment
 import NIOConcurrencyHelpers
 import NIOCore
 import NIOPosix
@@ -57,7 +58,7 @@ final class ProcessStatusReporter {
 
   func start() {
     report()
-    next = loop.assumeIsolated().scheduleTask(in: .seconds(1)) { [weak self] in self?.start() }
+    next = loop.scheduleTimer(in: .seconds(1)) { [weak self] in self?.start() }
   }
 
   func stop() { next?.cancel() }

@@ -1,6 +1,7 @@
 import ClientProtocol
 import ClientServices
 import Determinism
+import LoopEnvironment
 import NIOCore
 import NodeRuntime
 
@@ -48,7 +49,7 @@ final class QueryCoalescer<Value> {
 
   private func startFetch() {
     swap(&current, &next)
-    let timer = timeout.map { loop.assumeIsolated().scheduleTask(in: $0) { self.timeOut() } }
+    let timer = timeout.map { loop.scheduleTimer(in: $0) { self.timeOut() } }
     let start = budget == nil ? nil : BootClock.threadTime
     fetch { result in
       timer?.cancel()

@@ -1,5 +1,6 @@
 import Glibc
 import HTTPAPI
+import LoopEnvironment
 import NIOCore
 import NetworkTypes
 
@@ -52,6 +53,6 @@ final class StandbyVIPListener {
     guard reason != nil, !isStopped else { return }
     // Close the listeners that succeeded, because the retry binds all addresses again.
     listeners.closeVirtualAddress()
-    retryTask = loop.assumeIsolated().scheduleTask(in: Self.retryInterval) { _ = self.start() }
+    retryTask = loop.scheduleTimer(in: Self.retryInterval) { _ = self.start() }
   }
 }
