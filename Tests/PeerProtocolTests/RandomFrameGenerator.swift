@@ -232,6 +232,7 @@ struct RandomFrameGenerator {
     report.syncTime = .microseconds(random.below(1 << 32))
     report.slowdown = .microseconds(random.below(1 << 32))
     report.relayedSlowdown = .microseconds(random.below(1 << 32))
+    report.commit = LogIndex(random.below(1 << 60))
     report.isAvoided = random.chance(1, in: 2)
     if report.isAvoided { report.link = LinkProblem(.loss, random.below(100)) }
     return report

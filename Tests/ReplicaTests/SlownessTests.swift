@@ -54,19 +54,22 @@ struct SlownessTests {
   }
 
   @Test(
-    "a slow leader that reaches only a witness hands over through it, if a voter is faster",
-    arguments: [true, false])
-  mutating func throughWitness(isOtherRunning: Bool) {
+    "a slow leader that reaches only a witness hands over through it, unless the voter lags far",
+    arguments: [(true, 1), (true, 20), (false, 1)])
+  mutating func throughWitness(isOtherRunning: Bool, lagMiB: Int) {
     let (witness, other) = (followers[0], followers[1])
     replicas.kill(witness)
     replicas.start(witness) { $0.isWitness = true }
     replicas.advance(.seconds(2))
     replicas.cutLinks = [[UInt64(leader), UInt64(other)], [UInt64(other), UInt64(leader)]]
     if !isOtherRunning { replicas.kill(other) }
+    let value = String(repeating: "x", count: 1 << 19)
+    for key in 0..<lagMiB * 2 { _ = replicas.call(leader, .put("\(key)", value)) }
     replicas[leader].storage.syncTime = .milliseconds(100)
     replicas.advance(.seconds(60))
-    #expect(replicas.leader == (isOtherRunning ? other : leader))
-    #expect(replicas[leader].replica.slowHandovers == (isOtherRunning ? 1 : 0))
+    let moves = isOtherRunning && lagMiB < 16
+    #expect(replicas.leader == (moves ? other : leader))
+    #expect(replicas[leader].replica.slowHandovers == (moves ? 1 : 0))
   }
 
   @Test("health.moves: off reports a slow leader, and moves nothing")

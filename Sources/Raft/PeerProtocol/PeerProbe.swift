@@ -1,6 +1,7 @@
 internal import BinaryCodec
 package import ClientProtocol
 package import Determinism
+package import RaftTypes
 
 /// The messages with which members measure their links and compare their speed (decision 83).
 package enum PeerProbe: Hashable, Sendable {
@@ -23,6 +24,7 @@ package enum PeerProbe: Hashable, Sendable {
     /// From a sender that should not lead: the same for the best voter to which it could pass
     /// leadership on. The receiver may have no link to that voter.
     package var relayedSlowdown: TimeSpan?
+    package var commit = LogIndex.zero
     package var isAvoided = false
     /// The sender's finding about its link to the receiver.
     package var link: LinkProblem?
@@ -53,6 +55,7 @@ package enum PeerProbe: Hashable, Sendable {
         // The width keeps the receiver's arithmetic from overflowing.
         writer.write(optional: span) { $0.write(UInt32(clamping: $1.nanoseconds / 1000)) }
       }
+      writer.write(report.commit.number)
       writer.write(report.isAvoided)
       writer.write(text: report.link?.text ?? "")
     }
@@ -72,6 +75,7 @@ package enum PeerProbe: Hashable, Sendable {
       (report.syncTime, report.schedulingDelay) = (try span(), try span())
       (report.fastestRoundTrip, report.slowdown) = (try span(), try span() ?? .zero)
       (report.leaderSlowdown, report.relayedSlowdown) = (try span(), try span())
+      report.commit = LogIndex(try reader.readUInt64())
       report.isAvoided = try reader.readBool()
       report.link = LinkProblem(text: try reader.readText(limit: 32))
       self = .report(report)

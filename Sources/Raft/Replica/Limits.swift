@@ -120,6 +120,9 @@ package struct Limits: Hashable, Sendable {
   static let lossSeconds = 15
   /// The mean delay of a round trip at 10 % loss, with TCP's least retransmission timeout.
   static let lossSlowdown = TimeSpan.milliseconds(40)
+  /// Leadership passes through a witness only to a voter that lacks at most this much. Nobody holds
+  /// the VIP while that voter catches up, which is worse than slow writes if it takes long.
+  static let relayedCatchUpBytes = 16 << 20
   /// Stands for the delay of a disk, link or node that has failed.
   static let failureSlowdown = TimeSpan.seconds(60)
   /// For how many rounds a node must be slow until it is avoided, and until it hands over.

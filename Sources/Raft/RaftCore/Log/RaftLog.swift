@@ -70,6 +70,12 @@ public struct RaftLog: Hashable, Sendable {
     return slots[offset(of: index)]
   }
 
+  /// The size of the entries after `index`, or nil if some of them were compacted.
+  package func bytes(after index: LogIndex) -> Int? {
+    guard index >= base.index else { return nil }
+    return index < last.index ? slots.weight(of: offset(of: index.next)..<slots.count) : 0
+  }
+
   /// The size of the entry at `index`, even if its body was evicted. `index` must be in the log.
   func weight(at index: LogIndex) -> Int {
     slots.weight(of: offset(of: index)..<offset(of: index) + 1)

@@ -114,17 +114,26 @@ struct SlownessMonitor: Sendable {
     }
     report.isAvoided = record.isAvoided(at: node.now)
     if node.core.isFit, !report.isAvoided { report.leaderSlowdown = leaderSlowdown }
-    // A witness or a drained node hands over as soon as it leads.
+    report.commit = node.core.commit
+    // A witness or a drained node hands over as soon as it leads, and its successor has caught up.
     let relays =
       !node.core.isFit && !report.isAvoided && !node.core.hasFailedDisk && !node.isLeaving
     for (peer, link) in links {
       report.link = link.ownProblem
       let others = probed.filter { relays && $0 != peer }
-      let best = others.compactMap { links[$0]?.report?.leaderSlowdown }.min()
+      let best = others.compactMap { links[$0]?.report }
+        .filter { Self.bytes(after: $0.commit, node) <= Limits.relayedCatchUpBytes }
+        .compactMap(\.leaderSlowdown).min()
       report.relayedSlowdown = best.map { max($0, leaderSlowdown) }
       node.send(.probe(.report(report)), to: peer)
     }
     for peer in probed { node.send(.probe(.request(sentAt: node.now)), to: peer) }
+  }
+
+  /// About how much this node would have to send to a follower whose log ends at `index`.
+  private static func bytes(after index: LogIndex, _ node: ReplicaState) -> Int {
+    node.core.log.bytes(after: index) ?? node.core.log.bytes
+      + Int(node.store.statistics.keyValueBytes)
   }
 
   private mutating func giveWay(_ handover: inout LeaderHandover, _ node: inout ReplicaState) {
