@@ -141,9 +141,11 @@ package struct SitePromotion {
   package func run() async throws -> [String] {
     let isService = node.isInstalled && SystemdController.isPresent
     if isService { try await SystemdController.stop() }
-    do { try rewrite() } catch {
-      if isService { try? await SystemdController.start() }
-      throw error
+    do { try rewrite() } catch let failure {
+      do { if isService { try await SystemdController.start() } } catch {
+        throw CommandFailure("\(failure); the node was stopped and did not start again: \(error)")
+      }
+      throw failure
     }
     if isService { try await SystemdController.start() }
     let address = plan.membership.members[NodeID(node.id)]?.clientAddress ?? ""
