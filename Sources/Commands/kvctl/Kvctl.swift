@@ -84,6 +84,12 @@ struct Kvctl: AsyncParsableCommand {
 
   /// Parses the arguments, excluding the program name, into a command.
   static func parsed(_ arguments: [String]) throws -> any ParsableCommand {
-    try parseAsRoot(PutArgumentSanitizer.ordered(LeadingOptionReorderer.moved(arguments)))
+    let arguments = LeadingOptionReorderer.moved(arguments)
+    // The parser keeps only the last value, and the command would seem to have covered them all.
+    let prefixes = arguments.prefix { $0 != "--" }.count { $0.prefix { $0 != "=" } == "--prefix" }
+    guard prefixes < 2 else {
+      throw ValidationError("Specify --prefix only once, and run the command for each prefix.")
+    }
+    return try parseAsRoot(PutArgumentSanitizer.ordered(arguments))
   }
 }

@@ -144,20 +144,30 @@ extension EndToEnd {
       try await Cluster.use(nodes: 1) { cluster in
         let (file, cut) = (cluster.scratch.path + "/saved", cluster.scratch.path + "/cut")
         for key in ["a/1", "a/2", "b"] { try await cluster.client.put(key, "old") }
+        #expect(try await cluster.ctl("snapshot", "save").errors.contains("only on the nodes"))
         #expect(try await cluster.ctl("snapshot", "save", file).code == 0)
         for key in ["a/1", "a/3", "b"] { try await cluster.client.put(key, "new") }
         #expect(try await cluster.ctl("del", "a/2").code == 0)
         _ = try await cluster.run("/bin/sh", ["-c", "head -c 250 '\(file)' >'\(cut)'"])
         let attempts = [
           ([cut], 1), ([file, "--at", "1s"], 2), ([file + "?"], 2), ([file, "--dry-run"], 0),
+          ([file, "--prefix=b"], 2),
         ]
         for (words, code) in attempts {
           let endpoints = ["--endpoints", "\(cluster.endpoint(1))"]
           let run = try await cluster.kvctl(["restore", "--prefix", "a/"] + words + endpoints)
           #expect(run.code == code, "\(words): \(run.errors)")
         }
+        #expect(try await cluster.ctl("del", "--prefix", "a/", "--prefix", "b").code == 2)
+        let typo = try await cluster.ctl("restore", file, "--prefix", "/a")
+        #expect(typo.errors.contains("no key has this prefix"), "\(typo)")
         #expect(try await cluster.ctl("ls", "--values").output == "a/1\tnew\na/3\tnew\nb\tnew\n")
-        let done = try await cluster.ctl("restore", file, "--prefix", "a/")
+
+        // The last bytes are a second copy of the header.
+        _ = try await cluster.run("/bin/sh", ["-c", "head -c -1 '\(file)' >'\(cut)'"])
+        let verified = try await cluster.kvctl(["snapshot", "verify", cut])
+        #expect(verified.code == 1 && verified.errors.contains("can be restored"), "\(verified)")
+        let done = try await cluster.ctl("restore", cut, "--prefix", "a/")
         #expect(done.code == 0 && !done.errors.contains("--at"), "\(done.errors)")
         #expect(try await cluster.ctl("ls", "--values").output == "a/1\told\na/2\told\nb\tnew\n")
       }

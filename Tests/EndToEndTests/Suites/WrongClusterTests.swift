@@ -69,6 +69,8 @@ extension EndToEnd {
           ["cluster", "up", "--node", "2", "--data", cluster.data])
         #expect(one.code == 1 && one.errors.contains("is already in use"), "\(one.errors)")
         #expect(try await down(cluster, cluster.data).output == "nothing was running\n")
+        let typo = try await down(cluster, second + "x")
+        #expect(typo.output.isEmpty && typo.errors.contains("nothing was stopped"), "\(typo)")
         #expect(try await down(cluster, second).output == "stopped 2 nodes\n")
         #expect(try await up(cluster, cluster.data).code == 0)
         #expect(try await cluster.client.get("where") == "both")

@@ -41,7 +41,9 @@ package struct Diagnosis: Sendable {
       var problem = ClusterAssessment.Problem(
         .noStatus, statusError.message, isOutage: isMistake == false)
       if isMistake == true {
-        problem.remedy = "correct that; root on a member needs no options and no context"
+        problem.remedy =
+          "correct the login or TLS options, or run kvctl doctor as root on a member, without "
+          + "options or a context"
       }
       findings.append(Finding(problem: problem))
     }

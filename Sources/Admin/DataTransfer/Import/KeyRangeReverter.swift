@@ -49,6 +49,7 @@ package struct KeyRangeReverter {
   ) async throws {
     var current = client.range(RangeQuery(range: range)).makeAsyncIterator()
     var (old, new) = (try await before(), try await current.next())
+    if old == nil, new == nil { monitor.warn("no key has this prefix, then or now; check it") }
     while let key = [old?.key, new?.key].compactMap(\.self).min(by: {
       $0.lexicographicallyPrecedes($1)
     }) {

@@ -58,9 +58,10 @@ struct ClusterCommand: AsyncParsableCommand {
     func run() async throws {
       let directory = try Paths.absolute(dataDirectory.data)
       let paths = try LocalCluster.dataDirectories(directory)
-      if paths.isEmpty {
-        Terminal.printError(
-          "there is no cluster in \(directory); specify its directory with --data")
+      guard !paths.isEmpty else {
+        return Terminal.printError(
+          "there is no cluster in \(directory), so nothing was stopped; specify its directory "
+            + "with --data")
       }
       let (ended, killed) = try await ClusterShutdown(of: paths).finish()
       var printer = Printer()

@@ -50,7 +50,13 @@ struct RevertCommand: AsyncParsableCommand {
     let range = KeyRange.prefix(prefix.bytes)
     var before = client.range(RangeQuery(range: range, revision: past)).makeAsyncIterator()
     var reverter = KeyRangeReverter(client, isDryRun: dryRun)
-    try await reverter.run(range, as: output.format) { try await before.next() }
+    do { try await reverter.run(range, as: output.format) { try await before.next() } } catch {
+      // A relative time would mean a later revision when the command is repeated.
+      if at != nil, reverter.restored + reverter.deleted > 0 {
+        Terminal.printError("to continue, pass --revision \(past.number) instead of --at")
+      }
+      throw error
+    }
     guard !dryRun else { return }
     try output.print(["\(reverter.summary), as of revision \(past.number)"]) {
       $0.member("revision", past.number)

@@ -11,6 +11,8 @@ struct SnapshotRestoreCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "restore", abstract: "Create a cluster's data directories from a snapshot.",
     discussion: """
+      To restore keys in a running cluster, use kvctl restore FILE --prefix PREFIX instead.
+
       Without --node, creates DIR/n1, DIR/n2, … for all members. Start them with kvctl cluster \
       up, or copy them to their machines.
 

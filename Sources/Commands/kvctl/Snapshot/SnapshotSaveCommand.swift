@@ -106,6 +106,7 @@ struct SnapshotSaveCommand: AsyncParsableCommand {
     case .simple, .table:
       let text = "snapshot up to entry \(index)" + (term.map { " of term \($0)" } ?? "")
       try printer.line(text + (bytes.map { ", \(NumberFormat.bytes($0))" } ?? ""))
+      Terminal.printError("it is only on the nodes; to download it, run kvctl snapshot save FILE")
     case .json:
       var json = JSONWriter()
       json.beginObject()

@@ -26,12 +26,14 @@ struct SnapshotVerifyCommand: ParsableCommand {
   func run() throws {
     let source = try SnapshotSource(file, monitor: TerminalProgressMonitor())
     let store: Store
-    do throws(LogError) {
-      try source.check()
-      store = try source.load()
-    } catch {
+    do throws(LogError) { store = try source.load() } catch {
       throw SnapshotSource.failure(error, file)
     }
+    do throws(LogError) { try source.check() } catch .damaged(let damage) {
+      throw CommandFailure(
+        "\(file) is corrupt at byte \(damage.offset): \(damage.finding); its data is complete and "
+          + "can be restored, but save a new snapshot")
+    } catch { throw SnapshotSource.failure(error, file) }
     var printer = Printer()
     switch output.format {
     case .simple, .table: for line in Self.lines(source, store) { try printer.line(line) }
