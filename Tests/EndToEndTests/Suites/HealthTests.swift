@@ -56,8 +56,9 @@ extension EndToEnd {
         "etcdctl put app/b \(value) \(site.user) --endpoints https://\(leader) --command-timeout 3s"
       )
       async let isVIPServed = site.succeeds("\(curl) https://\(site.cluster.vip)/v1/status")
+      // Without a healthy node, an unhealthy one holds the address, so only a request can tell.
       async let isAddressDown = site.succeeds(
-        "kvctl address ls --timeout 1s >list; grep -q 10.77.0.50 list; ! ip a | grep 10.77.0.50")
+        "kvctl address ls --timeout 1s >list; grep -q 10.77.0.50 list; ! curl -m 1 10.77.0.50:9")
       async let check = site.sh("kvctl status --check")
       async let userCheck = site.sh("kvctl status --check \(client)")
       async let metrics = site.sh("\(curl) https://\(leader)/metrics")
