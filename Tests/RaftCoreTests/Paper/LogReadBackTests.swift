@@ -325,6 +325,21 @@ struct LogReadBackTests {
     #expect(harness.effects.committed.isEmpty)
   }
 
+  @Test("an entry that the start left on disk counts as corrupt if it cannot be read")
+  func unreadableUnloadedEntry() throws {
+    let entries = [SingleNodeHarness.genesis(3)] + SingleNodeHarness.entries(1, 2...3)
+    var recovered = RecoveredRaftState(
+      ballot: HardState(term: Term(1), vote: nil), incarnation: DiskIncarnation(100),
+      snapshot: nil, base: .origin, slots: entries.map(LogSlot.entry))
+    recovered.unloadedWeights = [0, UInt32(entries[1].weight)]
+    var harness = SingleNodeHarness()
+    harness.node = RaftNode(id: n1, settings: .lan, recovered: recovered, seed: 1, at: harness.now)
+    var reads = try harness.append([], after: at(1, 3), commit: 3, term: 1).recalls
+    reads += try harness.step(.timePassed).recalls
+    try harness.step(.recalled(try #require(reads.first), []))
+    #expect(harness.node.log.faulty == [LogIndex(2)])
+  }
+
   @Test("the step that applies one read requests the next")
   func severalReads() throws {
     var harness = try Self.replaying { $0.recallEntries = 1 }
