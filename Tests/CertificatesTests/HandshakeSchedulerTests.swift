@@ -23,16 +23,18 @@ struct HandshakeSchedulerTests {
     #expect(harness.finished == Array(0...5))
   }
 
-  @Test("preferred hosts go first, then started handshakes; closed connections are skipped")
-  func order() {
-    let harness = SchedulerHarness()
+  @Test(
+    "preferred and started steps go first, but starve no client; closed connections are skipped",
+    arguments: [(HandshakeScheduler.Policy.fixedShare, [0, 1, 2, 3]), (.spareTime, [0, 2, 1, 3])])
+  func order(policy: HandshakeScheduler.Policy, expected: [Int]) {
+    let harness = SchedulerHarness(policy)
     harness.exhaust()
     harness.submit(9).isCanceled = true
     for priority in HandshakeScheduler.Priority.allCases.reversed() {
       harness.submit(priority.rawValue, priority)
     }
     harness.settle()
-    #expect(harness.finished == [0, 1, 2, 3])
+    #expect(harness.finished == expected)
   }
 
   @Test("closed connections do not accumulate")

@@ -92,6 +92,8 @@ struct ScheduledHandshakeTests {
   @Test("both flights wait, and later requests do not")
   func flights() throws {
     let connection = try Connection()
+    var reports: [Bool] = []
+    connection.handler.onQueueChange = { reports.append($0.isQueued) }
     connection.harness.exhaust()
     try connection.exchange()
     #expect(connection.handler.isQueued && !connection.hasTLS)
@@ -104,6 +106,7 @@ struct ScheduledHandshakeTests {
     connection.client.writeAndFlush(ByteBuffer(string: "put"), promise: nil)
     try connection.exchange()
     #expect(connection.application.events == ["get", "put"])
+    #expect(reports == [true, false, true, false])
   }
 
   @Test(

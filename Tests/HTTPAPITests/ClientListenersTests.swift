@@ -1,3 +1,5 @@
+import ClientConnections
+import ClientProtocol
 import Dispatch
 import NIOCore
 import NIOPosix
@@ -11,7 +13,9 @@ struct ClientListenersTests {
   private final class Client {
     let socket: LoopbackClient
 
-    init(_ address: SocketAddress) throws { socket = try LoopbackClient(address) }
+    init(_ address: SocketAddress, from source: SocketAddress? = nil) throws {
+      socket = try LoopbackClient(address, from: source)
+    }
 
     func put() {
       socket.send("PUT /v1/kv/a HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\n\r\nx")
@@ -69,6 +73,35 @@ struct ClientListenersTests {
     #expect(try await server.collect(\.connectionCount) == [3 * batch, 3 * batch])
     try await server.drain()
     #expect(server.group.count(of: .regular) == 0 && !socket.hasConnections)
+  }
+
+  @Test("an address that floods busy I/O threads neither shuts out nor delays another")
+  func flood() async throws {
+    var limits = Limits()
+    (limits.connections, limits.reservedConnections, limits.lingeringConnections) = (128, 16, 0)
+    let server = try await LoopbackServer(limits, threads: Self.threads)
+    let socket = try await server.hold()
+    let unblock = await block(server)
+    let flood = try (0..<150).map { _ in try Client(socket.address) }
+    let other = try Client(socket.address, from: SocketAddress(ipAddress: "127.0.0.2", port: 0))
+    other.socket.send("GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n")
+    // Two slots in each half of the reserve are kept from the flood.
+    try await waitForAccepts(128 + 12 + 1, on: socket)
+    let next = server.servers.map { worker in
+      worker.eventLoop.submit {
+        var queue = worker.value.unadopted
+        return (0..<2).compactMap { _ in queue.popFirst()?.account.id }
+      }
+    }
+    unblock()
+    var soonest: [ClientUsage.ID] = []
+    for ids in next { soonest += try await ids.get() }
+    #expect(soonest.contains(.address("127.0.0.2")))
+    #expect(try other.status() == 200)
+    _ = consume flood
+    _ = consume other
+    try await server.drain()
+    #expect(server.group.accounts.usage.allSatisfy { $0.connections == 0 })
   }
 
   @Test("a drain serves connections that are accepted but not adopted", arguments: [true, false])

@@ -55,6 +55,21 @@ struct ConnectionReserveTests {
     #expect([.reserve, .rejected].map(regular.server.group.count) == [0, 0])
   }
 
+  @Test("a connection is not evicted for the time that its TLS handshake was queued")
+  func queuedHandshake() throws {
+    let tls = BackloggedTLS()
+    regular.server.security = tls
+    let late = try regular.openAnother()
+    try late.send([TLSDetector.handshakeRecordType])
+    regular.advance(ticks: 10)
+    tls.serve()
+    #expect(try status(regular.openAnother(), "/livez") == 503 && late.isOpen)
+    regular.advance(ticks: Limits().lingerTicks - 1)
+    #expect(late.isOpen)
+    regular.advance(ticks: 1)
+    #expect(!late.isOpen)
+  }
+
   @Test("a reserved connection becomes a regular one when there is room")
   func promotion() throws {
     let http = try regular.openAnother()

@@ -237,9 +237,20 @@ final class BackloggedTLS: ClientTLSProvider, ChannelInboundHandler {
   let allowsPlaintext = true
   let requiresClientCertificate = false
 
-  func makeTLSHandler(named _: String) -> any ChannelHandler { self }
-  func channelRead(context _: ChannelHandlerContext, data _: NIOAny) {}
-  func queuedInput(on _: any Channel) -> QueuedTLSInput? { .clientHello }
+  private(set) var preferences: [Bool] = []
+  private var onQueueChange: (QueuedTLSInput?) -> Void = { _ in }
+
+  /// Gives the newest connection's handshake its turn.
+  func serve() { onQueueChange(nil) }
+
+  func makeTLSHandler(
+    named _: String, isPreferred: Bool, onQueueChange: @escaping (QueuedTLSInput?) -> Void
+  ) -> any ChannelHandler {
+    preferences.append(isPreferred)
+    self.onQueueChange = onQueueChange
+    return self
+  }
+  func channelRead(context _: ChannelHandlerContext, data _: NIOAny) { onQueueChange(.clientHello) }
   func callerName(on _: any Channel) -> String? { nil }
   func redeemJoinToken(_: String, _: (Result<NodeEnrollment, ClientError>) -> Void) {}
   func updateCA(_: String, signature: String, _: (ClientError?) -> Void) {}

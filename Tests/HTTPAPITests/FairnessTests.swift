@@ -18,7 +18,11 @@ private final class NamedTokens: Authenticator {
   ) {
     completion(.success(.user(claimedUser(in: credential) ?? "", password: 0)))
   }
-  func logIn(_: String, password: Bytes, isStillNeeded: () -> Bool, _: Completion<AccessToken>) {}
+  func logIn(
+    _: String, password: Bytes, isStillNeeded: () -> Bool, _ completion: Completion<AccessToken>
+  ) {
+    completion(.success(AccessToken(text: "ann", expiry: 0)))
+  }
   func hash(_: Bytes, isStillNeeded: () -> Bool, _: Completion<PasswordRecord>) {}
   func isRoot(_ caller: Caller) -> Bool { caller.name == "root" }
   func hasUser(_: String) -> Bool { true }
@@ -97,16 +101,57 @@ struct FairnessTests {
     #expect(!http.isOpen && other.isOpen)
   }
 
+  @Test("a connection is not closed as anonymous between a login and the token's first use")
+  func login() throws {
+    let http = try connect { $0.connections = 1 }
+    // The reply to the login's catching up with the leader.
+    http.node.response = .put(1)
+    try http.request("POST", "/v1/login", body: Array(#"{"user":"ann","password":"p"}"#.utf8))
+    #expect(try http.response().status == 200)
+    http.advance(ticks: 10)
+    #expect(http.isOpen)
+  }
+
+  @Test("the wait for a TLS handshake does not use up the time to log in")
+  func queuedHandshake() throws {
+    let (http, tls) = (try connect { $0.connections = 2 }, BackloggedTLS())
+    try http.request("GET", "/v1/kv/a", noisy)
+    http.server.security = tls
+    let late = try http.openAnother()
+    try late.send([TLSDetector.handshakeRecordType])
+    http.advance(ticks: 10)
+    tls.serve()
+    http.advance(ticks: http.server.limits.lingerTicks - 1)
+    #expect(late.isOpen)
+    http.advance(ticks: 1)
+    #expect(!late.isOpen)
+  }
+
+  @Test("handshakes are preferred while their address has few anonymous connections")
+  func preferredHandshakes() throws {
+    // The reserve is 32, so four connections are many.
+    let (http, tls) = (try connect { $0.connections = 512 }, BackloggedTLS())
+    http.server.security = tls
+    let flood = try (0..<5).map { _ in
+      let next = try http.openAnother()
+      try next.send([TLSDetector.handshakeRecordType])
+      return next
+    }
+    #expect(tls.preferences == [true, true, true, false, false] && flood.allSatisfy(\.isOpen))
+  }
+
   @Test("an address with many connections cannot take all of the reserved ones")
   func reservedConnections() {
     var limits = HTTPAPI.Limits()
     (limits.connections, limits.reservedConnections) = (256, 32)
     let group = HTTPServerGroup(limits: limits)
-    let flooder = group.accounts[.address("192.0.2.1")]
-    while group.acquireSlot(isLocal: false, address: "192.0.2.1") != nil {
-      flooder.add(1, to: .connections)
+    func connect(from address: String) -> ConnectionSlot? {
+      let account = group.accounts[address: address]
+      defer { account.add(1, to: .connections) }
+      return group.acquireSlot(isLocal: false, isPreferred: group.hasFewConnections(account))
     }
-    #expect(group.acquireSlot(isLocal: false, address: "192.0.2.2") == .reserve)
+    while connect(from: "192.0.2.1") != nil {}
+    #expect(connect(from: "192.0.2.2") == .reserve)
   }
 
   @Test("large pages are rendered one at a time, and users take turns")

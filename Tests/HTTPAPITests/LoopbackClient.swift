@@ -12,9 +12,10 @@ struct LoopbackClient: ~Copyable {
     case data([UInt8])
   }
 
-  init(_ address: SocketAddress, receiveBuffer: Int32? = nil, timeout: TimeAmount = .seconds(5))
-    throws
-  {
+  init(
+    _ address: SocketAddress, from source: SocketAddress? = nil, receiveBuffer: Int32? = nil,
+    timeout: TimeAmount = .seconds(5)
+  ) throws {
     descriptor = socket(Int32(address.protocol.rawValue), Int32(SOCK_STREAM.rawValue), 0)
     let microseconds = Int(timeout.nanoseconds / 1000)
     var timeout = timeval(tv_sec: microseconds / 1_000_000, tv_usec: microseconds % 1_000_000)
@@ -25,6 +26,9 @@ struct LoopbackClient: ~Copyable {
       setsockopt(descriptor, SOL_SOCKET, SO_RCVBUF, &size, socklen_t(MemoryLayout<Int32>.size))
     }
     let descriptor = descriptor
+    guard source?.withSockAddr({ bind(descriptor, $0, socklen_t($1)) }) ?? 0 == 0 else {
+      throw IOError(errnoCode: errno, reason: "bind")
+    }
     let result = address.withSockAddr { connect(descriptor, $0, socklen_t($1)) }
     guard result == 0 else { throw IOError(errnoCode: errno, reason: "connect") }
   }

@@ -38,6 +38,10 @@ package final class ClientAccounts: Sendable {
     }
   }
 
+  package subscript(address address: String?) -> ClientAccount {
+    self[.address(address ?? "unknown")]
+  }
+
   /// Whoever has something to release still refers to the account.
   private static func purge(_ table: inout Table) {
     for id in Array(table.accounts.keys) {

@@ -1,3 +1,4 @@
+package import BinaryCodec
 package import ClientProtocol
 package import ClientServices
 package import NIOCore
@@ -19,14 +20,31 @@ package final class ConnectedClient {
   private let accounts: ClientAccounts
   private var user: String?
   private var isCounted = false
+  private var pendingLogins = 0
 
   package init(address: String?, _ accounts: ClientAccounts) {
     self.accounts = accounts
-    anonymous = accounts[.address(address ?? "unknown")]
+    anonymous = accounts[address: address]
     account = anonymous
   }
 
   package var hasAuthenticated: Bool { user != nil }
+
+  package var isLoggingIn: Bool { pendingLogins > 0 }
+
+  /// Exchanges a password for a token. The connection then counts as the user's, so that it is not
+  /// closed as anonymous before the token's first use.
+  package func logIn(
+    _ user: String, password: Bytes, in context: RequestContext,
+    _ completion: @escaping Completion<AccessToken>
+  ) {
+    pendingLogins += 1
+    context.onEnd { self.pendingLogins -= 1 }
+    context.logIn(user, password: password) { result in
+      if case .success = result { _ = self.identify(.user(user, password: 0)) }
+      completion(result)
+    }
+  }
 
   package func setConnected(_ isConnected: Bool) {
     guard isConnected != isCounted else { return }

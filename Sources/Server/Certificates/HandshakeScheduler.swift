@@ -8,7 +8,8 @@ package import NIOCore
 package final class HandshakeScheduler {
   /// How a loop divides its time between handshakes and other work.
   package enum Policy: Sendable {
-    /// For an I/O thread: handshakes may use all the time that established connections leave.
+    /// For an I/O thread: handshakes may use all the time that established connections leave. Any
+    /// client can be preferred there, so the preferred steps take turns with the others.
     case spareTime
     /// For the replica thread: handshakes get a fixed share, even if the thread is otherwise idle.
     case fixedShare
@@ -35,6 +36,7 @@ package final class HandshakeScheduler {
   /// The CPU time of the steps for which no pause has been completed yet.
   private var spent = TimeAmount.zero
   private var isRunning = false
+  private var wasPreferredLast = false
   private var isRenewalScheduled = false
 
   package convenience init(on loop: any EventLoop, policy: Policy = .spareTime) {
@@ -60,12 +62,18 @@ package final class HandshakeScheduler {
     runSteps()
   }
 
+  private var nextQueue: Int? {
+    let first = policy == .spareTime && wasPreferredLast ? Priority.started.rawValue : 0
+    return queues[first...].firstIndex { !$0.isEmpty } ?? queues.firstIndex { !$0.isEmpty }
+  }
+
   private func runSteps() {
     guard !isRunning else { return }
     isRunning = true
-    while spent < budget, let index = queues.firstIndex(where: { !$0.isEmpty }) {
+    while spent < budget, let index = nextQueue {
       let step = queues[index].removeFirst()
       guard !step.isCanceled else { continue }
+      wasPreferredLast = index < Priority.started.rawValue
       let start = cpuTime()
       step.run()
       spent += max(.zero, cpuTime() - start)

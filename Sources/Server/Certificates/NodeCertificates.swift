@@ -191,9 +191,9 @@ package final class NodeCertificates: Sendable {
   /// The handler that starts TLS on an accepted client connection.
   /// - Parameter name: the name that the TLS handler gets in the pipeline.
   package func makeClientPortHandler(
-    named name: String, scheduler: HandshakeScheduler
+    named name: String, scheduler: HandshakeScheduler, isPreferred: Bool = false
   ) -> ScheduledHandshakeHandler {
-    ScheduledHandshakeHandler(scheduler) { [self] hello, context in
+    ScheduledHandshakeHandler(scheduler, isPreferred: isPreferred) { [self] hello, context in
       let contexts = state.withLock(\.contexts)
       guard let administrators = contexts.administrators else {
         return CertificateCheckHandler(contexts.clients, monitor, tlsName: name)

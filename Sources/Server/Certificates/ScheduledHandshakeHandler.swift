@@ -34,7 +34,10 @@ package final class ScheduledHandshakeHandler: ChannelDuplexHandler, RemovableCh
   private var isReadPending = false
   private var isEndOfInputPending = false
   /// Whether received bytes are waiting for the scheduler.
-  package private(set) var isQueued = false
+  package private(set) var isQueued = false {
+    didSet { if isQueued != oldValue { onQueueChange?(self) } }
+  }
+  package var onQueueChange: ((ScheduledHandshakeHandler) -> Void)?
   /// Whether TLS has received any input. Until then the client cannot have sent a request.
   package private(set) var isStarted = false
 
@@ -90,7 +93,10 @@ package final class ScheduledHandshakeHandler: ChannelDuplexHandler, RemovableCh
 
   var isCanceled: Bool { context == nil }
 
-  private func cancel() { (context, input, isQueued) = (nil, ByteBuffer(), false) }
+  private func cancel() {
+    (context, input, isQueued) = (nil, ByteBuffer(), false)
+    onQueueChange = nil
+  }
 
   func run() {
     guard let context else { return }

@@ -10,7 +10,7 @@ internal import NIOCore
 /// `RequestContext` when the client or the server ends the RPC.
 final class ActiveRPC: RPCResponseSink {
   let method: RPCMethod
-  private let client: ConnectedClient
+  let client: ConnectedClient
   /// What the call counts against: its user, or until that is known the client's address.
   private(set) var account: ClientAccount
   /// Whether the call counts as a request in flight.

@@ -1,4 +1,5 @@
 internal import BinaryCodec
+internal import ClientConnections
 internal import ClientProtocol
 internal import ClientServices
 
@@ -12,7 +13,8 @@ enum AuthService {
     // wrongly, and the client would then continue without a token.
     context.request.services.checkAuthEnabled(expected: true) { isRequired in
       guard isRequired else { return completion(.failure(.authNotEnabled)) }
-      context.request.logIn(request.name, password: request.password) { result in
+      let client = context.output.client
+      client.logIn(request.name, password: request.password, in: context.request) { result in
         completion(
           result.map { token in context.response { $0.write(2, token.text) } }
             .mapError { $0.code == .unauthenticated ? .wrongPassword : GRPCStatus($0) })

@@ -60,14 +60,6 @@ extension ClientConnection: DrainableConnection {
     }
   }
 
-  /// Whether the client's input waits for its turn among the TLS handshakes.
-  var isHandshakeQueued: Bool { queuedTLSInput != nil }
-
-  var queuedTLSInput: QueuedTLSInput? {
-    guard wireProtocol == .unknown, isEncrypted, let channel = context?.channel else { return nil }
-    return server.security?.queuedInput(on: channel)
-  }
-
   private var isLongIdle: Bool { server.tick - stateStartTick >= server.limits.longIdleTicks }
 
   /// Whether the client's TCP has the final response. Nothing can be retransmitted once the

@@ -16,8 +16,9 @@ extension ClientConnection {
   ]
 
   var isReserved: Bool { permit.slot != .regular }
-  private var hasNoRequest: Bool { exchanges.isEmpty && http2Requests == 0 }
-  private var age: UInt64 { server.tick - openedTick }
+  private var hasNoRequest: Bool { exchanges.isEmpty && http2Requests == 0 && !client.isLoggingIn }
+  /// The ticks that the client has had. In a flood, its handshake can be queued for seconds.
+  private var age: UInt64 { (queuedTLSInput?.since ?? server.tick) - openedTick - queuedTicks }
 
   /// Whether a reserved connection must close as soon as it has no request.
   var isReserveExpiring: Bool { isReserved && age >= server.limits.lingerTicks }
@@ -60,11 +61,10 @@ extension ClientConnection {
   }
 
   func checkReserveTimeouts() {
-    if isHandshakeQueued { stateStartTick = server.tick }
     let isIdle =
-      hasNoRequest && channelBufferedBytes == 0
+      hasNoRequest && channelBufferedBytes == 0 && !isHandshakeQueued
       && server.tick - stateStartTick >= server.limits.lingerTicks
-    guard isIdle || age >= server.limits.reserveTicks else { return }
+    guard isIdle || server.tick - openedTick >= server.limits.reserveTicks else { return }
     if !leaveReserve() { closeSocket() }
   }
 

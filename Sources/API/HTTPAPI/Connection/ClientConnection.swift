@@ -77,6 +77,10 @@ final class ClientConnection: ChannelDuplexHandler, ClientReplyReceiver {
   var isInputClosed = false
   var permit: ConnectionPermit
   let openedTick: UInt64
+  /// The input that waits for its turn among the TLS handshakes, and the tick when it began to.
+  private(set) var queuedTLSInput: (kind: QueuedTLSInput, since: UInt64)?
+  /// The ticks that earlier input has waited there, which are no fault of the client.
+  private(set) var queuedTicks: UInt64 = 0
   /// Whether the last request was one that the reserve admits.
   var isProbe = false
   /// Maintained by `TimeoutSchedule`.
@@ -136,6 +140,18 @@ final class ClientConnection: ChannelDuplexHandler, ClientReplyReceiver {
     inputState = .ended(.byClient)
     listener.connections[ObjectIdentifier(self)] = nil
     server.metrics.connections -= 1
+  }
+
+  var isHandshakeQueued: Bool { queuedTLSInput != nil }
+
+  func handshakeQueueChanged(to input: QueuedTLSInput?) {
+    if let since = queuedTLSInput?.since {
+      // The limit keeps a client that sends byte by byte from staying for as long as a flood lasts.
+      let waited = min(server.tick - since, server.limits.reserveTicks - queuedTicks)
+      queuedTicks += waited
+      stateStartTick = min(server.tick, stateStartTick + waited)
+    }
+    queuedTLSInput = input.map { ($0, server.tick) }
   }
 
   /// Whether the final response has been written or is about to be.

@@ -29,8 +29,10 @@ final class TLSDetector: ChannelInboundHandler, RemovableChannelHandler {
     if first == Self.handshakeRecordType {
       do {
         connection.isEncrypted = true
-        try pipeline.addHandler(
-          security.makeTLSHandler(named: Self.handlerName), position: .after(self))
+        let handler = security.makeTLSHandler(
+          named: Self.handlerName, isPreferred: connection.permit.isPreferred,
+          onQueueChange: connection.handshakeQueueChanged)
+        try pipeline.addHandler(handler, position: .after(self))
       } catch {
         return context.close(promise: nil)
       }

@@ -1,3 +1,4 @@
+internal import ClientConnections
 internal import NIOCore
 internal import Synchronization
 
@@ -57,8 +58,9 @@ final class ConnectionDistributor: ChannelInboundHandler {
       return nil
     }
     let isLocal = { Self.isLocal(channel.remoteAddress, to: channel.localAddress) }
-    let slot = configuration.group.acquireSlot(
-      isLocal: isLocal(), address: channel.remoteAddress?.ipAddress)
+    let account = configuration.group.accounts[address: channel.remoteAddress?.ipAddress]
+    let isPreferred = configuration.group.hasFewConnections(account)
+    let slot = configuration.group.acquireSlot(isLocal: isLocal(), isPreferred: isPreferred)
     if slot != .regular { configuration.warning.limitReached(at: channel.eventLoop.now) }
     guard let slot else { return nil }
     guard let descriptor = socket.duplicate() else {
@@ -66,9 +68,10 @@ final class ConnectionDistributor: ChannelInboundHandler {
       return nil
     }
     let permit = ConnectionPermit(
-      slot: slot, isLocal: slot != .regular && isLocal(), source: source, generation: generation,
-      endpoints: endpoints)
-    return AcceptedSocket(descriptor: descriptor, permit: permit)
+      slot: slot, isLocal: slot != .regular && isLocal(), isPreferred: isPreferred, source: source,
+      generation: generation, endpoints: endpoints)
+    account.add(1, to: .connections)
+    return AcceptedSocket(descriptor: descriptor, permit: permit, account: account)
   }
 
   private func sendBatches() {

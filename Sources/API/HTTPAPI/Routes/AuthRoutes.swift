@@ -1,4 +1,5 @@
 internal import BinaryCodec
+internal import ClientConnections
 internal import ClientProtocol
 internal import ClientServices
 internal import JSONText
@@ -59,7 +60,7 @@ enum AuthRoutes {
           request.body, allowing: [.user, .password], like: #"{"user":"ann","password":"…"}"#)
         let (user, password) = (try body.text(.user), body[.password] ?? [])
         return try request.serve(limits) {
-          $0.logIn(user, password: password, $1)
+          request.client.logIn(user, password: password, in: $0, $1)
         } render: { token, response in
           response.json.beginObject()
           response.json.member("token", token.text)

@@ -9,9 +9,13 @@ package protocol ClientTLSProvider: AnyObject {
   /// Whether clients must present a certificate that was issued to a user.
   var requiresClientCertificate: Bool { get }
   /// Returns a handler that adds a TLS handler called `name` once the loop has time for it.
-  func makeTLSHandler(named name: String) -> any ChannelHandler
-  /// Returns the input that has left the socket but has not reached TLS yet, if there is any.
-  func queuedInput(on channel: any Channel) -> QueuedTLSInput?
+  /// - Parameters:
+  ///   - isPreferred: Whether the handshake goes before those that are not.
+  ///   - onQueueChange: Gets the input that has left the socket and waits to reach TLS, and nil
+  ///     when that wait ends.
+  func makeTLSHandler(
+    named name: String, isPreferred: Bool, onQueueChange: @escaping (QueuedTLSInput?) -> Void
+  ) -> any ChannelHandler
   /// Returns the user name in the client's certificate, or nil if it presented none.
   func callerName(on channel: any Channel) -> String?
   /// Consumes a single-use join token. `completion` is called once, asynchronously, on the event

@@ -87,7 +87,9 @@ final class ConnectionDrain {
   private func visit(_ connection: ClientConnection) -> DrainProgress {
     guard phase == .draining else { return connection.endKeepAlive() }
     // A handshake that begins this late would start a request that the deadline cuts off.
-    if clock.isPastMidpoint, connection.queuedTLSInput == .clientHello { connection.closeSocket() }
+    if clock.isPastMidpoint, connection.queuedTLSInput?.kind == .clientHello {
+      connection.closeSocket()
+    }
     let progress = connection.drain(isOverdue: isOverdue)
     if progress == .finished {
       connection.closeSocket()

@@ -3,6 +3,8 @@ struct ConnectionPermit: Sendable {
   var slot: ConnectionSlot
   /// Whether the client is on this host. Determined only above the connection limit.
   var isLocal = false
+  /// Whether the client's address had few connections. Such clients do not wait behind a flood.
+  var isPreferred: Bool
   /// Nil for a channel that no socket accepted.
   var source: ListeningSocket?
   var generation = 0

@@ -1,3 +1,4 @@
+internal import ClientConnections
 internal import LoopEnvironment
 package import NIOCore
 internal import NIOPosix
@@ -25,7 +26,7 @@ extension HTTPServer {
 
   /// Adopts new connections a few at a time, so that established ones are served in between.
   func enqueue(_ batch: [AcceptedSocket]) {
-    unadopted.append(contentsOf: batch)
+    for accepted in batch { unadopted.append(accepted) }
     for _ in batch { adoptions.submit(adoptNext) }
   }
 
@@ -50,12 +51,14 @@ extension HTTPServer {
       }
       .withConnectedSocket(accepted.descriptor).assumeIsolated().whenComplete { _ in
         if pending.value != nil { self.release(permit) }
+        accepted.account.add(-1, to: .connections)
         permit.source?.unadoptedCount.subtract(1, ordering: .sequentiallyConsistent)
       }
   }
 
   func discard(_ accepted: AcceptedSocket) {
     accepted.reset()
+    accepted.account.add(-1, to: .connections)
     accepted.permit.source?.unadoptedCount.subtract(1, ordering: .sequentiallyConsistent)
     release(accepted.permit)
   }
@@ -67,10 +70,13 @@ extension HTTPServer {
 
   /// Serves a channel that has no slot yet. Throws if none is free.
   func adopt(_ channel: any Channel, by listener: Listener, isLocal: Bool = false) throws {
-    guard let slot = group.acquireSlot(isLocal: isLocal) else {
+    let account = group.accounts[address: channel.remoteAddress?.ipAddress]
+    let isPreferred = group.hasFewConnections(account)
+    guard let slot = group.acquireSlot(isLocal: isLocal, isPreferred: isPreferred) else {
       throw ChannelError.ioOnClosedChannel
     }
-    try addHandlers(to: channel, listener, ConnectionPermit(slot: slot, isLocal: isLocal))
+    let permit = ConnectionPermit(slot: slot, isLocal: isLocal, isPreferred: isPreferred)
+    try addHandlers(to: channel, listener, permit)
   }
 
   /// The last handler releases the permit when it is removed.

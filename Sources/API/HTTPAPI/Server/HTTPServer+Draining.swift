@@ -25,9 +25,8 @@ extension HTTPServer {
   /// Completes when the connections of a released virtual IP have been reset.
   func resetRevokedConnections() -> EventLoopFuture<Void> {
     if !isStopping { activeDrain.take()?.finish() }
-    let waiting = unadopted
-    unadopted.removeAll()
-    for accepted in waiting {
+    var waiting = exchange(&unadopted, with: AdoptionQueue())
+    while let accepted = waiting.popFirst() {
       if accepted.permit.isRevoked {
         closes.submit { self.discard(accepted) }
       } else {

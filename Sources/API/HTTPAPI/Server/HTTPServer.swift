@@ -25,7 +25,7 @@ package final class HTTPServer {
   private var isThrottling = false
 
   var listeners: [Listener] = []
-  var unadopted = CircularBuffer<AcceptedSocket>()
+  var unadopted = AdoptionQueue()
   /// The connections above the connection limit, oldest first.
   var reserved: [ClientConnection] = []
   var timeouts = TimeoutSchedule()

@@ -30,18 +30,20 @@ package final class HTTPServerGroup: Sendable {
   }
 
   /// Takes the best free slot for a new connection. Nil if the connection must be closed at once.
-  func acquireSlot(isLocal: @autoclosure () -> Bool, address: @autoclosure () -> String? = nil)
-    -> ConnectionSlot?
-  {
+  /// - Parameter isPreferred: Whether the client's address has few connections.
+  func acquireSlot(isLocal: @autoclosure () -> Bool, isPreferred: Bool) -> ConnectionSlot? {
     if acquire(.regular) { return .regular }
     // An address that floods the node must leave room for others to log in.
-    let own = address().map { accounts[.address($0)][.connections] } ?? 0
-    let kept = connections.share.reserve(forUserWith: own) > 0 ? 0 : limits.reservedConnections / 8
+    let kept = isPreferred ? 0 : limits.reservedConnections / 8
     if isLocal(), acquire(.localReserve, leaving: kept) { return .localReserve }
     if acquire(.reserve, leaving: kept) { return .reserve }
     if acquire(.rejected) { return .rejected }
     connectionsRefused.add(1, ordering: .relaxed)
     return nil
+  }
+
+  func hasFewConnections(_ account: ClientAccount) -> Bool {
+    connections.share.reserve(forUserWith: account[.connections]) > 0
   }
 
   /// - Parameter account: The user of a connection that is already counted against it, if known.

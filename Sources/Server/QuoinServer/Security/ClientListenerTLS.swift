@@ -34,14 +34,15 @@ final class ClientListenerTLS: ClientTLSProvider {
     handshakes = worker.handshakes
   }
 
-  func makeTLSHandler(named name: String) -> any ChannelHandler {
-    certificates.makeClientPortHandler(named: name, scheduler: handshakes)
-  }
-
-  func queuedInput(on channel: any Channel) -> QueuedTLSInput? {
-    let handler = try? channel.pipeline.syncOperations.handler(type: ScheduledHandshakeHandler.self)
-    guard let handler, handler.isQueued else { return nil }
-    return handler.isStarted ? .possibleRequest : .clientHello
+  func makeTLSHandler(
+    named name: String, isPreferred: Bool, onQueueChange: @escaping (QueuedTLSInput?) -> Void
+  ) -> any ChannelHandler {
+    let handler = certificates.makeClientPortHandler(
+      named: name, scheduler: handshakes, isPreferred: isPreferred)
+    handler.onQueueChange = {
+      onQueueChange($0.isQueued ? ($0.isStarted ? .possibleRequest : .clientHello) : nil)
+    }
+    return handler
   }
 
   func callerName(on channel: any Channel) -> String? {
