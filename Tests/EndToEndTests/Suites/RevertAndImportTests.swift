@@ -227,6 +227,24 @@ extension EndToEnd {
       }
     }
 
+    @Test("a revert to a time that stops halfway names the revision to continue with")
+    func partialRevert() async throws {
+      try await Cluster.use(nodes: 1) { cluster in
+        for number in 0..<300 { try await cluster.client.put("a/\(number)", "old") }
+        // --at takes whole seconds, so one must lie between the puts and the deletion.
+        let script = "sleep 1; printf %s \"$(date -u '+%F %TZ')\"; sleep 1"
+        let then = try await cluster.run("/bin/sh", ["-c", script]).output
+        #expect(try await cluster.ctl("del", "--prefix", "a/").code == 0)
+        #expect(try await cluster.ctl("quota", "set", "a/", "--keys", "200").code == 0)
+        let stopped = try await cluster.ctl("revert", "a/", "--at", then)
+        let advice = stopped.errors.firstMatch(of: /pass --revision (\d+) instead of --at/)
+        let revision = String(try #require(advice, "\(stopped)").1)
+        #expect(try await cluster.ctl("quota", "rm", "a/").code == 0)
+        #expect(try await cluster.ctl("revert", "a/", "--revision", revision).code == 0)
+        #expect(try await cluster.ctl("ls", "a/", "--count").output == "300\n")
+      }
+    }
+
     @Test("a node's backups bring keys back whose history is gone, and make a snapshot")
     func backups() async throws {
       try await Cluster.use(nodes: 1, starting: false) { cluster in
