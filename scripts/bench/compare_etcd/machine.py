@@ -132,6 +132,5 @@ def facts(directory, etcd, commit):
         "kernel": platform.release().partition("-")[0],
         "system": _first("/etc/os-release", r'^PRETTY_NAME="?([^"\n]*)'),
         "disk": file_system(directory),
-        "etcd": version.split()[2] if version else "unknown",
         "commit": commit,
-    }
+    } | ({"etcd": version.split()[2]} if version else {})

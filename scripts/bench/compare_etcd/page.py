@@ -1,9 +1,11 @@
 """docs/reference/comparison/COMPARISON.md and its pictures, from the figures of a run."""
 
 import pathlib
+import statistics
 
 import plots
 import table
+from plan import QUOIN, STAGES, SYSTEMS
 from results import Results
 
 _PAGE = """# Benchmark: Quoin and etcd
@@ -11,7 +13,7 @@ _PAGE = """# Benchmark: Quoin and etcd
 Quoin {commit} with {threads}, and etcd {etcd}, both with **{security}**.
 Three nodes and the client share one machine: {cores} cores ({processor}), {memory},
 {system}, kernel {kernel}, {disk}. Figures are medians over the rounds unless
-labelled otherwise. Single rounds differ by up to a quarter.
+labelled otherwise.{spread}
 
 {figures}
 
@@ -23,7 +25,7 @@ labelled otherwise. Single rounds differ by up to a quarter.
   go to the leader in a closed loop for {seconds} s. Writes are synced and
   reads linearizable. etcd has its defaults, except for a larger quota and token lifetime.
 - **Security.** Peers use mutual TLS. Clients use TLS and the login token of a user who is
-  restricted to six prefixes. The Kubernetes load runs as root.
+  restricted to six prefixes.
 - **gRPC** uses etcd's Go client 3.4 over four connections, after a warm-up of 0.5 s. Keys are drawn
   from 100,000 with 256 random letters each; "10 KB" is 10,240 random bytes. A read-only
   transaction is one comparison and one get. Compare-and-put includes delivering the last event.
@@ -48,15 +50,38 @@ labelled otherwise. Single rounds differ by up to a quarter.
 - **Memory** is RSS, including etcd's mapped file. **Restarts** have a warm page cache, and with
   authentication include a new login for etcd. The peak with 1,000 keys includes the start, logins,
   and a few seconds of gets and puts.
-- **Kubernetes.** Three clients send 1,000 guarded writes a second in an open loop, half of 10 KB
-  and half of 500 bytes, and each watches 100 prefixes. Meanwhile 50 keys a second expire, and ten
-  compactions, three full lists, a snapshot and a follower's refill run.
-- **The soak test** compacts to 1,000 revisions every 5 s.
+{on_request}\
 - **Validation.** Revisions, key counts, value sizes and watch events are checked against the
   acknowledged writes. The Go client's own retries do not count as failed calls.
 
 Not measured: a real network, separate disks or more cores.
 """
+
+# The methods of the rows that a whole run leaves out.
+_ON_REQUEST = {
+    "kubernetes": """\
+- **Kubernetes.** Three clients, logged in as root, send 1,000 guarded writes a second in an open
+  loop, half of 10 KB and half of 500 bytes, and each watches 100 prefixes. Meanwhile 50 keys a
+  second expire, and ten compactions, three full lists, a snapshot and a follower's refill run.
+""",
+    "soak": "- **The soak test** compacts to 1,000 revisions every 5 s.\n",
+}
+
+
+def _spread(results: Results) -> str:
+    """How far the rates of single rounds are from their median, as a sentence."""
+    spreads = [
+        max(abs(rate / statistics.median(rates) - 1) for rate in rates)
+        for measure in dict.fromkeys(m.name for stage in STAGES for m in stage.measures)
+        for system in SYSTEMS
+        if len(rates := results.values(system, measure, "rate")) > 1
+    ]
+    if not spreads:
+        return ""
+    return (
+        f" A rate's most distant round is typically {statistics.median(spreads) * 100:.0f} % from"
+        f" its median, and at worst {max(spreads) * 100:.0f} %."
+    )
 
 
 def write(path: pathlib.Path, results: Results) -> None:
@@ -69,5 +94,9 @@ def write(path: pathlib.Path, results: Results) -> None:
             current.append(f"![{title}: latency against throughput]({operation}.svg)")
     # scripts/bench/degraded writes the last section.
     _, heading, matrix = (path.read_text() if path.exists() else "").partition("\n## Sick nodes\n")
-    page = _PAGE.format(figures="\n\n".join(current), **results.facts())
+    facts = {"etcd": "(not run)"} | results.facts()
+    methods = "".join(text for name, text in _ON_REQUEST.items() if results.rounds(QUOIN, name))
+    page = _PAGE.format(
+        figures="\n\n".join(current), spread=_spread(results), on_request=methods, **facts
+    )
     path.write_text(page + heading + matrix)

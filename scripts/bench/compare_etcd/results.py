@@ -29,9 +29,10 @@ class Results:
         """Rejects a continuation whose figures could not share a median with the saved ones."""
         saved = self.facts()
         for name in ("security", "threads", "etcd"):
-            if saved and saved.get(name) != facts[name]:
+            # A run without etcd has no version of it, and can join any other.
+            if name in saved and name in facts and saved[name] != facts[name]:
                 raise RuntimeError(
-                    f"{self._path} has {saved.get(name)}, not {facts[name]}: "
+                    f"{self._path} has {saved[name]}, not {facts[name]}: "
                     "omit --continue, or pass another file to --results"
                 )
         self._append({"facts": facts})
