@@ -33,6 +33,7 @@ class SiteDrill:
                 self._wait_for(self._first[0], f"held by n{leader}")
                 time.sleep(1)
         self._lose_first_site()
+        self._fail_to_promote()
         self._promote()
         self._return()
 
@@ -94,6 +95,17 @@ class SiteDrill:
         rejected(s4, "kvctl site promote 4,5 --yes", "node 6 is also running")
         rejected(s5, "kvctl site promote 4,5,6 --yes", "node 4 has the latest log", "10.0.1.4")
         rejected(s4, "kvctl site promote 4,5,6", "--yes")
+
+    def _fail_to_promote(self) -> None:
+        print("==> A promotion that leaves the node stopped says so", flush=True)
+        s4, data = self._second[0], "/var/lib/quoin/n4"
+        drop_in = "/run/systemd/system/quoin-kvnode.service.d"
+        settings = f"[Service] Restart=no ExecStartPre=false 'ExecStopPost=-+mv -T {data} {data}~'"
+        s4.must(f"set -f; mkdir -p {drop_in} && printf '%s\\n' {settings} >{drop_in}/broken.conf")
+        s4.must("systemctl daemon-reload")
+        rejected(s4, "kvctl site promote 4,5,6 --yes", "did not start again")
+        s4.must(f"rm {drop_in}/broken.conf && mv {data}~ {data} && systemctl daemon-reload")
+        s4.must("systemctl start quoin-kvnode")
 
     def _promote(self) -> None:
         s4, _, s6 = self._second
