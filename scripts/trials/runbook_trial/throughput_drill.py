@@ -87,6 +87,8 @@ class ThroughputDrill:
             machine.must("systemctl restart haproxy")
         for host in cluster.hosts:
             host.must(f"kvctl setup --host {host.address} --balancer")
+        # That release's setup can return before its node accepts root's certificate.
+        wait_until("the release's node", lambda: released.run("kvctl put ready yes").status == 0)
         for address in _BALANCERS["direct"].values():
             server.accept_direct(address)
         self._add(released, _RELEASED)
