@@ -109,6 +109,25 @@ struct ScheduledHandshakeTests {
     #expect(reports == [true, false, true, false])
   }
 
+  @Test("a handshake that arrives byte by byte stops going before new ones")
+  func trickle() throws {
+    let connection = try Connection()
+    let harness = connection.harness
+    try connection.exchange()
+    harness.settle()
+    try connection.server.writeInbound(ByteBuffer(bytes: [23, 3, 3, 64, 0]))
+    let wentFirst = try (0..<20).map { _ in
+      var wentFirst = false
+      harness.exhaust()
+      harness.scheduler.submit(
+        SchedulerHarness.Step { wentFirst = !connection.handler.isQueued }, .new)
+      try connection.server.writeInbound(ByteBuffer(bytes: [0]))
+      harness.settle()
+      return wentFirst
+    }
+    #expect(wentFirst.first == true && wentFirst.last == false)
+  }
+
   @Test(
     "the server name in a fragmented ClientHello selects the context without a further task",
     arguments: [nil, "kv.example", CertificateAuthority.clusterName])

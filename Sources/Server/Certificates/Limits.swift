@@ -54,6 +54,10 @@ package enum Limits {
   /// The longest such pause, so that one slow step cannot make members' handshakes time out.
   static let maxHandshakePause = TimeAmount.milliseconds(250)
 
+  /// After this many waits, a started handshake no longer goes before new ones. It needs two or
+  /// three, and one that arrives byte by byte would otherwise take every turn.
+  static let priorityHandshakeSteps = 8
+
   /// The queued input above which a connection is no longer read, or is closed if it precedes
   /// the server's first response. It fits a full TLS record; a ClientHello has up to about 2 KiB.
   static let queuedHandshakeBytes = 17 << 10

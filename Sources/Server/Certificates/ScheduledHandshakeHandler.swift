@@ -31,6 +31,7 @@ package final class ScheduledHandshakeHandler: ChannelDuplexHandler, RemovableCh
   private let observer = PlaintextObserver()
   private var context: ChannelHandlerContext?
   private var input = ByteBuffer()
+  private var waitedSteps = 0
   private var isReadPending = false
   private var isEndOfInputPending = false
   /// Whether received bytes are waiting for the scheduler.
@@ -66,11 +67,14 @@ package final class ScheduledHandshakeHandler: ChannelDuplexHandler, RemovableCh
     }
     guard !isQueued else { return }
     isQueued = true
+    let goesFirst = isStarted && waitedSteps < Limits.priorityHandshakeSteps
     if isPreferred {
-      scheduler.submit(self, isStarted ? .preferredStarted : .preferredNew)
+      scheduler.submit(self, goesFirst ? .preferredStarted : .preferredNew)
     } else {
-      scheduler.submit(self, isStarted ? .started : .new)
+      scheduler.submit(self, goesFirst ? .started : .new)
     }
+    // A step that ran at once took nobody's turn.
+    if isQueued { waitedSteps += 1 }
   }
 
   /// `run` sends this event together with the input.
