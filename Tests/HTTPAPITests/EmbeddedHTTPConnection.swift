@@ -31,19 +31,23 @@ final class EmbeddedHTTPConnection {
   }
 
   private init(
-    _ node: FakeNode, _ server: HTTPServer, _ loop: EmbeddedEventLoop, isLocal: Bool = false
+    _ node: FakeNode, _ server: HTTPServer, _ loop: EmbeddedEventLoop, isLocal: Bool = false,
+    from source: String? = nil
   ) throws {
     (self.node, self.server, self.loop) = (node, server, loop)
     server.listeners.append(listener)
     channel = EmbeddedChannel(loop: loop)
     try channel.pipeline.syncOperations.addHandlers(writeBlocker, reads)
+    channel.remoteAddress = try source.map { try SocketAddress(ipAddress: $0, port: 1) }
     try server.adopt(channel, by: listener, isLocal: isLocal)
     channel.connect(to: try SocketAddress(ipAddress: "127.0.0.1", port: 1), promise: nil)
   }
 
   /// Opens another connection to the same server.
-  func openAnother(isLocal: Bool = false) throws -> EmbeddedHTTPConnection {
-    try EmbeddedHTTPConnection(node, server, loop, isLocal: isLocal)
+  func openAnother(isLocal: Bool = false, from source: String? = nil) throws
+    -> EmbeddedHTTPConnection
+  {
+    try EmbeddedHTTPConnection(node, server, loop, isLocal: isLocal, from: source)
   }
 
   /// Opens a connection to a new server of the same node.

@@ -140,18 +140,44 @@ struct FairnessTests {
     #expect(tls.preferences == [true, true, true, false, false] && flood.allSatisfy(\.isOpen))
   }
 
-  @Test("an address with many connections cannot take all of the reserved ones")
-  func reservedConnections() {
-    var limits = HTTPAPI.Limits()
-    (limits.connections, limits.reservedConnections) = (256, 32)
-    let group = HTTPServerGroup(limits: limits)
+  @Test("a handshake that is always queued is closed in the end")
+  func endlessHandshake() throws {
+    let (http, tls) = (try connect { $0.connections = 2 }, BackloggedTLS())
+    try http.request("GET", "/v1/kv/a", noisy)
+    http.server.security = tls
+    let slow = try http.openAnother()
+    try slow.send([TLSDetector.handshakeRecordType])
+    for _ in 0..<http.server.limits.reserveTicks + http.server.limits.lingerTicks {
+      #expect(slow.isOpen)
+      tls.serve()
+      try slow.send([0])
+      http.advance(ticks: 1)
+    }
+    #expect(!slow.isOpen)
+  }
+
+  @Test("a flood evicts its own silent connections, and not another address's")
+  func eviction() throws {
+    let http = try connect { ($0.connections, $0.reservedConnections) = (256, 16) }
+    let flood = try (0..<262).map { _ in try http.openAnother(from: "192.0.2.1") }
+    let other = try http.openAnother(from: "192.0.2.2")
+    let later = try (0..<20).map { _ in try http.openAnother(from: "192.0.2.1") }
+    #expect(other.isOpen && later.last?.isOpen == true && flood.last?.isOpen == false)
+  }
+
+  @Test(
+    "one address cannot take all of the reserved connections",
+    arguments: ["192.0.2.1", "192.0.2.3"], [true, false])
+  func reservedConnections(holderOfRegularOnes: String, isLocal: Bool) {
+    let group = HTTPServerGroup()
     func connect(from address: String) -> ConnectionSlot? {
       let account = group.accounts[address: address]
       defer { account.add(1, to: .connections) }
-      return group.acquireSlot(isLocal: false, isPreferred: group.hasFewConnections(account))
+      return group.acquireSlot(isLocal: isLocal, isPreferred: group.hasFewConnections(account))
     }
+    for _ in 0..<group.limits.connections { _ = connect(from: holderOfRegularOnes) }
     while connect(from: "192.0.2.1") != nil {}
-    #expect(connect(from: "192.0.2.2") == .reserve)
+    #expect(connect(from: "192.0.2.2") == (isLocal ? .localReserve : .reserve))
   }
 
   @Test("large pages are rendered one at a time, and users take turns")

@@ -18,7 +18,7 @@ extension ClientConnection {
   var isReserved: Bool { permit.slot != .regular }
   private var hasNoRequest: Bool { exchanges.isEmpty && http2Requests == 0 && !client.isLoggingIn }
   /// The ticks that the client has had. In a flood, its handshake can be queued for seconds.
-  private var age: UInt64 { (queuedTLSInput?.since ?? server.tick) - openedTick - queuedTicks }
+  private var age: UInt64 { server.tick - openedTick - queuedTicks - currentQueuedTicks }
 
   /// Whether a reserved connection must close as soon as it has no request.
   var isReserveExpiring: Bool { isReserved && age >= server.limits.lingerTicks }
@@ -36,8 +36,8 @@ extension ClientConnection {
 
   /// Whether the connection has had time to log in, and neither has nor is busy doing so.
   var isIdleAndAnonymous: Bool {
-    !client.hasAuthenticated && !isReserved && !isPaused && !isHandshakeQueued
-      && age >= server.limits.lingerTicks && hasNoRequest
+    !client.hasAuthenticated && !isReserved && !isPaused && age >= server.limits.lingerTicks
+      && hasNoRequest
   }
 
   /// Returns whether the connection is a regular one, which it becomes once there is room.

@@ -144,13 +144,17 @@ final class ClientConnection: ChannelDuplexHandler, ClientReplyReceiver {
 
   var isHandshakeQueued: Bool { queuedTLSInput != nil }
 
+  /// What the present wait adds to `queuedTicks`. The limit keeps a client that sends byte by byte
+  /// from staying for as long as a flood lasts.
+  var currentQueuedTicks: UInt64 {
+    guard let since = queuedTLSInput?.since else { return 0 }
+    return min(server.tick - since, server.limits.reserveTicks - queuedTicks)
+  }
+
   func handshakeQueueChanged(to input: QueuedTLSInput?) {
-    if let since = queuedTLSInput?.since {
-      // The limit keeps a client that sends byte by byte from staying for as long as a flood lasts.
-      let waited = min(server.tick - since, server.limits.reserveTicks - queuedTicks)
-      queuedTicks += waited
-      stateStartTick = min(server.tick, stateStartTick + waited)
-    }
+    let waited = currentQueuedTicks
+    queuedTicks += waited
+    stateStartTick = min(server.tick, stateStartTick + waited)
     queuedTLSInput = input.map { ($0, server.tick) }
   }
 

@@ -101,10 +101,14 @@ extension HTTPServer {
     }
   }
 
-  /// Takes the slot of the oldest connection that occupies the reserve without using it.
+  /// Takes the slot of the oldest connection that occupies the reserve without using it. A
+  /// flood cannot evict a client with few connections, whose first bytes may still be on their way.
   private func reclaimReserve(for permit: inout ConnectionPermit) {
-    let isLocal = permit.isLocal
-    let oldest = reserved.first { (isLocal || $0.permit.slot == .reserve) && $0.isEvictable }
+    let (isLocal, isPreferred) = (permit.isLocal, permit.isPreferred)
+    let oldest = reserved.first {
+      (isLocal || $0.permit.slot == .reserve)
+        && (isPreferred || !group.hasFewConnections($0.client.account)) && $0.isEvictable
+    }
     guard let oldest else { return }
     swap(&oldest.permit.slot, &permit.slot)
     oldest.closeSocket()

@@ -33,8 +33,7 @@ package final class HTTPServerGroup: Sendable {
   /// - Parameter isPreferred: Whether the client's address has few connections.
   func acquireSlot(isLocal: @autoclosure () -> Bool, isPreferred: Bool) -> ConnectionSlot? {
     if acquire(.regular) { return .regular }
-    // An address that floods the node must leave room for others to log in.
-    let kept = isPreferred ? 0 : limits.reservedConnections / 8
+    let kept = isPreferred ? 0 : keptSlots
     if isLocal(), acquire(.localReserve, leaving: kept) { return .localReserve }
     if acquire(.reserve, leaving: kept) { return .reserve }
     if acquire(.rejected) { return .rejected }
@@ -42,8 +41,14 @@ package final class HTTPServerGroup: Sendable {
     return nil
   }
 
+  /// The slots in each half of the reserve that a flooding address must leave for others to log in.
+  private var keptSlots: Int { limits.reservedConnections / 8 }
+
+  /// An address stops having few before its own connections reach the kept slots.
   func hasFewConnections(_ account: ClientAccount) -> Bool {
-    connections.share.reserve(forUserWith: account[.connections]) > 0
+    let own = account[.connections]
+    return connections.share.reserve(forUserWith: own) > 0
+      && own < limits.reservedConnections / 2 - keptSlots
   }
 
   /// - Parameter account: The user of a connection that is already counted against it, if known.
