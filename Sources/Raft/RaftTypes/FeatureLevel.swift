@@ -12,7 +12,7 @@ public struct FeatureLevel: Comparable, Hashable, Sendable, CustomStringConverti
   /// The initial feature level, which applies until a `Payload.level` log entry raises it.
   public static let first = FeatureLevel(1)
   /// The highest level that this build supports.
-  public static let newest = FeatureLevel(6)
+  public static let newest = FeatureLevel(7)
   /// The first level with unknown health, start grace times and recorded downtime for addresses.
   package static let addressConditions = FeatureLevel(5)
   /// The first level with `HeartbeatReply.isFallback`.
@@ -29,6 +29,8 @@ public struct FeatureLevel: Comparable, Hashable, Sendable, CustomStringConverti
   /// The first level at which a pinned holder probes again after another member's pin has ended.
   package static let repeatedPinProbes = FeatureLevel(6)
   package static let quotas = FeatureLevel(6)
+  /// The first level at which the HTTP API rejects a duration without a unit.
+  package static let durationUnits = FeatureLevel(7)
 
   @inlinable public static func < (a: FeatureLevel, b: FeatureLevel) -> Bool { a.number < b.number }
   public var description: String { "level \(number)" }

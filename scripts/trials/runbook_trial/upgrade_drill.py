@@ -88,8 +88,8 @@ class UpgradeDrill:
         self._roll_back(n1)
         self._upgrade(n1)
         with self._step("Raise the feature level", n1):
-            self._cluster.wait_for("kvctl status", "all nodes support feature level 6")
-            expect(n1.must("kvctl cluster upgrade"), "level 6")
+            self._cluster.wait_for("kvctl status", "all nodes support feature level 7")
+            expect(n1.must("kvctl cluster upgrade"), "level 7")
         for address in self._pins:
             witness.must(f"kvctl address unpin {address}")
         self._pins = []
