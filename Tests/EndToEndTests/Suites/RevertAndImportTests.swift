@@ -40,7 +40,9 @@ extension EndToEnd {
         #expect(done.output.contains("2 keys attached to a lease"))
         let then = try await cluster.client.put("owner", "nobody").revision
         try await cluster.client.put("owner", "me", lease: new.lease.id)
-        _ = try await cluster.ctl("revert", "owner", "--revision", "\(then.number)")
+        let kept = try await cluster.ctl(
+          "revert", "--single-key", "owner", "--revision", "\(then.number)")
+        #expect(kept.code == 0, "\(kept)")
         #expect(try await cluster.client.get("owner")?.lease == new.lease.id)
         try await cluster.client.put("k", "mine", holding: new.proof)
         #expect(try await cluster.ctl("export", "shop/").errors.contains("--skip-leased"))
@@ -160,7 +162,7 @@ extension EndToEnd {
         }
         #expect(try await cluster.ctl("del", "--prefix", "a/", "--prefix", "b").code == 2)
         let typo = try await cluster.ctl("restore", file, "--prefix", "/a")
-        #expect(typo.errors.contains("no key has this prefix"), "\(typo)")
+        #expect(typo.code == 3 && typo.errors.contains("no key has the prefix /a"), "\(typo)")
         #expect(try await cluster.ctl("ls", "--values").output == "a/1\tnew\na/3\tnew\nb\tnew\n")
 
         // The last bytes are a second copy of the header.

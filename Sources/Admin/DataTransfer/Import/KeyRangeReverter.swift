@@ -49,7 +49,13 @@ package struct KeyRangeReverter {
   ) async throws {
     var current = client.range(RangeQuery(range: range)).makeAsyncIterator()
     var (old, new) = (try await before(), try await current.next())
-    if old == nil, new == nil { monitor.warn("no key has this prefix, then or now; check it") }
+    guard old != nil || new != nil || range == .all else {
+      let kind = range.end == .single ? "name" : "prefix"
+      throw CommandFailure(
+        "no key has the \(kind) \(EscapedText.string(range.start)), then or now; "
+          + "nothing was changed",
+        status: .negative)
+    }
     while let key = [old?.key, new?.key].compactMap(\.self).min(by: {
       $0.lexicographicallyPrecedes($1)
     }) {

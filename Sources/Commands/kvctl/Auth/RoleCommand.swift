@@ -97,12 +97,16 @@ struct RoleCommand: AsyncParsableCommand {
         Examples:
           kvctl role permit web readwrite shop/ --prefix
           kvctl role permit web read config/motd
+          kvctl role permit audit read "" --prefix --all
         """)
 
     @Argument(help: "Role name.") var name: String
     @Argument(help: "Permission type: read, write or readwrite.") var access: String
     @OptionGroup var keys: PermissionRangeArguments
+    @Flag(help: "Allow an empty prefix, or a range that is open at either end.") var all = false
     @OptionGroup var connection: ConnectionOptions
+
+    func validate() throws { try keys.selection.confirm(all: all, to: "grant access to") }
 
     func run() async throws {
       guard let access = Permission.Access(text: access) else {
@@ -110,8 +114,10 @@ struct RoleCommand: AsyncParsableCommand {
           "the permission must be read, write or readwrite, not '\(access)'", status: .usage)
       }
       try await connection.client(dialer: Dialer()).grantPermission(
-        access, on: keys.range, toRole: name)
-      if keys.range.end == .single, let last = keys.key.bytes.last, "*/".utf8.contains(last) {
+        access, on: keys.selection.range, toRole: name)
+      if try keys.selection.range.end == .single, let last = keys.key.bytes.last,
+        "*/".utf8.contains(last)
+      {
         Terminal.printError(
           "this grants access to one key only; for all keys that begin with a prefix, pass "
             + "it without `*` and add --prefix")
@@ -134,7 +140,8 @@ struct RoleCommand: AsyncParsableCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
-      try await connection.client(dialer: Dialer()).revokePermission(on: keys.range, fromRole: name)
+      try await connection.client(dialer: Dialer()).revokePermission(
+        on: keys.selection.range, fromRole: name)
     }
   }
 }
@@ -142,7 +149,7 @@ struct RoleCommand: AsyncParsableCommand {
 /// The key, prefix or range that a permission covers.
 struct PermissionRangeArguments: ParsableArguments {
   @Argument(help: "Key, prefix or first key of the range.") var key: KeyArgument
-  @Flag(help: "Treat the key as a prefix. An empty prefix matches all keys.") var prefix = false
+  @Flag(help: "Treat the key as a prefix.") var prefix = false
   @Option(help: ArgumentHelp("End of the range (exclusive).", valueName: "key"))
   var end: KeyArgument?
 
@@ -152,8 +159,10 @@ struct PermissionRangeArguments: ParsableArguments {
     }
   }
 
-  var range: KeyRange {
-    if prefix { return .prefix(key.bytes) }
-    return KeyRange(start: key.bytes, end: end.map { .before($0.bytes) } ?? .single)
+  var selection: KeySelection {
+    get throws {
+      if prefix { return try KeySelection(prefix: key) }
+      return try end == nil ? KeySelection(key: key) : KeySelection(start: key, end: end)
+    }
   }
 }

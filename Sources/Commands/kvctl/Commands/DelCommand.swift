@@ -7,12 +7,13 @@ struct DelCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "del", abstract: "Delete a key or a range of keys.",
     discussion: """
-      Deleting all keys requires --all, or confirmation on a terminal. Exits with 3 if no key was \
-      deleted.
+      An empty prefix, or a range without a start or an end, requires --all, or confirmation on a \
+      terminal. Exits with 3 if no key was deleted.
 
       Examples:
         kvctl del greeting
         kvctl del --prefix sessions/
+        kvctl del --start logs/2026-01 --end logs/2026-07
         kvctl del --prefix "" --all
       """)
 
@@ -21,16 +22,24 @@ struct DelCommand: AsyncParsableCommand {
   @Option(help: "Delete all keys with this prefix (accepts escapes such as \\xHH).")
   var prefix: KeyArgument?
   @OptionGroup var bounds: RangeOptions
-  @Flag(help: "Allow a range that covers all keys.")
+  @Flag(help: "Allow an empty prefix, or a range that is open at either end.")
   var all = false
   @OptionGroup var connection: ConnectionOptions
   @OptionGroup var output: OutputOptions
 
+  private var selection: KeySelection {
+    get throws { try KeySelection(key: key, prefix: prefix, start: bounds.start, end: bounds.end) }
+  }
+
+  func validate() throws {
+    try selection.confirm(all: all || Terminal.isInteractive, to: "delete")
+  }
+
   func run() async throws {
-    let range = try chosenRange()
+    let selection = try selection
     let client = try connection.client(dialer: Dialer())
-    if range == .all { try await confirm(client) }
-    let response = try await client.delete(range, all: range == .all)
+    if selection.isOpen, !all { try await confirm(selection.range, client) }
+    let response = try await client.delete(selection.range)
     var printer = Printer()
     switch output.format {
     case .simple, .table:
@@ -44,26 +53,11 @@ struct DelCommand: AsyncParsableCommand {
     }
   }
 
-  private func confirm(_ client: KeyValueClient) async throws {
-    guard !all else { return }
-    guard Terminal.isInteractive else {
-      throw CommandFailure(
-        "the range covers every key in the cluster; add --all to delete them all; nothing "
-          + "was deleted",
-        status: .usage)
-    }
-    let count = try await client.page(RangeQuery(range: .all, content: .countOnly)).count
+  private func confirm(_ range: KeyRange, _ client: KeyValueClient) async throws {
+    let count = try await client.page(RangeQuery(range: range, content: .countOnly)).count
     let cluster = try await client.status().cluster
     try Terminal.requireConfirmation(
-      "This deletes all \(NumberFormat.grouped(count)) keys of cluster \(cluster).", toType: "all")
-  }
-
-  private func chosenRange() throws -> KeyRange {
-    let range = try bounds.range(prefix: prefix)
-    switch (key, range) {
-    case (let key?, nil): return .key(key.bytes)
-    case (nil, let range?): return range
-    default: throw ValidationError("Specify a key, or --prefix, or --start and --end.")
-    }
+      "This deletes \(range.text) in cluster \(cluster): \(NumberFormat.counted(count, "key")).",
+      toType: "all")
   }
 }

@@ -5,6 +5,7 @@ internal import ClusterAdmin
 internal import ClusterBootstrap
 internal import DataTransfer
 internal import JSONText
+internal import KeyValueClient
 internal import KeyValueStore
 internal import RaftTypes
 internal import WriteAheadLog
@@ -22,7 +23,9 @@ struct RestoreCommand: AsyncParsableCommand {
       deletes matching keys that were created after the given time. Without --at, that is the \
       end of the backups: writes since then are undone, and a mistake before then is not.
 
-      With neither option, nothing is changed.
+      --single-key does the same for one key. Both exit with 3 if no key matches, then or now.
+
+      Without these options, nothing is changed.
 
       Examples:
         kvctl restore /var/backups/quoin
@@ -45,23 +48,34 @@ struct RestoreCommand: AsyncParsableCommand {
   var file: String?
   @Option(help: "Restore the keys with this prefix in the running cluster.")
   var prefix: KeyArgument?
+  @Option(help: ArgumentHelp("Restore this one key in the running cluster.", valueName: "key"))
+  var singleKey: KeyArgument?
   @Flag(help: "Allow an empty prefix, which restores all keys.")
   var all = false
-  @Flag(help: "With --prefix: print the changes without applying them.")
+  @Flag(help: "Allow restoring keys from the backups or a snapshot of another cluster.")
+  var fromOtherCluster = false
+  @Flag(help: "Print the changes to the keys without applying them.")
   var dryRun = false
   @OptionGroup var connection: ConnectionOptions
   @OptionGroup var output: OutputOptions
 
+  /// Nil if the running cluster is not to be changed.
+  private var selection: KeySelection? {
+    get throws {
+      (singleKey ?? prefix) == nil ? nil : try KeySelection(key: singleKey, prefix: prefix)
+    }
+  }
+
   func validate() throws {
-    guard file == nil || prefix == nil else {
-      throw ValidationError("Specify --file or --prefix, not both.")
+    guard let selection = try selection else {
+      guard all || dryRun || fromOtherCluster else { return }
+      throw ValidationError(
+        "--all, --dry-run and --from-other-cluster need --prefix or --single-key.")
     }
-    guard prefix != nil || !(all || dryRun) else {
-      throw ValidationError("--all and --dry-run need --prefix.")
+    guard file == nil else {
+      throw ValidationError("Specify --file or the keys to restore, not both.")
     }
-    guard all || dryRun || prefix?.bytes.isEmpty != true else {
-      throw ValidationError("An empty prefix matches every key; add --all to restore them all.")
-    }
+    try selection.confirm(all: all || dryRun, to: "restore")
   }
 
   func run() async throws {
@@ -81,9 +95,11 @@ struct RestoreCommand: AsyncParsableCommand {
   }
 
   private func verifyOrRestoreKeys(dialer: Dialer) async throws {
-    let store = try await completeState().store
+    let (store, descriptor) = try await completeState()
     var reverter: KeyRangeReverter?
-    if let prefix {
+    if let range = try selection?.range {
+      let client = try connection.client(dialer: dialer)
+      if !fromOtherCluster { try await checkOrigin(descriptor.cluster, of: client) }
       if at == nil, isDirectory {
         Terminal.printError(
           "warning: without --at, the keys return to the last backed-up state, as of "
@@ -95,7 +111,7 @@ struct RestoreCommand: AsyncParsableCommand {
           "warning: this snapshot of a backup lacks the writes after \(store.appliedTime.utc); "
             + "for a later state, pass its directory and --at")
       }
-      reverter = try await restoreKeys(.prefix(prefix.bytes), from: store, dialer: dialer)
+      reverter = try await restoreKeys(range, from: store, to: client)
     }
     guard !dryRun else { return }
     let result =
@@ -143,16 +159,27 @@ struct RestoreCommand: AsyncParsableCommand {
       return (state.store, state.descriptor)
     }
     let state = try await BackupDirectory(source, at: at?.time, cluster: cluster, monitor: monitor)
-      .state(overwritesKeys: prefix != nil)
+      .state(overwritesKeys: selection != nil)
     return (state.store, state.descriptor)
   }
 
-  private func restoreKeys(_ range: KeyRange, from store: Store, dialer: Dialer) async throws
+  /// An earlier epoch is the cluster's own past. A later or parallel one is a copy, as in a drill.
+  private func checkOrigin(_ origin: ClusterID, of client: KeyValueClient) async throws {
+    let running = try await client.status().cluster
+    guard origin != running, origin.number != running.number || origin.epoch >= running.epoch
+    else { return }
+    throw CommandFailure(
+      "\(source) is from \(origin.fullName), but kvctl is connected to \(running.fullName); "
+        + "nothing was changed; to copy the keys anyway, add --from-other-cluster")
+  }
+
+  private func restoreKeys(_ range: KeyRange, from store: Store, to client: KeyValueClient)
+    async throws
     -> KeyRangeReverter
   {
     var query = RangeQuery(range: range, limit: 1000)
     var page: ArraySlice<KeyValue> = []
-    var reverter = KeyRangeReverter(try connection.client(dialer: dialer), isDryRun: dryRun)
+    var reverter = KeyRangeReverter(client, isDryRun: dryRun)
     try await reverter.run(range, as: output.format) {
       if page.isEmpty {
         page = try store.read(query).items[...]

@@ -13,13 +13,24 @@ struct RevertCommand: AsyncParsableCommand {
       changes are ordinary writes, so a revert can itself be reverted. Keys are restored without \
       their leases.
 
+      An argument that ends in a letter or digit needs --single-key or --prefix. Exits with 3 if \
+      no key matches, then or now.
+
       Examples:
         kvctl revert config/ --at '10 minutes ago' --dry-run
         kvctl revert config/ --revision 4200
+        kvctl revert --single-key users/1 --revision 4200
       """)
 
-  @Argument(help: "Prefix of the keys to revert (accepts escapes such as \\xHH).")
-  var prefix: KeyArgument
+  @Argument(
+    help: ArgumentHelp(
+      "Prefix of the keys to revert, or one key (accepts escapes such as \\xHH).",
+      valueName: "prefix"))
+  var keys: KeyArgument?
+  @Flag(help: "Revert only the key with exactly this name.")
+  var singleKey = false
+  @Flag(help: "Revert every key that begins with the argument.")
+  var prefix = false
   @Option(
     help: ArgumentHelp(
       "Time to revert to: '10 minutes ago', 14:05, '2026-12-01 14:05:30'.", valueName: "time"),
@@ -34,20 +45,26 @@ struct RevertCommand: AsyncParsableCommand {
   @OptionGroup var connection: ConnectionOptions
   @OptionGroup var output: OutputOptions
 
+  private var selection: KeySelection {
+    get throws {
+      // Users guess `--key users/1`, but that option is the private key of --cert.
+      guard let keys else { throw ValidationError("Specify a prefix, or --single-key KEY.") }
+      return try KeySelection(keys, isPrefix: prefix, isKey: singleKey)
+    }
+  }
+
   func validate() throws {
     guard (at == nil) != (revision == nil) else {
       throw ValidationError("Specify --at TIME or --revision NUMBER.")
     }
-    guard all || dryRun || !prefix.bytes.isEmpty else {
-      throw ValidationError("An empty prefix matches every key; add --all to revert them all.")
-    }
+    try selection.confirm(all: all || dryRun, to: "revert")
   }
 
   func run() async throws {
     let client = try connection.client(dialer: Dialer())
     var past = Revision(revision ?? 0)
     if let at { past = try await client.moment(at: at.time).revision }
-    let range = KeyRange.prefix(prefix.bytes)
+    let range = try selection.range
     var before = client.range(RangeQuery(range: range, revision: past)).makeAsyncIterator()
     var reverter = KeyRangeReverter(client, isDryRun: dryRun)
     do { try await reverter.run(range, as: output.format) { try await before.next() } } catch {
