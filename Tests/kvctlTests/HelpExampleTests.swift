@@ -45,7 +45,8 @@ struct HelpExampleTests {
       let example = try #require(Self.examples(in: command.configuration.discussion).first)
       let words = Self.words(of: example).dropFirst()
       if exempt.contains(where: { words.starts(with: $0) }) { continue }
-      #expect(throws: Never.self, "\(example)") { try Kvctl.parsed(["-o", "json"] + words) }
+      let arguments = ["-o", "json"] + words.prefix { $0 != "-o" }
+      #expect(throws: Never.self, "\(example)") { try Kvctl.parsed(arguments) }
     }
   }
 
@@ -64,7 +65,7 @@ struct HelpExampleTests {
     #expect(examples.map(Self.words) == [["a", "b c", "", "d"], ["f"]])
   }
 
-  private static func leaves(of command: any ParsableCommand.Type) -> [any ParsableCommand.Type] {
+  static func leaves(of command: any ParsableCommand.Type) -> [any ParsableCommand.Type] {
     let children = command.configuration.subcommands
     return children.isEmpty ? [command] : children.flatMap { leaves(of: $0) }
   }
@@ -74,7 +75,7 @@ struct HelpExampleTests {
   }
 
   /// A line that ends with a backslash continues on the next.
-  private static func examples(in discussion: String) -> [String] {
+  static func examples(in discussion: String) -> [String] {
     var examples: [String] = []
     for line in exampleLines(in: discussion) {
       if let last = examples.last, last.hasSuffix("\\") {
@@ -87,7 +88,7 @@ struct HelpExampleTests {
   }
 
   /// The words before the first pipe or redirection, without their quotes.
-  private static func words(of example: String) -> [String] {
+  static func words(of example: String) -> [String] {
     var words: [String] = []
     var word: String?
     var quote: Character?

@@ -32,14 +32,13 @@ struct LeadingOptionsTests {
     #expect(moved("") == "")
   }
 
-  @Test("the options arrive where the command looks for them, and the later one wins")
+  @Test("the options arrive where the command looks for them, and count as given")
   func parsed() throws {
     let one = try #require(
       try Kvctl.parsed(["--endpoints", "a:1", "--timeout", "1s", "status"]) as? StatusCommand)
     #expect(one.connection.endpoints == "a:1")
     let again = ["--endpoints", "a:1", "status", "--endpoints", "b:2"]
-    let two = try #require(try Kvctl.parsed(again) as? StatusCommand)
-    #expect(two.connection.endpoints == "b:2")
+    #expect(throws: (any Error).self) { try Kvctl.parsed(again) }
   }
 
   @Test("an unsupported option is rejected before the subcommand too")

@@ -70,8 +70,10 @@ struct Kvctl: AsyncParsableCommand {
   static func main() async {
     // Handle a closed pipe (`kvctl ls | head`) as EPIPE at the write, rather than as a signal.
     signal(SIGPIPE, SIG_IGN)
+    let arguments = Array(CommandLine.arguments.dropFirst())
+    SecretArguments.hide(in: arguments)
     do {
-      var command = try parsed(Array(CommandLine.arguments.dropFirst()))
+      var command = try parsed(arguments)
       if var command = command as? any AsyncParsableCommand {
         try await command.run()
       } else {
@@ -83,13 +85,16 @@ struct Kvctl: AsyncParsableCommand {
   }
 
   /// Parses the arguments, excluding the program name, into a command.
-  static func parsed(_ arguments: [String]) throws -> any ParsableCommand {
-    let arguments = LeadingOptionReorderer.moved(arguments)
-    // The parser keeps only the last value, and the command would seem to have covered them all.
-    let prefixes = arguments.prefix { $0 != "--" }.count { $0.prefix { $0 != "=" } == "--prefix" }
-    guard prefixes < 2 else {
-      throw ValidationError("Specify --prefix only once, and run the command for each prefix.")
+  static func parsed(
+    _ arguments: [String],
+    syntax: (any ParsableCommand.Type) throws -> CommandSyntax = CommandSyntax.init(of:)
+  ) throws -> any ParsableCommand {
+    let arguments = try PutArgumentSanitizer.ordered(LeadingOptionReorderer.moved(arguments))
+    let path = LeadingOptionReorderer.commands(namedIn: arguments[...], below: Kvctl.self)
+    let words = arguments.dropFirst(path.count)
+    if let last = path.last, CommandSyntax.needsCheck(words) {
+      try syntax(last.configuration.defaultSubcommand ?? last).check(words)
     }
-    return try parseAsRoot(PutArgumentSanitizer.ordered(arguments))
+    return try parseAsRoot(arguments)
   }
 }

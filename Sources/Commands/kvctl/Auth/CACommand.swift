@@ -106,7 +106,8 @@ struct CACommand: AsyncParsableCommand {
           kvctl ca rotate --compromised
         """)
 
-    @Argument(help: "With --compromised: the token that the first machine printed.")
+    @Argument(
+      help: "With --compromised: the first machine's token, or - to read it from standard input.")
     var token: String?
     @Flag(help: "Complete the rotation that was started on this machine.") var finish = false
     @Flag(help: "Stop trusting the old CA immediately.") var compromised = false
@@ -140,7 +141,7 @@ struct CACommand: AsyncParsableCommand {
         }
       }
       guard let text = token else { return try await replace(rotation, then: finishCommand) }
-      guard let token = JoinToken(text) else {
+      guard let token = JoinToken(try SecretArguments.joinToken(text)) else {
         throw CommandFailure(
           "the token is invalid; copy and paste the entire token", status: .usage)
       }

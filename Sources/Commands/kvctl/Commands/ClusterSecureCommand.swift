@@ -24,7 +24,8 @@ struct ClusterSecureCommand: AsyncParsableCommand {
         kvctl cluster secure --finish
       """)
 
-  @Argument(help: "Token printed by the first machine.") var token: String?
+  @Argument(help: "Token printed by the first machine, or - to read it from standard input.")
+  var token: String?
   @OptionGroup var dataDirectory: DataDirectoryOptions
   @Flag(help: "Stop accepting plaintext connections.") var finish = false
   @Flag(help: "Require TLS between peers, but keep accepting plaintext clients.")
@@ -33,6 +34,7 @@ struct ClusterSecureCommand: AsyncParsableCommand {
 
   func run() async throws {
     let dialer = Dialer()
+    let token = try token.map(SecretArguments.joinToken)
     let nodes = try LocalNode.all(in: dataDirectory.memberDirectory)
     guard !nodes.isEmpty else {
       throw CommandFailure(
@@ -72,7 +74,7 @@ struct ClusterSecureCommand: AsyncParsableCommand {
     let client: KeyValueClient
     if let own = nodes.lazy.compactMap(\.client).first, connection.endpoints == nil {
       dialer.encrypt(asRunningNodeIn: nodes[0].data)
-      let endpoints = try connection.access.resolve("\(own)", dialer: dialer)
+      let endpoints = try connection.access.resolve("http://\(own)", dialer: dialer)
       client = KeyValueClient(
         ClientConfiguration(
           toward: endpoints, deadline: connection.timeout.duration, dialer: dialer))

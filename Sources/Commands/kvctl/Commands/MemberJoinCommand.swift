@@ -20,7 +20,7 @@ struct MemberJoinCommand: AsyncParsableCommand {
         kvctl member join TOKEN --host 10.0.0.4 --detach
       """)
 
-  @Argument(help: "Join token.") var token: String
+  @Argument(help: "Join token, or - to read it from standard input.") var token: String
   @OptionGroup var dataDirectory: DataDirectoryOptions
   @Option(
     help: ArgumentHelp(
@@ -51,7 +51,9 @@ struct MemberJoinCommand: AsyncParsableCommand {
   func run() async throws {
     let dialer = Dialer()
     let program = try kvnode ?? ProgramLocator.find("kvnode")
-    guard let token = JoinToken(token), let issuer = Endpoint(token.endpoint) else {
+    guard let token = JoinToken(try SecretArguments.joinToken(token)),
+      let issuer = Endpoint(token.endpoint)
+    else {
       throw CommandFailure(
         "the token is invalid; paste the entire token that kvctl member token printed",
         status: .usage

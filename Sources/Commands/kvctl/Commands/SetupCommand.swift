@@ -36,6 +36,7 @@ struct SetupCommand: AsyncParsableCommand {
       Examples:
         kvctl setup --host 10.0.0.1 --vip 10.0.0.100 --backup /var/backups/quoin
         kvctl setup --join TOKEN
+        kvctl setup --join - <token.txt
         kvctl setup --founders 10.0.0.1,10.0.0.2,10.0.0.3 --secret quoin-secret
         kvctl setup --set history.keep=48h --dry-run
         kvctl setup --host 10.0.0.1 --restore /mnt/backups --ca quoin-ca.pem
@@ -48,7 +49,8 @@ struct SetupCommand: AsyncParsableCommand {
   var host: String?
   @Option(
     help: ArgumentHelp(
-      "Join token or, for a cluster without TLS, a member's address. Omit to create a cluster.",
+      "Join token, or - to read it from standard input. For a cluster without TLS, a member's "
+        + "address. Omit to create a cluster.",
       valueName: "token"),
     transform: { $0.filter { !$0.isWhitespace } })
   var join: String?
@@ -160,6 +162,8 @@ struct SetupCommand: AsyncParsableCommand {
         cluster == nil && !ignoreRunning || restore != nil,
         "--cluster and --ignore-running need --restore."
       ),
+      (join?.isEmpty != true, "--join is empty; give it a value, or omit it."),
+      (Set(set.map(\.key)).count == set.count, "--set names a key twice; keep only one value."),
       (!plain || ca == nil, "--plain and --ca are mutually exclusive."),
     ]
     if let broken = rules.first(where: { !$0.0 }) { throw ValidationError(broken.1) }
@@ -176,7 +180,7 @@ struct SetupCommand: AsyncParsableCommand {
     }
     let dialer = Dialer()
     if founding.isUsed { return try await found(dialer: dialer) }
-    guard let join else {
+    guard let join = try join.map(SecretArguments.joinToken) else {
       guard let host else {
         throw CommandFailure(
           "a new cluster needs --host, this machine's address, or --founders", status: .usage)
@@ -193,6 +197,7 @@ struct SetupCommand: AsyncParsableCommand {
         "the join token is incomplete; copy and paste the entire token", status: .usage)
     }
     let member = Endpoint(token?.endpoint ?? join) ?? Endpoint(host: join, port: 7379)
+    let scheme = join.hasPrefix("http://") ? "http://" : ""
     let own = if let host { host } else { try await AdvertisedAddress.toward(member) }
     guard !dryRun else { return try await preview(on: own, dialer: dialer) }
     let targetRole: MemberTargetRole = learner ? .learner : .voter
@@ -206,7 +211,7 @@ struct SetupCommand: AsyncParsableCommand {
       if let token { return try await setup.join(with: token, as: targetRole) }
       return try await setup.join(
         through: {
-          try ConnectionOptions.parse(["--endpoints", "\(member)"]).client(dialer: dialer)
+          try ConnectionOptions.parse(["--endpoints", "\(scheme)\(member)"]).client(dialer: dialer)
         }, as: targetRole)
     }
     try print(joined)

@@ -9,10 +9,18 @@ struct MembershipWaitOptions: ParsableArguments {
   @Flag(help: "Return once the change has started. Follow it with kvctl member ls.")
   var noWait = false
   @Option(help: ArgumentHelp("How long to wait for the change to complete.", valueName: "time"))
-  var waitTimeout = DurationArgument(.seconds(600))
+  var waitTimeout = Self.defaultTimeout
   /// The name of --wait-timeout up to release 0.3.0.
   @Option(help: .hidden)
   var patience: DurationArgument?
+
+  private static let defaultTimeout = DurationArgument(.seconds(600))
+
+  func validate() throws {
+    guard patience == nil || waitTimeout.duration == Self.defaultTimeout.duration else {
+      throw ValidationError("Specify --wait-timeout or --patience, not both.")
+    }
+  }
 
   /// Shows progress until `node` reaches the status `goal`, then prints the result.
   func waitForMember(

@@ -4,8 +4,7 @@ internal import ArgumentParser
 ///
 /// The parser accepts an option only after the command that declares it, so leading options are
 /// moved to just after the last subcommand name. As a result, an option means the same in either
-/// position, and the parser reports options that the subcommand does not support. If an option
-/// appears in both positions, the later one wins.
+/// position, and the parser reports options that the subcommand does not support.
 enum LeadingOptionReorderer {
   /// Returns the arguments with any leading options moved after the subcommand names.
   /// - Parameter arguments: The command line, excluding the program name.
@@ -16,13 +15,16 @@ enum LeadingOptionReorderer {
     guard let first = arguments.first, first.hasPrefix("-"), !first.hasPrefix("---"),
       let start = commandIndex(in: arguments, of: root)
     else { return arguments }
-    var end = start
-    var command = root
-    while end < arguments.endIndex, let next = subcommand(of: command, arguments[end]) {
-      command = next
-      end += 1
-    }
+    let end = start + commands(namedIn: arguments[start...], below: root).count
     return Array(arguments[start..<end] + arguments[..<start] + arguments[end...])
+  }
+
+  /// Returns the subcommands that the first words name, outermost first.
+  static func commands(namedIn words: ArraySlice<String>, below root: any ParsableCommand.Type)
+    -> [any ParsableCommand.Type]
+  {
+    guard let next = words.first.flatMap({ subcommand(of: root, $0) }) else { return [] }
+    return [next] + commands(namedIn: words.dropFirst(), below: next)
   }
 
   /// Returns the index of the first argument that names a subcommand. An option's value may happen

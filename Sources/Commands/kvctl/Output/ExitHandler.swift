@@ -87,15 +87,8 @@ enum ExitHandler {
 
   /// The command line that prints the help of the subcommand that `arguments` name.
   static func helpCommand(for arguments: [String]) -> String {
-    var (command, path): (any ParsableCommand.Type, [String]) = (Kvctl.self, ["kvctl"])
-    for word in LeadingOptionReorderer.moved(arguments) {
-      let next = command.configuration.subcommands.first {
-        $0._commandName == word || $0.configuration.aliases.contains(word)
-      }
-      guard let next else { break }
-      command = next
-      path.append(next._commandName)
-    }
-    return (path + ["--help"]).joined(separator: " ")
+    let path = LeadingOptionReorderer.commands(
+      namedIn: LeadingOptionReorderer.moved(arguments)[...], below: Kvctl.self)
+    return (["kvctl"] + path.map { $0._commandName } + ["--help"]).joined(separator: " ")
   }
 }

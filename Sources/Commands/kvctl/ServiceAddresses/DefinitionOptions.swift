@@ -66,9 +66,8 @@ struct DefinitionOptions<Fields: OptionFields>: ParsableArguments, CustomReflect
         throw ValidationError("--\(field.optionName): '\(text)' is not a whole number")
       }
     }
-    // The released options read a bare number as milliseconds, which few users expect.
-    for field in Self.fields where field.kind == .duration && field.needsLevel5 {
-      for (key, text) in values where key == field.key && UInt64(text) != nil {
+    for field in Self.fields where field.kind == .duration {
+      for (key, text) in values where key == field.key && (UInt64(text) ?? 0) > 0 {
         throw ValidationError("--\(field.optionName) needs a unit, as in \(text)s or \(text)ms")
       }
     }
