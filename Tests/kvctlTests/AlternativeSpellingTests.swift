@@ -102,7 +102,7 @@ struct AlternativeSpellingTests {
 
   @Test("an endpoint without a port has port 7379")
   func defaultPort() throws {
-    let endpoints = try ConnectionOptions.parseEndpoints("10.0.0.1,https://kv.example/,[fd00::1]")
-    #expect(endpoints?.map(\.port) == [7379, 7379, 7379])
+    let endpoints = try ClusterResolver.parse("10.0.0.1,https://kv.example/,[fd00::1]")
+    #expect(endpoints.map(\.port) == [7379, 7379, 7379])
   }
 }

@@ -1,3 +1,4 @@
+import AdminSupport
 import Glibc
 import KeyValueClient
 import NetworkTypes
@@ -8,14 +9,14 @@ import Testing
 
 @Suite("Local listening sockets")
 struct ListeningSocketTests {
-  private func socket(_ address: String, _ port: UInt16) throws -> ListeningSocket {
+  private func socket(_ address: String, _ port: UInt16, user: UInt32 = 0) throws -> ListeningSocket
+  {
     let bytes = try #require(IPAddress(address)).bytes
     let text = stride(from: 0, to: bytes.count, by: 4).map { start in
       bytes[start..<start + 4].reversed().map(Self.digits).joined()
     }.joined()
     let localAddress = "\(text):\(Self.digits(UInt8(port >> 8)))\(Self.digits(UInt8(port & 0xff)))"
-    let line =
-      "   0: \(localAddress) 00000000:0000 0A 00000000:00000000 00:00000000 00000000 0 0 4711 1"
+    let line = "   0: \(localAddress) 00000000:0000 0A 0:0 00:00000000 00000000 \(user) 0 4711 1"
     return try #require(ListeningSocket(line: line[...]))
   }
 
@@ -45,24 +46,63 @@ struct ListeningSocketTests {
     #expect(try !socket("0.0.0.0", 80).serves(#require(IPAddress("::1")), 80))
   }
 
-  @Test("without endpoints the local cluster is asked, else the node at the usual port, never both")
+  private static let member = Endpoint(host: "10.0.0.1", port: 7379)
+  private static let vip = Endpoint(host: "10.0.0.100", port: 7379)
+  private static let (nodeUser, guest): (UInt32, UInt32) = (999, 1000)
+
+  private func chosen(
+    _ sockets: [ListeningSocket], installed: Bool = false, readable: Bool = true,
+    as caller: UInt32 = 0
+  ) throws -> [Endpoint] {
+    let node = MachineCluster.Node(endpoint: Self.member, vips: [Self.vip], data: "n1")
+    return try MachineCluster(
+      sockets: sockets, installed: installed && readable ? node : nil, isInstalled: installed,
+      caller: caller, nodeUsers: [0, Self.nodeUser]
+    ).endpoints()
+  }
+
+  @Test("without an installed node, the local cluster is used, else the node at the usual port")
   func defaultEndpoints() throws {
-    let local = Endpoint.localCluster
-    #expect(ConnectionOptions.defaultEndpoints([]) == local)
-    let node = try socket("10.0.0.1", 7379)
-    #expect(ConnectionOptions.defaultEndpoints([node]) == [Endpoint(host: "10.0.0.1", port: 7379)])
-    #expect(ConnectionOptions.defaultEndpoints([node, try socket("127.0.0.1", 7382)]) == local)
-    #expect(ConnectionOptions.defaultEndpoints([node, try socket("127.0.0.100", 7379)]) == local)
-    #expect(
-      ConnectionOptions.defaultEndpoints([try socket("0.0.0.0", 7379)])
-        == [Endpoint(host: "127.0.0.1", port: 7379)])
-    // The installed node is restarting.
-    let configured = Endpoint(host: "10.0.0.1", port: 7379)
-    #expect(ConnectionOptions.defaultEndpoints([], configured: configured) == [configured])
-    #expect(
-      ConnectionOptions.defaultEndpoints([try socket("127.0.0.1", 7382)], configured: configured)
-        == local)
+    let (local, node) = (Endpoint.localCluster, try socket("10.0.0.1", 7379))
+    #expect(try chosen([]) == local)
+    #expect(try chosen([node]) == [Self.member])
+    #expect(try chosen([node, socket("127.0.0.1", 7382)]) == local)
+    #expect(try chosen([node, socket("127.0.0.100", 7379)]) == local)
+    #expect(try chosen([socket("0.0.0.0", 7379)]) == [Endpoint(host: "127.0.0.1", port: 7379)])
     // The address of another local cluster.
-    #expect(ConnectionOptions.defaultEndpoints([try socket("127.0.0.101", 7379)]) == local)
+    #expect(try chosen([socket("127.0.0.101", 7379)]) == local)
+  }
+
+  @Test("the installed node comes before any local cluster, also while it restarts")
+  func installedFirst() throws {
+    let node = try ["10.0.0.1", "10.0.0.100"].map { try socket($0, 7379, user: Self.nodeUser) }
+    for owner in [0, Self.guest] {
+      let others = try [("127.0.0.1", 7381), ("127.0.0.1", 7379), ("127.0.0.100", 7379)].map {
+        try socket($0.0, UInt16($0.1), user: owner)
+      }
+      #expect(try chosen(others + node, installed: true) == [Self.member, Self.vip])
+      #expect(try chosen(others + node, installed: true, as: owner) == [Self.member, Self.vip])
+      #expect(try chosen(others, installed: true) == [Self.member])
+    }
+  }
+
+  @Test("a configuration that cannot be read is not a machine without a node")
+  func unreadableConfiguration() throws {
+    let (local, node) = (try socket("127.0.0.1", 7381), try socket("10.0.0.1", 7379))
+    #expect(try chosen([local, node], installed: true, readable: false) == [Self.member])
+    #expect(throws: CommandFailure.self) { try chosen([local], installed: true, readable: false) }
+  }
+
+  @Test("another user's server is never chosen")
+  func otherUsers() throws {
+    for (address, port) in [("127.0.0.1", 7381), ("127.0.0.100", 7379), ("0.0.0.0", 7379)] {
+      let foreign = try socket(address, UInt16(port), user: Self.guest)
+      #expect(throws: CommandFailure.self) { try chosen([foreign]) }
+      #expect(try !chosen([foreign], as: Self.guest).isEmpty)
+    }
+    let squatter = try socket("10.0.0.1", 7379, user: Self.guest)
+    #expect(throws: CommandFailure.self) { try chosen([squatter], installed: true) }
+    let mixed = try [socket("127.0.0.1", 7381), socket("127.0.0.1", 7382, user: Self.guest)]
+    #expect(try chosen(mixed) == Endpoint.localCluster.filter { $0.port != 7382 })
   }
 }

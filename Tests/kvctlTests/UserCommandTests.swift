@@ -68,7 +68,9 @@ struct UserCommandTests {
       let changes = Environment { parent[$0] }.forHandler(of: key)
       return parent.mapValues(Optional.some).merging(changes) { $1 }.compactMapValues { $0 }
     }
-    func keyFile(_ variables: [String: String]) -> String? { Environment { variables[$0] }.keyFile }
+    func keyFile(_ variables: [String: String]) -> String? {
+      variables[Environment { variables[$0] }.keyFileVariable]
+    }
     #expect(keyFile(handler(of: "a", in: [:])) == nil)
     var nested = handler(of: "b", in: handler(of: "a", in: ["QUOIN_KEY": "ann.key"]))
     #expect(nested["QUOIN_KEY"] == "b")

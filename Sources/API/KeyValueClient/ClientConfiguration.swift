@@ -41,8 +41,25 @@ public struct ClientConfiguration: Sendable {
   /// Shared fallback credentials, used when `credentials` is nil.
   package var defaultCredentials: DefaultCredentials?
 
+  /// Whether passwords and tokens need TLS, except on loopback.
+  package var keepsSecretsOnLoopback = false
+
+  func maySendSecrets(to endpoint: Endpoint) -> Bool {
+    !keepsSecretsOnLoopback || endpoint.isSecure || endpoint.isLocal
+  }
+
+  /// Throws unless passwords and tokens may be sent to every endpoint.
+  package func checkSecrets() throws(ClientError) {
+    guard let endpoint = endpoints.first(where: { !maySendSecrets(to: $0) }) else { return }
+    throw .badRequest(
+      "no password or token was sent to \(endpoint), because it would cross the network in "
+        + "plaintext; use https://\(endpoint) with its CA, or write http://\(endpoint) if the "
+        + "cluster has no TLS")
+  }
+
   var effectiveCredentials: ClientCredentials? {
-    credentials ?? (isExternalCluster ? nil : defaultCredentials?.current)
+    guard endpoints.allSatisfy(maySendSecrets) else { return nil }
+    return credentials ?? (isExternalCluster ? nil : defaultCredentials?.current)
   }
   /// The `Authorization` header value for the effective credentials, or nil if there are none.
   var authorization: String? { effectiveCredentials?.authorization }

@@ -34,7 +34,7 @@ public struct Endpoint: Hashable, Sendable, CustomStringConvertible {
 
   /// Whether the host is a loopback or wildcard address.
   package var isLocal: Bool {
-    host.hasPrefix("127.") || ["localhost", "::1", "0.0.0.0", "::"].contains(host)
+    IPAddress(host).map { $0.isLoopback || $0.isUnspecified } ?? (host == "localhost")
   }
 
   public var description: String { HostPort(host: host, port: port).description }

@@ -10,7 +10,8 @@ extension KeyValueClient {
   /// Exchanges a password for a token, to use as `ClientCredentials.token`. The token expires after
   /// twelve hours, or when the user's password or permissions change.
   public func signIn(user: String, password: String) async throws(ClientError) -> String {
-    try await read(.login(user: user, password: password), JSONReplyParser.token).0
+    try configuration.checkSecrets()
+    return try await read(.login(user: user, password: password), JSONReplyParser.token).0
   }
 
   /// Whether authentication is enabled, and which user this client is.
@@ -23,6 +24,7 @@ extension KeyValueClient {
   /// - Parameter rootPassword: creates the user `root` with this password. Ignored if `root`
   ///   exists, and required if it does not.
   public func enableAuthentication(rootPassword: String? = nil) async throws(ClientError) {
+    if rootPassword != nil { try configuration.checkSecrets() }
     try await sendPassword(
       HTTPRequest(post: "/v1/auth/enable") { json in
         if let rootPassword { json.member("password", rootPassword) }

@@ -160,7 +160,10 @@ extension KeyValueClient {
   private func advance(_ rotation: inout EndpointRotation, after error: ClientError) {
     let failed = rotation.current
     preferredEndpoint.recordFailure(failed)
-    rotation.advance(hint: error.leader.flatMap { Endpoint($0.client)?.secured(as: failed) })
+    let leader = error.leader.flatMap { Endpoint($0.client)?.secured(as: failed) }
+    // Credentials for loopback, such as the end of a tunnel, must not follow the hint elsewhere.
+    let isSafe = leader.map(configuration.maySendSecrets) == true
+    rotation.advance(hint: isSafe || configuration.effectiveCredentials == nil ? leader : nil)
   }
 
   /// Whether every node deduplicates writes by idempotency key. Older versions ignore the header.

@@ -1,5 +1,6 @@
 package import AdminSupport
 internal import Certificates
+internal import ClientProtocol
 internal import FoundationEssentials
 internal import Glibc
 package import KeyValueClient
@@ -18,6 +19,7 @@ package final class Dialer: Sendable {
   /// Nil if connections are plaintext.
   private let encryption = Mutex<ClientCertificates?>(nil)
   package let credentials = DefaultCredentials()
+  fileprivate let keepsSecretsOnLoopback = Atomic(false)
 
   package init() {}
 
@@ -28,6 +30,17 @@ package final class Dialer: Sendable {
   /// Enables TLS for all later connections.
   package func encrypt(_ certificates: ClientCertificates) {
     encryption.withLock { $0 = certificates }
+  }
+
+  /// Lets later clients send passwords and tokens off loopback only over TLS.
+  package func keepSecretsOnLoopback() { keepsSecretsOnLoopback.store(true, ordering: .relaxed) }
+
+  /// Throws if passwords and tokens must not be sent to `endpoints`.
+  package func checkSecrets(for endpoints: [Endpoint]) throws(CommandFailure) {
+    let configuration = ClientConfiguration(toward: endpoints, deadline: .zero, dialer: self)
+    do { try configuration.checkSecrets() } catch {
+      throw CommandFailure(error.message, status: .usage)
+    }
   }
 
   /// A TLS connector with this dialer's settings, for the benchmark, which opens its own
@@ -71,6 +84,14 @@ package final class Dialer: Sendable {
     let inodes = endpoints.flatMap { Self.sockets(sockets, at: $0) }.map(\.inode)
     guard !inodes.isEmpty, let data = PortOwner.kvnode(of: inodes) else { return }
     encrypt(asRunningNodeIn: data)
+  }
+
+  /// Like `encrypt(asNodesAt:_:)`, and also finds the installed node while it restarts.
+  package func encrypt(asLocalNodeAt endpoints: [Endpoint]) {
+    if let installed = InstalledNode.location, endpoints == [installed.endpoint] {
+      encrypt(asRunningNodeIn: installed.data)
+    }
+    encrypt(asNodesAt: endpoints, ListeningSocket.all())
   }
 
   /// Returns the local listening sockets in `all` that could accept a connection to `endpoint`.
@@ -123,5 +144,6 @@ extension ClientConfiguration {
       endpoints: dialer.secured(endpoints), deadline: deadline, replyTimeout: replyTimeout)
     encryptionSource = { dialer.settings }
     defaultCredentials = dialer.credentials
+    keepsSecretsOnLoopback = dialer.keepsSecretsOnLoopback.load(ordering: .relaxed)
   }
 }

@@ -30,7 +30,7 @@ package struct VIPHolderCheck {
   init(_ endpoints: [Endpoint], sockets: [ListeningSocket], isAssigned: (IPAddress) -> Bool) {
     (self.endpoints, self.sockets) = (endpoints, sockets)
     let shared: [Endpoint]
-    if endpoints.map(\.description) == Endpoint.localCluster.map(\.description) {
+    if endpoints.first?.description == Endpoint.localCluster[0].description {
       // The first default endpoint is the VIP. Check it only if a node listens on a default port;
       // otherwise the VIP is the only known way to reach the cluster.
       let hasNode = endpoints.dropFirst().contains { node in sockets.contains { $0.serves(node) } }

@@ -7,6 +7,8 @@ package struct ListeningSocket: Equatable {
   package let address: IPAddress
   package let port: UInt16
   package let inode: UInt64
+  /// The ID of the user who opened it.
+  let user: UInt32
 
   /// All listening sockets in this network namespace. Empty if /proc is unreadable.
   package static func all() -> [ListeningSocket] {
@@ -17,19 +19,21 @@ package struct ListeningSocket: Equatable {
     }
   }
 
-  init(address: IPAddress, port: UInt16, inode: UInt64) {
-    (self.address, self.port, self.inode) = (address, port, inode)
+  init(address: IPAddress, port: UInt16, inode: UInt64, user: UInt32 = 0) {
+    (self.address, self.port, self.inode, self.user) = (address, port, inode, user)
   }
 
   /// Parses a line of /proc/net/tcp. Returns nil unless the socket is listening.
   init?(line: Substring) {
     let fields = line.split(separator: " ")
-    guard fields.count > 9, fields[3] == "0A", let inode = UInt64(fields[9]) else { return nil }
+    guard fields.count > 9, fields[3] == "0A", let user = UInt32(fields[7]),
+      let inode = UInt64(fields[9])
+    else { return nil }
     let sides = fields[1].split(separator: ":")
     guard sides.count == 2, let port = UInt16(sides[1], radix: 16),
       let address = Self.address(sides[0])
     else { return nil }
-    self.init(address: address, port: port, inode: inode)
+    self.init(address: address, port: port, inode: inode, user: user)
   }
 
   /// Whether a connection to that address and port reaches this socket.

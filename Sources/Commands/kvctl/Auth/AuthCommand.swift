@@ -63,7 +63,7 @@ struct AuthCommand: AsyncParsableCommand {
         let token = try await KeyValueClient(configuration).signIn(
           user: "root", password: password)
         try LoginTokenFile.save(
-          token, for: try connection.access.resolveEndpoints(connection.endpoints, dialer: dialer))
+          token, for: try connection.resolver.endpoints(dialer: dialer))
       }
       Terminal.write("authentication is enabled: use kvctl login, or --user NAME\n", to: .error)
     }

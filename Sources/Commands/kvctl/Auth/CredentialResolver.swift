@@ -11,7 +11,7 @@ enum CredentialResolver {
   static func credentials(
     _ user: String?, _ endpoints: [Endpoint]
   ) throws(CommandFailure) -> ClientCredentials? {
-    guard let text = user ?? Environment.current["QUOIN_USER"] else {
+    guard let text = user else {
       return LoginTokenFile.token(for: endpoints).map { .token($0) }
     }
     let (name, password) = try nameAndPassword(text)
@@ -27,14 +27,14 @@ enum CredentialResolver {
   /// Reloads the credentials, to pick up a new `kvctl login` or a changed password file. Returns
   /// nil if that would require prompting the user.
   static func reloaded(_ user: String?, _ endpoints: [Endpoint]) -> ClientCredentials? {
-    let isNamed = (user ?? Environment.current["QUOIN_USER"]) != nil
-    let hasFile = Environment.current["QUOIN_PASSWORD_FILE"].map(InputFile.canBeReread) ?? false
-    return !isNamed || hasFile ? try? credentials(user, endpoints) : nil
+    let hasFile =
+      Environment.current.lookUp("QUOIN_PASSWORD_FILE").map(InputFile.canBeReread) ?? false
+    return user == nil || hasFile ? try? credentials(user, endpoints) : nil
   }
 
   /// Reads the password from `QUOIN_PASSWORD_FILE`, or prompts for it.
   static func password(of user: String) throws(CommandFailure) -> String {
-    guard let file = Environment.current["QUOIN_PASSWORD_FILE"] else {
+    guard let file = try Environment.current["QUOIN_PASSWORD_FILE"] else {
       return try Terminal.readSecret("Password for \(user): ")
     }
     return try read(file)

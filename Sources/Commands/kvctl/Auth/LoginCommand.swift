@@ -72,6 +72,8 @@ struct LoginCommand: AsyncParsableCommand {
       throw ValidationError(
         "Specify a URL such as https://10.0.0.100, a user name, or one of each.")
     }
+    guard url == nil || connection.endpoints == nil, user == nil || connection.access.user == nil
+    else { throw ValidationError("Specify the cluster and the user only once each.") }
     guard url != nil || fingerprint == nil else {
       throw ValidationError("--fingerprint needs a URL.")
     }
@@ -80,25 +82,19 @@ struct LoginCommand: AsyncParsableCommand {
   func run() async throws {
     let dialer = Dialer()
     let context = try await newContext()
-    let endpoints =
-      try context.map { try connection.access.resolveEndpoints(nil, in: $0, dialer: dialer) }
-      ?? connection.access.resolveEndpoints(connection.endpoints, dialer: dialer)
+    let resolver = try ClusterResolver(connection.endpoints, connection.access, new: context)
+    let endpoints = try resolver.endpoints(dialer: dialer)
+    try dialer.checkSecrets(for: endpoints)
     let (name, password) = try CredentialResolver.nameAndPassword(
       connection.access.user ?? user ?? "root")
-    let (access, given) = (connection.access, connection.endpoints)
-    let usable =
-      try context == nil
-      ? access.checkingVIP(
-        access.fallingBack(from: endpoints, given: given, dialer: dialer), given: given,
-        dialer: dialer) : endpoints
+    let usable = try context == nil ? resolver.usable(endpoints, dialer: dialer) : endpoints
     var configuration = ClientConfiguration(
       toward: usable, deadline: connection.timeout.duration, dialer: dialer)
     configuration.credentials = .password(user: name, password: password)
     let token = try await KeyValueClient(configuration).signIn(user: name, password: password)
     try LoginTokenFile.save(token, for: endpoints)
     try context?.save()
-    if let saved = try context ?? (given == nil ? access.savedContext(explicitEndpoints: nil) : nil)
-    {
+    if let saved = resolver.context, connection.endpoints == nil {
       configuration.credentials = .token(token)
       try await saveMembers(of: KeyValueClient(configuration), in: saved)
     }
@@ -122,10 +118,9 @@ struct LoginCommand: AsyncParsableCommand {
   }
 
   private func newContext() async throws -> SavedClusterContext? {
-    guard let endpoints = try ConnectionOptions.parseEndpoints(url), let first = endpoints.first
-    else {
-      return nil
-    }
+    guard let url else { return nil }
+    let endpoints = try ClusterResolver.parse(url)
+    let first = endpoints[0]
     let name = connection.access.context ?? first.host
     var trust = SavedClusterContext.TrustAnchor.system
     if let file = connection.access.authorityFile {
@@ -163,11 +158,11 @@ struct LogoutCommand: AsyncParsableCommand {
   @OptionGroup var connection: ConnectionOptions
 
   func run() async throws {
-    try LoginTokenFile.save(
-      nil, for: try connection.access.resolveEndpoints(connection.endpoints, dialer: Dialer()))
-    guard let context = try connection.access.savedContext(explicitEndpoints: connection.endpoints),
-      context.name == SavedClusterContext.current
-    else { return }
+    let resolver = try connection.resolver
+    try LoginTokenFile.save(nil, for: try resolver.endpoints(dialer: Dialer()))
+    guard let context = resolver.context, context.name == SavedClusterContext.current else {
+      return
+    }
     Terminal.write(
       "logged out; the current context is still \(context.name); to deselect it, run kvctl "
         + "context unset\n",

@@ -4,19 +4,20 @@ internal import ClusterAdmin
 /// The `--data` option, which selects a local cluster's directory.
 struct DataDirectoryOptions: ParsableArguments {
   @Option(
-    help: ArgumentHelp("Directory that contains the data directories n1, n2, …", valueName: "dir"))
-  var data = Self.defaultData
+    name: .customLong("data"),
+    help: ArgumentHelp(
+      "Directory that contains the data directories n1, n2, … Default: \(defaultData).",
+      valueName: "dir"))
+  private var given: String?
 
   static let defaultData = "quoin-data"
 
-  /// The data directory for commands that act on one member. If `--data` has its default value and
-  /// that directory does not exist, this falls back to the data directory of the node installed on
-  /// this machine.
-  var memberDirectory: String {
-    guard data == Self.defaultData, FileKind.of(data) == .missing else { return data }
-    return InstalledNode.directory ?? data
-  }
+  var data: String { given ?? Self.defaultData }
 
-  /// The `--data` argument to include in a suggested command. Empty for the default directory.
-  var option: String { data == Self.defaultData ? "" : " --data \(data)" }
+  /// The data directory for commands that act on one member. The installed node comes before the
+  /// default, which any user may have created in the working directory.
+  var memberDirectory: String { given ?? InstalledNode.directory ?? Self.defaultData }
+
+  /// The `--data` argument to include in a suggested command. Empty if none was given.
+  var option: String { given.map { " --data \($0)" } ?? "" }
 }

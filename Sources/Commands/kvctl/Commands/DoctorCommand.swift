@@ -88,15 +88,21 @@ struct DoctorCommand: AsyncParsableCommand {
   private func findCluster() async throws -> Subject {
     let local = try MachineNode.all(in: directory.data)
     let nodes = hasDirectory && !local.isEmpty ? local : MachineNode.installed.map { [$0] } ?? local
-    let isNamed =
-      try (connection.endpoints ?? Environment.current["QUOIN_ENDPOINTS"]) != nil
-      || connection.access.savedContext(explicitEndpoints: nil) != nil
-    let own = nodes.compactMap(\.endpoint).map(\.description).joined(separator: ",")
+    let resolver = try connection.resolver
+    let isNamed = resolver.isNamed
+    let own = nodes.compactMap(\.endpoint).map { "http://\($0)" }.joined(separator: ",")
     let dialer = Dialer()
-    let endpoints =
-      try isNamed || local.isEmpty || own.isEmpty
-      ? connection.resolvedWithoutVIPCheck(dialer: dialer)
-      : connection.access.resolveAsConfigured(own, dialer: dialer)
+    let endpoints: [Endpoint]
+    if !isNamed, !local.isEmpty, !own.isEmpty {
+      endpoints = try ClusterResolver(own, connection.access).authenticated(dialer: dialer)
+    } else {
+      do { endpoints = try connection.resolvedWithoutVIPCheck(dialer: dialer) } catch {
+        // The machine's own checks explain a port that is taken, or an invalid configuration.
+        guard error.status == .unavailable else { throw error }
+        return Subject(
+          endpoints: [], dialer: dialer, nodes: nodes, failure: nodes.isEmpty ? nil : error)
+      }
+    }
     var cluster = Subject(endpoints: endpoints, dialer: dialer, nodes: nodes)
     await refresh(&cluster)
     if isNamed, cluster.view == nil {

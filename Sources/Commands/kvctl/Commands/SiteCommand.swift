@@ -90,7 +90,7 @@ struct SiteCommand: AsyncParsableCommand {
       try dialer.encrypt(asStartingNodeIn: node.data)
       if user != nil || !dialer.isEncrypted {
         dialer.credentials.current = try CredentialResolver.credentials(
-          user, node.client.map { [$0] } ?? [])
+          user ?? Environment.current["QUOIN_USER"], node.client.map { [$0] } ?? [])
       }
       let promotion = try await SitePromotion(node, survivors: named, dialer: dialer)
       try Printer.print(promotion.summary)

@@ -1,6 +1,7 @@
 internal import Glibc
 
-/// The environment variables that kvctl reads. An empty variable counts as unset.
+/// The environment variables that kvctl reads. An empty one is an error: it usually comes from
+/// another variable that is unset, and its default would be another cluster or another user.
 ///
 /// `QUOIN_KEY` has two meanings. kvctl reads it as the path of the TLS key file, but `kvctl watch`
 /// sets it to the name of the changed key when it runs a user's command. That command may itself
@@ -11,18 +12,22 @@ struct Environment: Sendable {
 
   let lookUp: @Sendable (String) -> String?
 
-  subscript(name: String) -> String? { lookUp(name).flatMap { $0.isEmpty ? nil : $0 } }
-
-  /// The path of the client certificate's private key file.
-  var keyFile: String? {
-    guard let key = self["QUOIN_KEY"], key != self["QUOIN_WATCH_KEY"] else {
-      return self["QUOIN_CERT_KEY"]
+  subscript(name: String) -> String? {
+    get throws(CommandFailure) {
+      guard let value = lookUp(name) else { return nil }
+      guard value.isEmpty else { return value }
+      throw CommandFailure("$\(name) is empty; give it a value, or unset it", status: .usage)
     }
-    return key
+  }
+
+  /// The variable that names the client certificate's private key file.
+  var keyFileVariable: String {
+    let key = lookUp("QUOIN_KEY")
+    return key == nil || key == lookUp("QUOIN_WATCH_KEY") ? "QUOIN_CERT_KEY" : "QUOIN_KEY"
   }
 
   /// The environment overrides for the command that handles a change to `key`.
   func forHandler(of key: String) -> [String: String?] {
-    ["QUOIN_KEY": key, "QUOIN_WATCH_KEY": key, "QUOIN_CERT_KEY": keyFile]
+    ["QUOIN_KEY": key, "QUOIN_WATCH_KEY": key, "QUOIN_CERT_KEY": lookUp(keyFileVariable)]
   }
 }

@@ -123,11 +123,11 @@ extension ConnectionOptions {
   /// A node on this machine is reached at its own address, since nobody holds the VIP.
   func clientForForcedPin() async throws(CommandFailure) -> (KeyValueClient, Endpoint) {
     let dialer = Dialer()
-    let found = try access.resolveAsConfigured(endpoints, dialer: dialer)
+    let found = try resolver.authenticated(dialer: dialer)
     let local = LocalNodeLocator().nodes(at: found)
     let deadline = max(timeout.duration, Limits.forcedPinTimeout)
     if let node = local.first, local.count == 1 {
-      return (try (access.rootDialer(for: node) ?? dialer).client(node, within: deadline), node)
+      return ((access.rootDialer(for: node) ?? dialer).client(node, within: deadline), node)
     }
     let advice = "run it on that node's host, or specify only its own address with --endpoints"
     guard let endpoint = found.first, found.count == 1 else {
