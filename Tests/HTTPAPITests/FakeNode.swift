@@ -51,6 +51,11 @@ final class FakeNode: ClientCallPort, HTTPNodeDelegate {
   var cluster: ClusterID? = ClusterID(0xbeef, epoch: 1)
   var checks: [NodeHealth.Check] = []
 
+  var isReplayingLog = false
+  private(set) var bareDurationSenders: [String] = []
+
+  func recordBareDuration(from sender: String) { bareDurationSenders.append(sender) }
+
   var vipReport = VIPReport()
   private(set) var announcements = 0
 

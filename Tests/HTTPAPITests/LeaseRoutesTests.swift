@@ -67,7 +67,7 @@ struct LeaseRoutesTests {
   }
 
   @Test(
-    "a TTL is a duration string or milliseconds, and at least one second",
+    "below level 7 a TTL is a duration string or milliseconds, and at least one second",
     arguments: [
       (#"{"ttl":10000}"#, 200), (#"{"ttl":"1m"}"#, 200), (#"{"ttl":"10"}"#, 400),
       (#"{"ttl":"0s"}"#, 400), (#"{"ttl":-5}"#, 400), (#"{"ttl":null}"#, 400), ("{}", 400),

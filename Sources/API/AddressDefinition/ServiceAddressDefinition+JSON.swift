@@ -41,6 +41,26 @@ extension ServiceAddressDefinition {
     if first != Balancer(port: 0) { balancers.insert(first, at: 0) }
   }
 
+  /// Visits the key and the text of each duration in a valid definition, balancers included.
+  package static func forEachDuration(in json: ArraySlice<UInt8>, _ body: (String, String) -> Void)
+    throws
+  {
+    var scanner = JSONScanner(json)
+    try scanner.beginObject()
+    while let key = try scanner.nextMember() {
+      let kind =
+        fields.first { $0.key == key }?.kind ?? Balancer.fields.first { $0.key == key }?.kind
+      if kind == .duration {
+        body(key, try scanner.readString())
+      } else if key == "balancers" {
+        try scanner.beginArray()
+        while try scanner.nextElement() { try forEachDuration(in: try scanner.skipValue(), body) }
+      } else {
+        _ = try scanner.skipValue()
+      }
+    }
+  }
+
   private static func readBalancers(_ json: ArraySlice<UInt8>, keepingUnknown: Bool)
     throws(ValidationError) -> [Balancer]
   {

@@ -86,7 +86,8 @@ package final class ConnectedClient {
       about: account, "slow request: \(action()) from \(origin(account)) took \(milliseconds) ms")
   }
 
-  private func origin(_ account: ClientAccount) -> String {
+  /// The user, if any, and the address.
+  package func origin(_ account: ClientAccount) -> String {
     account === anonymous ? "\(account.id)" : "\(account.id) at \(anonymous.id)"
   }
 }

@@ -74,7 +74,17 @@ package struct NodeInfoField: Sendable {
     setting("tls_members", "tls.members", \.memberTLS),
   ]
 
-  package static func named(_ name: String) -> Self? { all.first { $0.name.description == name } }
+  /// Adds what names other users, and therefore stays out of the status that clients read.
+  static let forPeers =
+    all + [
+      Self(
+        name: "bare_duration_senders", kind: .string, read: { $0.bareDurationSenders },
+        write: { $0.bareDurationSenders = $1 })
+    ]
+
+  package static func named(_ name: String) -> Self? {
+    forPeers.first { $0.name.description == name }
+  }
 
   private static func integer<Value: FixedWidthInteger & Sendable>(
     _ name: StaticString, _ path: any WritableKeyPath<NodeProcessInfo, Value?> & Sendable

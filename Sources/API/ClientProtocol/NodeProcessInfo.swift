@@ -44,6 +44,8 @@ package struct NodeProcessInfo: Hashable, Sendable {
   package var healthMoves: String?
   package var clientTLS: String?
   package var memberTLS: String?
+  /// The clients that recently sent a duration without a unit: empty if none, and nil if unknown.
+  package var bareDurationSenders: String?
 
   package init() {}
 
@@ -58,7 +60,9 @@ package struct NodeProcessInfo: Hashable, Sendable {
   }
 
   package func writeFields(to writer: inout ByteWriter) {
-    let fields = NodeInfoField.all.compactMap { field in field.read(self).map { (field.name, $0) } }
+    let fields = NodeInfoField.forPeers.compactMap { field in
+      field.read(self).map { (field.name, $0) }
+    }
     writer.write(UInt32(fields.count))
     for (name, value) in fields {
       writer.write(text: name.description)

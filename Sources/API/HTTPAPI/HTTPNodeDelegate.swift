@@ -44,6 +44,8 @@ package protocol HTTPNodeDelegate: AnyObject {
   /// this cluster resulting from a disaster recovery. `completion` receives nil once the decision
   /// is on disk, or an error on failure.
   func dismiss(_ epoch: ClusterID, _ completion: @escaping (ClientError?) -> Void)
+  /// Notes that a client has sent a duration without a unit, which feature level 7 would reject.
+  func recordBareDuration(from sender: String)
 }
 
 // The defaults describe a node without addresses, recovery epochs or metrics of its own.
@@ -94,6 +96,8 @@ extension HTTPNodeDelegate {
   package func dismiss(_ epoch: ClusterID, _ completion: @escaping (ClientError?) -> Void) {
     completion(.noCluster)
   }
+
+  package func recordBareDuration(from sender: String) {}
 }
 
 /// The contents of `/metrics`.

@@ -44,6 +44,8 @@ where Files: Sendable {
   package var hasEventBacklog: () -> Bool = { false }
   /// Called when users or roles change, before the step's responses are delivered.
   package var onPermissionsChange: (AuthTable) -> Void = { _ in }
+  /// Called when the applied feature level may have changed, before `onStatusUpdate`.
+  package var onLevelChange: (FeatureLevel) -> Void = { _ in }
   /// Called with each step's applied entries if backups are enabled.
   package var onEntriesApplied: ([Entry]) -> Void = { _ in }
   /// Called when the node's state was found to differ from the quorum's.
@@ -111,6 +113,7 @@ where Files: Sendable {
     replica.throttleWatches(hasEventBacklog())
     let effects = replica.step(arrived, at: startTime, wallClock: BootClock.logTime())
     replica.publish(to: port)
+    if let peers = effects.peers { onLevelChange(peers.level) }
     onStatusUpdate()
     perform(effects)
     armTimer(effects.nextDeadline)

@@ -41,6 +41,8 @@ struct APIContract {
     }
     // A node's version names its commit.
     if path.hasSuffix(".version"), old.word != nil, new.word != nil { return [] }
+    // The default limit follows the machine's memory.
+    if path.hasSuffix(".memory_limit_bytes"), new.kind == old.kind { return [] }
     if let members = old.map, new.map != nil {
       return members.flatMap { member in
         let name = member.key.word ?? ""

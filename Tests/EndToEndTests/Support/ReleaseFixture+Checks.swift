@@ -4,14 +4,20 @@ import Testing
 
 extension ReleaseFixture {
   /// Runs the release's contract against a new cluster of this build.
-  func checkContract(steps count: Int) async throws {
+  /// - Parameter atOwnLevel: whether the cluster has the release's level instead of the newest.
+  func checkContract(steps count: Int, atOwnLevel: Bool = false) async throws {
     let contract = try APIContract(self)
     #expect(contract.steps.count == count)
     try await Cluster.use(starting: false) { cluster in
-      let created = try await cluster.kvctl([
-        "cluster", "init", "--data", cluster.data, "--host", cluster.host, "--vip", "none",
-        "--nodes", "3",
-      ])
+      let kvctl =
+        atOwnLevel
+        ? try await unpack("kvctl", into: cluster.scratch.path) : try ExecutablePaths.find().kvctl
+      let created = try await cluster.run(
+        kvctl,
+        [
+          "cluster", "init", "--data", cluster.data, "--host", cluster.host, "--vip", "none",
+          "--nodes", "3",
+        ])
       try #require(created.code == 0, "\(created.errors)")
       for id in cluster.ids { try cluster.start(id) }
       // Two nodes elect a leader, but the contract was recorded with all three.

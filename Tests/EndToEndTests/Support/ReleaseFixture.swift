@@ -13,6 +13,7 @@ struct ReleaseFixture: Sendable {
   static let level3 = ReleaseFixture(commit: "d29a9eb", level: FeatureLevel(3))
   static let level4 = ReleaseFixture(commit: "1b4cc6d", level: FeatureLevel(4))
   static let level5 = ReleaseFixture(commit: "7fc41384", level: FeatureLevel(5))
+  static let level6 = ReleaseFixture(commit: "341ddb09", level: FeatureLevel(6))
 
   /// The fixture's directory: under QUOIN_RELEASED if set, otherwise under `shared/released` next
   /// to the repository.

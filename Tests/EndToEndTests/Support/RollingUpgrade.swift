@@ -86,8 +86,8 @@ struct RollingUpgrade {
     try await hosts?.expectServing()
   }
 
-  /// Checks that on a terminal, `cluster upgrade` warns of an unreachable member and prompts for
-  /// confirmation.
+  /// Checks that on a terminal, `cluster upgrade --force` warns of an unreachable member and
+  /// prompts for confirmation.
   private func declineUpgrade(without id: Int) async throws {
     var (master, slave): (Int32, Int32) = (0, 0)
     try #require(openpty(&master, &slave, nil, nil, nil) == 0)
@@ -96,7 +96,7 @@ struct RollingUpgrade {
     try #require(write(master, "no\n", 3) == 3)
     try await restart(id, as: nil) {
       let run = try await cluster.kvctl(
-        ["cluster", "upgrade"] + cluster.clientFlags, input: terminal)
+        ["cluster", "upgrade", "--force"] + cluster.clientFlags, input: terminal)
       #expect(run.code == 1 && run.errors.contains("node \(id) is unreachable"), "\(run.errors)")
     }
   }

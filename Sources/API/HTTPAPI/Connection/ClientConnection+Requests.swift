@@ -161,6 +161,7 @@ extension ClientConnection {
       case .node(let makeAction):
         let action = try makeAction(request, server.limits)
         try request.validateHeaderOptions(for: action)
+        try request.bareDuration?.admit(in: request, on: server)
         return try work(for: request, action)
       case .local(let render):
         try request.validateHeaderOptions(for: nil)

@@ -6,7 +6,7 @@ internal import JSONText
 /// The parsed body of a request for a lease, or for a lock, election or web session that is backed
 /// by one.
 struct LeaseRequestBody {
-  enum Field: String { case ttl, wait, slots, value, user }
+  enum Field: String { case ttl, ttlMilliseconds = "ttl_ms", wait, slots, value, user }
 
   private(set) var timeToLive: UInt64 = 0
   /// How long to wait for the lock, in milliseconds.
@@ -19,9 +19,13 @@ struct LeaseRequestBody {
   ///   - fields: The JSON fields that the route accepts.
   ///   - defaultTTL: The TTL to use if the body has none. If nil, there is no default.
   init(
-    _ body: Bytes, allowing fields: [Field], timeToLive defaultTTL: UInt64? = nil, _ limits: Limits
+    of request: Request, allowing fields: [Field], timeToLive defaultTTL: UInt64? = nil,
+    _ limits: Limits
   ) throws(ClientError) {
+    let body = request.body
+    let fields = fields.contains(.ttl) ? fields + [.ttlMilliseconds] : fields
     var seen: [Field] = []
+    var (ttlText, ttlMilliseconds, waitText): (Bytes?, UInt64?, Bytes?) = (nil, nil, nil)
     do throws(JSONError) {
       var scanner = JSONScanner(body.isEmpty && defaultTTL != nil ? Array("{}".utf8)[...] : body)
       try scanner.beginObject()
@@ -35,8 +39,9 @@ struct LeaseRequestBody {
         }
         seen.append(field)
         switch field {
-        case .ttl: timeToLive = try Self.readDuration(&scanner)
-        case .wait: wait = min(try Self.readDuration(&scanner), Limits.waitMilliseconds)
+        case .ttl: ttlText = try Self.readDuration(&scanner)
+        case .ttlMilliseconds: ttlMilliseconds = try scanner.readUInt64()
+        case .wait: waitText = try Self.readDuration(&scanner)
         case .slots: slots = try scanner.readInt()
         case .value: value = try isBase64 ? scanner.readBase64() : scanner.readBytes()
         case .user: user = try scanner.readBytes()
@@ -53,14 +58,15 @@ struct LeaseRequestBody {
     if fields == [.value], seen.isEmpty {
       throw .badRequest(#"the body must hold the new value: {"value":"…"}"#)
     }
-    if let defaultTTL, !seen.contains(.ttl) { timeToLive = defaultTTL }
-    if fields.contains(.ttl) { try validate() }
+    guard fields.contains(.ttl) else { return }
+    guard let given = try request.timeToLive(ttlText, milliseconds: ttlMilliseconds) ?? defaultTTL
+    else { throw .badRequest(#"the body needs a ttl of at least 1s, such as {"ttl":"10s"}"#) }
+    timeToLive = given
+    if let waitText { wait = min(try request.duration("wait", waitText), Limits.waitMilliseconds) }
+    try validate()
   }
 
   private func validate() throws(ClientError) {
-    guard timeToLive >= Limits.leaseMilliseconds else {
-      throw .badRequest(#"the body needs a ttl of at least 1s, such as {"ttl":"10s"}"#)
-    }
     guard (1...Limits.slots).contains(slots) else {
       throw .badRequest("slots must be between 1 and \(Limits.slots)")
     }
@@ -73,14 +79,9 @@ struct LeaseRequestBody {
     }
   }
 
-  /// Reads a string such as `10s`, or a number of milliseconds.
-  private static func readDuration(_ scanner: inout JSONScanner) throws(JSONError) -> UInt64 {
-    guard try scanner.peek() == .string else { return try scanner.readUInt64() }
-    let start = scanner.offset
-    guard let duration = Duration.milliseconds(try scanner.readBytes()) else {
-      throw .expected("a time such as \"10s\"", at: start)
-    }
-    return duration
+  /// Returns the text of a string or a number.
+  private static func readDuration(_ scanner: inout JSONScanner) throws(JSONError) -> Bytes {
+    try scanner.peek() == .string ? try scanner.readBytes() : try scanner.skipValue()
   }
 
   /// Parses a body like `{"leases":[4711,4712]}`.

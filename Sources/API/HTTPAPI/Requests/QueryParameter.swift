@@ -24,6 +24,7 @@ extension QueryParameter {
   static let lease = QueryParameter("lease", "lease to attach the key to")
   static let timeToLive = QueryParameter(
     "ttl", "expire the key after this duration, such as `30s`, `5m` or `1h`")
+  static let timeToLiveMilliseconds = QueryParameter("ttl_ms", "`ttl` as a number of milliseconds")
   static let after = QueryParameter("after", "long poll: wait for a change after this revision")
   static let wait = QueryParameter("wait", "how long to poll, such as `30s`; at most one minute")
   static let key = QueryParameter("key", "the key to watch")

@@ -37,6 +37,7 @@ struct QueryParameters {
     return nil
   }
 
+  var isEmpty: Bool { values.isEmpty }
   var names: [String] { values.map(\.name) }
 
   /// Returns all values of a repeated parameter, in request order.

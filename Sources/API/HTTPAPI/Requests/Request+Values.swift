@@ -58,14 +58,30 @@ extension Request {
     return LeaseID(number)
   }
 
-  /// Parses a duration such as `30s`, `500ms`, `5m` or `1h` into milliseconds. A bare number means
-  /// milliseconds.
+  /// Parses a duration such as `30s`, `500ms`, `5m` or `1h` into milliseconds.
+  func duration(_ name: String, _ text: Bytes) throws(ClientError) -> UInt64 {
+    let duration = DurationText(text)
+    guard let milliseconds = duration.milliseconds(defaultUnit: .milliseconds) else {
+      throw .badRequest("\(name) must be a duration such as 30s, 500ms, 5m or 1h")
+    }
+    bareDuration = bareDuration ?? BareDuration(name, duration)
+    return milliseconds
+  }
+
   func duration(_ parameter: QueryParameter) throws(ClientError) -> UInt64? {
     guard let text = parameters[parameter] else { return nil }
-    guard let milliseconds = Duration.milliseconds(text) else {
-      throw .badRequest("\(parameter.name) must be a duration such as 30s, 500ms, 5m or 1h")
+    return try duration(parameter.name, text)
+  }
+
+  /// Returns the TTL in milliseconds from the fields `ttl` and `ttl_ms`, or nil without either.
+  func timeToLive(_ text: Bytes?, milliseconds: UInt64?) throws(ClientError) -> UInt64? {
+    var timeToLive = milliseconds
+    if let text {
+      guard milliseconds == nil else { throw .badRequest("specify ttl or ttl_ms, not both") }
+      timeToLive = try duration("ttl", text)
     }
-    return milliseconds
+    guard let timeToLive, timeToLive < Limits.leaseMilliseconds else { return timeToLive }
+    throw bareDuration?.rejection ?? .badRequest("ttl must be at least 1s")
   }
 
   func consistency() throws(ClientError) -> Consistency {

@@ -28,6 +28,8 @@ final class Request {
   var isAtVirtualAddress = false
   /// The state that a redirect passes on to the next node if a drain interrupts the request.
   var resumeParameters: [(QueryParameter, String)] = []
+  /// The first duration without a unit that the route's handler has parsed.
+  var bareDuration: BareDuration?
 
   init(
     _ method: RequestMethod, _ target: RequestTarget, _ fields: RequestHeaders, _ limits: Limits,

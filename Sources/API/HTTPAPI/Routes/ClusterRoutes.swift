@@ -40,14 +40,28 @@ enum ClusterRoutes {
       }),
     Route(
       .post, "/v1/cluster/upgrade",
-      #"`{"level":2}` raises the cluster level after a [rolling upgrade](../guides/UPGRADING.md)"#
-    ) { request, _ throws(ClientError) in
-      .submit(.raiseLevel(to: try request.level("level")), .level)
-    },
+      #"`{"level":2}` raises the cluster level after a [rolling upgrade](../guides/UPGRADING.md)"#,
+      [.force], for: .root, action: upgrade),
     Route(.get, "/v1/cluster/limits", "returns this node's limits") { _, server, response in
       response.json.write(server.limits)
     },
   ]
+
+  private static func upgrade(_ request: Request, _ limits: Limits) throws(ClientError)
+    -> Route.Action
+  {
+    let level = try request.level("level")
+    guard try !request.parameters.flag(.force),
+      (FeatureLevel.durationUnits ... .newest).contains(level ?? .newest)
+    else { return .submit(.raiseLevel(to: level), .level) }
+    try request.validateHeaderOptions(for: nil)
+    return try request.serve(limits) {
+      (context, completion: @escaping Completion<ClientReply.Body>) in
+      context.raiseLevelUnlessClientsBreak(to: level, completion)
+    } render: { reply, response throws(ClientError) in
+      try ReplyRenderer.level.render(reply, &response)
+    }
+  }
 
   /// The virtual IP is gone before a transfer has a result, so its clients get 202 instead.
   private static func transfer(_ request: Request, _ limits: Limits) throws(ClientError)
@@ -104,6 +118,11 @@ extension ReplyRenderer {
     response.json.member("level", UInt64(level.number))
     response.json.endObject()
   }
+}
+
+extension QueryParameter {
+  fileprivate static let force = QueryParameter(
+    "force", "upgrade even if clients may still send durations without a unit")
 }
 
 extension Request {

@@ -14,7 +14,7 @@ enum ElectionRoutes {
       and `lease` once elected, or 409 after `wait`
       """, [.resume, .waited]
     ) { request, limits throws(ClientError) in
-      let body = try LeaseRequestBody(request.body, allowing: [.value, .ttl, .wait], limits)
+      let body = try LeaseRequestBody(of: request, allowing: [.value, .ttl, .wait], limits)
       return try LockRoutes.acquire(body, for: request, limits, includesValue: true)
     },
     Route(
@@ -43,7 +43,7 @@ enum ElectionRoutes {
   private static func proclaim(
     _ request: Request, _ limits: Limits
   ) throws(ClientError) -> Route.Action {
-    let value = try LeaseRequestBody(request.body, allowing: [.value], limits).value
+    let value = try LeaseRequestBody(of: request, allowing: [.value], limits).value
     guard !value.starts(with: "slots=".utf8) else {
       throw .badRequest("value must not begin with slots=, which is reserved for semaphores")
     }

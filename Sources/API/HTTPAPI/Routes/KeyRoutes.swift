@@ -10,7 +10,7 @@ enum KeyRoutes {
       """
       stores the body as the value. `If-Match` and `If-None-Match`, with a revision or `*`, make \
       it conditional: a mismatch returns 412 and `current`
-      """, [.lease, .timeToLive, .prev], body: .value, action: put),
+      """, [.lease, .timeToLive, .timeToLiveMilliseconds, .prev], body: .value, action: put),
     Route(
       .get, "/v1/kv/{key}",
       """
@@ -41,12 +41,13 @@ enum KeyRoutes {
     let put = Put(
       key: request.key, value: request.body, lease: try request.lease(),
       wantsPrevious: wantsPrevious)
-    if let timeToLive = try request.duration(.timeToLive) {
+    if !request.parameters.isEmpty,
+      let timeToLive = try request.timeToLive(
+        request.parameters[.timeToLive],
+        milliseconds: try request.parameters.number(.timeToLiveMilliseconds))
+    {
       guard put.lease == nil, request.fields.condition == nil else {
         throw .badRequest("ttl cannot be combined with lease, If-Match or If-None-Match")
-      }
-      guard timeToLive >= Limits.leaseMilliseconds else {
-        throw .badRequest("ttl must be at least 1s; a number without a unit is in milliseconds")
       }
       return .write(
         .putFor(put, timeToLive: timeToLive),
@@ -103,13 +104,13 @@ enum KeyRoutes {
     let wantsRaw = try request.parameters.flag(.raw)
     let query = RangeQuery(range: .key(request.key), revision: revision)
     let renderer = wantsRaw || request.fields.accepts.prefersBytes ? ReplyRenderer.value : .key
+    _ = try request.duration(.wait)
     if let after = try request.parameters.revision(.after) {
       guard revision == nil, request.fields.condition == nil else {
         throw .badRequest("after cannot be combined with revision, If-Match or If-None-Match")
       }
       return .longPoll(.awaitChange(query, after: after), renderer.orNotModified)
     }
-    _ = try request.duration(.wait)
     return .submit(
       .read(query, try request.consistency()),
       request.fields.condition.map { renderer.conditioned($0) } ?? renderer)

@@ -12,7 +12,7 @@ enum LeaseRoutes {
       .post, "/v1/leases",
       #"`{"ttl":"10s"}` grants a lease; returns `{"lease":4711,"ttl_ms":10000}`"#
     ) { request, limits throws(ClientError) in
-      let body = try LeaseRequestBody(request.body, allowing: [.ttl], limits)
+      let body = try LeaseRequestBody(of: request, allowing: [.ttl], limits)
       return .write(.lease(.grant(id: nil, timeToLive: body.timeToLive)), .lease)
     },
     Route(

@@ -16,7 +16,7 @@ enum LockRoutes {
       """, [.resume, .waited]
     ) { request, limits throws(ClientError) in
       let body = try LeaseRequestBody(
-        request.body, allowing: [.ttl, .wait, .slots, .value], limits)
+        of: request, allowing: [.ttl, .wait, .slots, .value], limits)
       return try acquire(body, for: request, limits)
     },
     Route(

@@ -107,7 +107,13 @@ extension Request {
   }
 
   fileprivate func definition() throws(ClientError) -> ServiceAddressDefinition {
-    do { return try ServiceAddressDefinition(json: body) } catch {
+    do {
+      let definition = try ServiceAddressDefinition(json: body)
+      try ServiceAddressDefinition.forEachDuration(in: body) {
+        bareDuration = bareDuration ?? BareDuration($0, DurationText($1))
+      }
+      return definition
+    } catch {
       throw .badRequest(#"invalid body: \#(error); example: {"address":"10.0.0.50"}"#)
     }
   }

@@ -34,7 +34,7 @@ enum WebSessionRoutes {
     _ request: Request, _ limits: Limits
   ) throws(ClientError) -> Route.Action {
     let body = try LeaseRequestBody(
-      request.body, allowing: [.ttl, .user, .value], timeToLive: Limits.sessionMilliseconds,
+      of: request, allowing: [.ttl, .user, .value], timeToLive: Limits.sessionMilliseconds,
       limits)
     return try request.serve(limits) {
       WebSessionService($0, request.writeOptions)
@@ -62,7 +62,7 @@ enum WebSessionRoutes {
   private static func change(
     _ request: Request, _ limits: Limits
   ) throws(ClientError) -> Route.Action {
-    let value = try LeaseRequestBody(request.body, allowing: [.value], limits).value
+    let value = try LeaseRequestBody(of: request, allowing: [.value], limits).value
     let expected: Revision?
     switch request.fields.condition {
     case nil, .exists: expected = nil

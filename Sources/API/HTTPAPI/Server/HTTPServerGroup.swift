@@ -1,5 +1,6 @@
 package import ClientConnections
 internal import ClientProtocol
+package import RaftTypes
 internal import Synchronization
 
 /// The counts that a node's HTTP servers share, so that limits apply per node, not per I/O thread.
@@ -19,6 +20,13 @@ package final class HTTPServerGroup: Sendable {
   let throttlingServers = Atomic(0)
   let connectionsRefused = Atomic<UInt64>(0)
   private let usedSlots = Mutex<[ConnectionSlot: Int]>([:])
+  private let appliedLevel = Mutex(FeatureLevel.first)
+
+  /// The feature level that the node has applied.
+  package var level: FeatureLevel {
+    get { appliedLevel.withLock { $0 } }
+    set { appliedLevel.withLock { $0 = newValue } }
+  }
 
   package init(limits: Limits = Limits(), accounts: ClientAccounts = ClientAccounts()) {
     (self.limits, self.accounts) = (limits, accounts)

@@ -11,7 +11,7 @@ extension KeyValueClient {
   public func grantLease(_ timeToLive: Duration) async throws(ClientError) -> LeaseView {
     var writer = JSONWriter()
     writer.beginObject()
-    writer.member("ttl", timeToLive.milliseconds)
+    writer.member("ttl", "\(timeToLive.milliseconds)ms")
     writer.endObject()
     let request = HTTPRequest(.post, "/v1/leases", body: writer.bytes[...])
     // Retrying is safe. If an earlier attempt also created a lease, nobody renews that lease and it

@@ -141,8 +141,8 @@ extension HTTPRequest {
   ) -> HTTPRequest {
     var writer = JSONWriter()
     writer.beginObject()
-    writer.member("ttl", options.timeToLive.milliseconds)
-    writer.member("wait", wait.milliseconds)
+    writer.member("ttl", "\(options.timeToLive.milliseconds)ms")
+    writer.member("wait", "\(wait.milliseconds)ms")
     if options.slots != 1 { writer.member("slots", UInt64(clamping: options.slots)) }
     if !options.value.isEmpty { writer.member("value", data: options.value) }
     writer.endObject()

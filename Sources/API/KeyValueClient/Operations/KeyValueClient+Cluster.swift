@@ -54,7 +54,13 @@ extension KeyValueClient {
   /// Raises the cluster to the highest feature level that all members support, and returns that
   /// level. This is irreversible; see docs/guides/UPGRADING.md.
   public func upgrade() async throws(ClientError) -> FeatureLevel {
-    let request = HTTPRequest(.post, "/v1/cluster/upgrade")
+    try await upgrade(force: false)
+  }
+
+  /// - Parameter force: whether to upgrade even if a member is unreachable, or has recently
+  ///   received a duration without a unit, which level 7 rejects.
+  public func upgrade(force: Bool) async throws(ClientError) -> FeatureLevel {
+    let request = HTTPRequest(.post, "/v1/cluster/upgrade" + (force ? "?force" : ""))
     // The upgrade is idempotent.
     return try await perform(request, .write(ifUnknown: .sendAgain)) {
       reply throws(ReplyDecodingError) in

@@ -10,14 +10,19 @@ struct ClusterUpgradeCommand: AsyncParsableCommand {
     discussion: """
       Run this after every member has been restarted with the new binary. Until you run it, the \
       cluster behaves like the previous version and can be rolled back. Afterwards, older \
-      binaries cannot join the cluster. If a member is unreachable, the command warns, and on a \
-      terminal asks first. If the leader runs an earlier release, the command fails, or warns if \
-      it has raised the level to that release's.
+      binaries cannot join the cluster. If the leader runs an earlier release, the command fails, \
+      or warns if it has raised the level to that release's.
+
+      Level 7 rejects a TTL without a unit, which the Swift client and kvctl of 0.4.0 send. The \
+      command therefore fails, and names the senders, if a node has received one in the last 24 \
+      hours. It also fails if a member is unreachable.
 
       Examples:
         kvctl cluster upgrade
       """)
 
+  @Flag(help: "Upgrade despite unreachable members, and clients that send TTLs without a unit.")
+  var force = false
   @Flag(help: "Do not ask for confirmation.") var yes = false
   @OptionGroup var connection: ConnectionOptions
   @OptionGroup var output: OutputOptions
@@ -25,9 +30,11 @@ struct ClusterUpgradeCommand: AsyncParsableCommand {
   func run() async throws {
     let client = try KeyValueClient(connection.configuration(dialer: Dialer()))
     let before = try await client.status()
-    try confirm(before)
+    if force { try confirm(before) }
     let level: FeatureLevel
-    do { level = try await client.upgrade() } catch {
+    do {
+      level = try await client.upgrade(force: force && before.newestLevel >= .durationUnits)
+    } catch {
       // The first release has no feature levels, and no route for them.
       guard error.code == .notFound else { throw error }
       level = before.level

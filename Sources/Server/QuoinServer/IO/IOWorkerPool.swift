@@ -6,6 +6,7 @@ import HTTPAPI
 import Logging
 import NIOCore
 import NodeRuntime
+import RaftTypes
 
 /// The replica thread's handle on the I/O threads and the client listeners. Confined to the
 /// replica's event loop.
@@ -43,6 +44,8 @@ final class IOWorkerPool {
   }
 
   var credentials: CredentialCache { shared.credentials }
+
+  func setLevel(_ level: FeatureLevel) { shared.http.level = level }
 
   /// Connections and watches may use the memory that the data leaves. At `memory.limit` they grow
   /// only up to their share of the rest.

@@ -67,6 +67,8 @@ final class ClientAPIBackend: NodeStateSource {
 
   func didSendSnapshot() { backupTime = time(nil) }
 
+  func recordBareDuration(from sender: String) { reporter?.recordBareDuration(from: sender) }
+
   var isAvailable: Bool { replica != nil }
 
   var condition: NodeHealth {

@@ -160,6 +160,7 @@ final class Node: RunningNode {
     replica.onStatusUpdate = workers.router.publishStatus
     replica.hasEventBacklog = workers.router.hasEventBacklog
     replica.onPermissionsChange = authentication.update
+    replica.onLevelChange = workers.setLevel
     gateway.directory = disk.files.root
     address.submit = { [weak replica] in replica?.enqueue($0) }
     replica.delegate = self

@@ -25,6 +25,7 @@ final class ProcessStatusReporter {
   /// The reason that each peer gave for rejecting this node's connections.
   private var rejections = SortedMap<NodeID, NodeCondition>()
   private var failedLinks: Set<NodeID> = []
+  private var bareDurations = BareDurationSenders()
   private(set) var lag = ReplicationLag()
   private unowned let gateway: ClientAPIBackend
   private unowned let hub: PeerConnectionManager
@@ -70,6 +71,11 @@ final class ProcessStatusReporter {
 
   func recordHandshake(with peer: NodeID) {
     if failedLinks.remove(peer) != nil { publishWarnings() }
+  }
+
+  /// An upgrade that follows the first such request must not wait for the next report to see it.
+  func recordBareDuration(from sender: String) {
+    if bareDurations.record(sender, at: BootClock.now()) { publishWarnings() }
   }
 
   func record(_ failure: PeerLinkError, of peer: NodeID) {
@@ -140,6 +146,7 @@ final class ProcessStatusReporter {
   func publishWarnings() {
     let members = gateway.replica?.replica.state.core.membership?.members.keys ?? []
     details.failedLinks = members.filter(failedLinks.contains)
+    details.bareDurationSenders = bareDurations.summary(at: BootClock.now())
     gateway.replica?.enqueue(.details(details, conditions: conditions))
   }
 

@@ -64,6 +64,10 @@ final class NodeProxy: HTTPNodeDelegate, EtcdNodeDelegate {
     health.request { result in completion(result.map { $0.condition }) }
   }
 
+  func recordBareDuration(from sender: String) {
+    link.execute { [source] in source.value.recordBareDuration(from: sender) }
+  }
+
   func fetchIsHolder(of name: String, _ completion: @escaping Completion<Bool?>) {
     let address = IPAddress(name)
     guard address != nil || name == "vip" else { return completion(.success(nil)) }

@@ -36,6 +36,7 @@ protocol NodeStateSource: AnyObject {
   func readSnapshot(
     _ request: SnapshotReadRequest, _ completion: @escaping (SnapshotFileChunk?) -> Void)
   func didSendSnapshot()
+  func recordBareDuration(from sender: String)
 }
 
 typealias ServedAddresses = (hasVIP: Bool, services: [IPAddress])
