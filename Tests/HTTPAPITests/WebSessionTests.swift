@@ -1,5 +1,6 @@
 import BinaryCodec
 import ClientProtocol
+import ClientServices
 import KeyValueStore
 import NIOCore
 import Testing
@@ -72,6 +73,57 @@ struct WebSessionTests {
     #expect(try send("DELETE", "/v1/websessions").status == 400)
   }
 
+  @Test("every route sees only the sessions under its prefix")
+  mutating func prefixes() throws {
+    let queries = ["", "prefix=shop/", "prefix=blog:"]
+    var ids: [String] = []
+    for query in queries {
+      let created = try send("POST", "/v1/websessions?\(query)", #"{"user":"ann"}"#)
+      ids.append(try #require(created.field("id")))
+    }
+    #expect(try send("GET", "/v1/kv?prefix=shop/&count_only").field("count") == "3")
+    for (query, own) in zip(queries, ids) {
+      for id in ids {
+        let (path, status) = ("/v1/websessions/\(id)?\(query)", id == own ? 200 : 404)
+        #expect(try send("GET", path).status == status)
+        #expect(try send("PUT", path, #"{"value":"v"}"#).status == status)
+        if id != own { #expect(try send("DELETE", path).status == 404) }
+      }
+    }
+    #expect(try send("DELETE", "/v1/websessions?user=ann&prefix=blog:").field("ended") == "1")
+    #expect(try send("DELETE", "/v1/websessions?user=ann").field("ended") == "1")
+    #expect(try send("DELETE", "/v1/websessions/\(ids[1])?prefix=shop/").status == 200)
+    #expect(backend.store.statistics.keys == 0)
+  }
+
+  @Test("an idempotency key does not return a session of another prefix")
+  mutating func idempotentPrefix() throws {
+    var statuses: [Int] = []
+    for query in ["?prefix=a/", "?prefix=a/", "?prefix=b/", ""] {
+      statuses.append(
+        try send("POST", "/v1/websessions" + query, "{}", header: "Idempotency-Key: k").status)
+    }
+    #expect(statuses == [200, 200, 422, 422])
+  }
+
+  @Test("the longest prefix fits with the longest user name")
+  mutating func longestPrefix() throws {
+    let prefix = String(repeating: "/", count: Limits.sessionPrefixBytes)
+    let body = #"{"user":"\#(String(repeating: "/", count: Limits.nameBytes))"}"#
+    #expect(try send("POST", "/v1/websessions?prefix=\(prefix)", body).status == 200)
+    #expect(try send("POST", "/v1/websessions?prefix=\(prefix)/", body).status >= 400)
+  }
+
+  @Test(
+    "an ID is redacted under any prefix",
+    arguments: ["websessions/@/user", "shop/websessions/@", "a:websessions-of/ann/@"])
+  func redacted(template: String) {
+    let id = String(repeating: "c", count: 32)
+    let redacted = WebSession.redacted(Bytes(template.replacing("@", with: id).utf8))
+    #expect(redacted == Bytes(template.replacing("@", with: "*").utf8))
+    #expect(WebSession.redacted(Bytes("shop/\(id)".utf8)) == Bytes("shop/\(id)".utf8))
+  }
+
   @Test("ending many sessions stops at a rejected write, and says what was applied before it")
   func endManyRejected() throws {
     let page = ClientReply.Body.found([.example(String(repeating: "a", count: 32))], more: true)
@@ -126,7 +178,8 @@ struct WebSessionTests {
     "bad input is refused",
     arguments: [
       ("POST", "", #"{"ttl":"0s"}"#, 400), ("POST", "", "[]", 400), ("GET", "/short", "", 404),
-      ("POST", "", #"{"slots":2}"#, 400),
+      ("POST", "", #"{"slots":2}"#, 400), ("POST", "?prefix=", "", 400),
+      ("DELETE", "?user=ann&prefix=", "", 400), ("POST", "?prefix=shop", "", 400),
       ("PUT", "/0123456789abcdef0123456789abcdef", "{}", 400),
       ("GET", "/0123456789abcdef0123456789abcdeg", "", 404),
     ])

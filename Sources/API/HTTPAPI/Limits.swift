@@ -166,6 +166,8 @@ package struct Limits: Hashable, Sendable {
   static let keyWaitMilliseconds: UInt64 = 60_000
   /// Default idle timeout of a web session that is created without a `ttl`: 30 minutes.
   static let sessionMilliseconds: UInt64 = 1_800_000
+  /// Maximum length of a web session prefix. With the longest user name, its keys fit in 4 KiB.
+  static let sessionPrefixBytes = 512
   /// Maximum number of individually listed keys in one read; etcd's limit for a transaction.
   static let keysPerRead = 128
   /// The rows of a usage report, and the clients or quotas that metrics name.

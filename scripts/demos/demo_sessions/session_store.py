@@ -7,12 +7,18 @@ import urllib.request
 from typing import Any
 
 _SECONDS = 10
+# Permissions on this prefix keep the shop's sessions from other applications.
+_PREFIX = "prefix=shop/"
 _NOT_FOUND = 404
 _CONDITION_FAILED = 412
 
 
 class Changed(Exception):
     """Somebody else has changed it since it was read."""
+
+
+def _session_path(session: str) -> str:
+    return f"websessions/{urllib.parse.quote(session, safe='')}?{_PREFIX}"
 
 
 class Cluster:
@@ -43,22 +49,22 @@ class Cluster:
 
     def begin_session(self, user: str, value: object) -> str:
         wish = {"ttl": "30m", "user": user, "value": json.dumps(value)}
-        answer = self.ask("POST", "websessions", wish)
+        answer = self.ask("POST", f"websessions?{_PREFIX}", wish)
         if answer is None:
             raise LookupError("this cluster has no sessions: is it older than the shop?")
         return str(answer["id"])
 
     def read_session(self, session: str) -> tuple[str, Any, int] | None:
         """The user, what was kept of the visit, and its revision."""
-        answer = self.ask("GET", f"websessions/{urllib.parse.quote(session, safe='')}")
+        answer = self.ask("GET", _session_path(session))
         if answer is None:
             return None
         return answer["user"], json.loads(answer["value"]), answer["revision"]
 
     def change_session(self, session: str, value: object, revision: int) -> None:
         self.ask(
-            "PUT", f"websessions/{session}", {"value": json.dumps(value)}, If_Match=str(revision)
+            "PUT", _session_path(session), {"value": json.dumps(value)}, If_Match=str(revision)
         )
 
     def end_session(self, session: str) -> None:
-        self.ask("DELETE", f"websessions/{urllib.parse.quote(session, safe='')}")
+        self.ask("DELETE", _session_path(session))

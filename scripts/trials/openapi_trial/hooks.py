@@ -35,7 +35,7 @@ SEMANTIC_ERRORS = [
     r"ttl (of|must be) at least|a (time|duration) (such as|up to a day)|^a put needs a key",
     r"^address must be a unicast|^(peer|client) must be|a check of the node|cursor",
     r"expected IP:PORT|^(unit|backend_check|stop_timeout) must be|verify_interval must be at least",
-    r"^resume is not a lease ID|^a quota needs",
+    r"^resume is not a lease ID|^a quota needs|^prefix must end with|of a session prefix",
     # The cluster's state.
     r"^the cluster has a quorum|would give up leadership at once",
     r"^a grouped address or a unit can belong|is an address of node \d",

@@ -5,13 +5,15 @@ internal import Determinism
 /// A web application's session state, shared by all instances of the application.
 ///
 /// Stored as three keys on one lease: the value, the user name, and an entry in the user's session
-/// index.
+/// index. They begin with the application's prefix, so key permissions separate applications.
 package struct WebSession: Sendable {
   /// The length of a session ID in hexadecimal digits (128 bits).
   static let idLength = 32
-  private static let prefix = Array("websessions/".utf8)[...]
-  private static let indexPrefix = Array("websessions-of/".utf8)[...]
+  private static let directory = Array("websessions/".utf8)[...]
+  private static let indexDirectory = Array("websessions-of/".utf8)[...]
 
+  /// Empty for the namespace that all applications share.
+  let prefix: Bytes
   package let id: Bytes
   /// Empty for an anonymous session.
   package let user: Bytes
@@ -33,13 +35,15 @@ package struct WebSession: Sendable {
     text.count == idLength && text.allSatisfy { Character(Unicode.Scalar($0)).isHexDigit }
   }
 
-  var key: Bytes { Self.prefix + id }
+  var key: Bytes { prefix + Self.directory + id }
   var userKey: Bytes { key + "/user".utf8 }
-  var keys: [Bytes] { [key, userKey] + (user.isEmpty ? [] : [Self.index(of: user).start + id]) }
+  var keys: [Bytes] {
+    [key, userKey] + (user.isEmpty ? [] : [Self.index(of: user, under: prefix).start + id])
+  }
 
   /// Returns the key range that lists a user's session IDs. Slashes in the name are escaped, so
   /// that the range cannot overlap another user's.
-  static func index(of user: Bytes) -> KeyRange {
+  static func index(of user: Bytes, under prefix: Bytes) -> KeyRange {
     var name: Bytes = []
     for byte in user {
       switch byte {
@@ -48,19 +52,23 @@ package struct WebSession: Sendable {
       case _: name.append(byte)
       }
     }
-    return .prefix(indexPrefix + name + "/".utf8)
+    return .prefix(prefix + indexDirectory + name + "/".utf8)
   }
 
   /// Replaces the session ID in `key` with `*`, because the ID is a bearer credential.
-  static func redacted(_ key: Bytes) -> Bytes {
-    guard key.starts(with: prefix) || key.starts(with: indexPrefix) else { return key }
-    let segments = key.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
+  package static func redacted(_ key: Bytes) -> Bytes {
+    let start = key.indices.first {
+      key[$0...].starts(with: directory) || key[$0...].starts(with: indexDirectory)
+    }
+    guard let start else { return key }
+    let segments = key[start...].split(
+      separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
     // Also redact range end keys that would reveal a session ID. Such a key contains the ID with
     // one byte appended or with its last digit incremented.
     let hidden = segments.map { segment -> Bytes in
       isID(segment.prefix(idLength - 1) + "0".utf8) ? [UInt8(ascii: "*")] : segment
     }
-    return Bytes(hidden.joined(separator: "/".utf8))
+    return key[..<start] + Bytes(hidden.joined(separator: "/".utf8))
   }
 }
 

@@ -19,10 +19,13 @@ package struct WebSessionService {
 
   private let context: RequestContext
   private let options: WriteOptions
+  private let prefix: Bytes
 
-  package init(_ context: RequestContext, _ options: WriteOptions) {
+  /// - Parameter prefix: The application's key prefix, or empty for the shared namespace.
+  package init(_ context: RequestContext, _ options: WriteOptions, prefix: Bytes = []) {
     self.context = context
     self.options = options
+    self.prefix = prefix
   }
 
   /// - Parameter timeToLive: The session's idle timeout, in milliseconds.
@@ -30,7 +33,9 @@ package struct WebSessionService {
     user: Bytes, value: Bytes, timeToLive: UInt64, _ completion: @escaping Completion<WebSession>
   ) {
     var options = options
-    options.fingerprint = .putFor(Put(key: user, value: value), timeToLive: timeToLive)
+    // An idempotency key that is reused under another prefix must not return the first session.
+    let owner = prefix.isEmpty ? user : WebSession.index(of: user, under: prefix).start
+    options.fingerprint = .putFor(Put(key: owner, value: value), timeToLive: timeToLive)
     let grant = LeaseOperation.grant(
       id: nil, timeToLive: SessionRenewalTracker.leaseTime(for: timeToLive))
     // Use a detached context, so that the lease can still be revoked if the client disconnects
@@ -57,7 +62,8 @@ package struct WebSessionService {
         Array("websession:\(lease.id.number)".utf8)[...]
       }
       let id = WebSession.newID(context.services.environment)
-      Self.store(WebSession(id: id, user: user, value: value), lease.id, options, calls) { stored in
+      let session = WebSession(prefix: prefix, id: id, user: user, value: value)
+      Self.store(session, lease.id, options, calls) { stored in
         // After an error the client never learns the session ID, so the lease is unused even if the
         // keys were written.
         finish(stored, (try? stored.get()) == nil || context.isEnded ? lease.id : nil)
@@ -85,8 +91,8 @@ package struct WebSessionService {
           else { return .failure(.unexpectedReply) }
           return .success(
             WebSession(
-              id: key.suffix(WebSession.idLength), user: session.user, value: session.value,
-              revision: result.revision))
+              prefix: session.prefix, id: key.suffix(WebSession.idLength), user: session.user,
+              value: session.value, revision: result.revision))
         })
     }
   }
@@ -151,11 +157,14 @@ package struct WebSessionService {
       completion(result.mapError { ended == 0 ? $0 : .partlyEnded(ended, cause: $0) })
     }
     let query = RangeQuery(
-      range: WebSession.index(of: user), content: .keysOnly, limit: Limits.sessionsEndedAtOnce)
+      range: WebSession.index(of: user, under: prefix), content: .keysOnly,
+      limit: Limits.sessionsEndedAtOnce)
     context.submitStep(.read(query, .linearizable), failed) { reply throws(ClientError) in
       let page = try reply.page()
       let deletes = page.items
-        .flatMap { WebSession(id: $0.key.suffix(WebSession.idLength), user: user).keys }
+        .flatMap {
+          WebSession(prefix: prefix, id: $0.key.suffix(WebSession.idLength), user: user).keys
+        }
         .map { Transaction.Step.delete(Delete(range: .key($0))) }
       context.write(.transaction(Transaction(compare: [], success: deletes, failure: []))) {
         let count = ended + page.items.count
@@ -170,7 +179,7 @@ package struct WebSessionService {
     then next: @escaping (WebSession, LeaseID) -> Void
   ) {
     guard WebSession.isID(id) else { return completion(.failure(.noSuchSession)) }
-    let lookup = WebSession(id: id, user: [])
+    let lookup = WebSession(prefix: prefix, id: id, user: [])
     context.submitStep(.examine(.keys(lookup.keys), .linearizable), completion) {
       reply throws(ClientError) in
       guard case .found(.keys(let found)) = reply else { throw .unexpectedReply }
@@ -178,7 +187,9 @@ package struct WebSessionService {
         throw .noSuchSession
       }
       let user = found.items.dropFirst().first?.value ?? []
-      next(WebSession(id: id, user: user, value: item.value, revision: item.modRevision), lease)
+      var session = WebSession(prefix: prefix, id: id, user: user)
+      (session.value, session.revision) = (item.value, item.modRevision)
+      next(session, lease)
     }
   }
 

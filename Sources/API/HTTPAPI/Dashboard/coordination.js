@@ -5,7 +5,7 @@ import { readLeases } from "./leases.js";
 import { pagedList } from "./list.js";
 import { readLocks } from "./locks.js";
 import { allKeys, canRead } from "./permissions.js";
-import { readSessions, sessionKeys } from "./websessions.js";
+import { readSessions } from "./websessions.js";
 
 export function coordinationView() {
   const lists = [
@@ -16,7 +16,6 @@ export function coordinationView() {
   return {
     open() {
       byId("leases").hidden = !canRead(allKeys);
-      byId("sessions").hidden = !canRead(sessionKeys);
       for (const refresh of lists) refresh.now();
     },
     refresh: () => lists.forEach((refresh) => refresh()),

@@ -1,5 +1,6 @@
 internal import BinaryCodec
 internal import ClientProtocol
+internal import ClientServices
 internal import JSONText
 
 extension JSONWriter {
@@ -40,7 +41,7 @@ extension JSONWriter {
   }
 
   private mutating func writeMembers(of row: StorageUsage.Prefix) {
-    member("prefix", data: row.prefix)
+    member("prefix", data: WebSession.redacted(row.prefix))
     member("keys", row.keys)
     member("bytes", row.bytes)
     member("history_bytes", row.historyBytes)

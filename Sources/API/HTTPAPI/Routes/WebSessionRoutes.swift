@@ -13,21 +13,21 @@ enum WebSessionRoutes {
       """
       `{"ttl":"30m","user":"ann","value":"…"}` (all optional) creates a web session; its \
       unguessable `id` suits a cookie
-      """, action: create),
+      """, [.sessionPrefix], action: create),
     Route(
       .get, root + "/{id}",
       "returns `id`, `user`, `value` and `revision`, and resets the idle timeout (`ttl`)",
-      action: read),
+      [.sessionPrefix], action: read),
     Route(
       .put, root + "/{id}",
       """
       `{"value":"…"}` replaces the value and resets the idle timeout; accepts `If-Match: REVISION`
       """,
-      conditions: true, action: change),
-    Route(.delete, root + "/{id}", "deletes the session (logout)", action: end),
+      [.sessionPrefix], conditions: true, action: change),
+    Route(.delete, root + "/{id}", "deletes the session (logout)", [.sessionPrefix], action: end),
     Route(
-      .delete, root, #"deletes all sessions of a `user`: `{"ended":3,"revision":9}`"#, [.user],
-      action: endAll),
+      .delete, root, #"deletes all sessions of a `user`: `{"ended":3,"revision":9}`"#,
+      [.user, .sessionPrefix], action: endAll),
   ]
 
   private static func create(
@@ -36,8 +36,9 @@ enum WebSessionRoutes {
     let body = try LeaseRequestBody(
       of: request, allowing: [.ttl, .user, .value], timeToLive: Limits.sessionMilliseconds,
       limits)
+    let prefix = try request.sessionPrefix()
     return try request.serve(limits) {
-      WebSessionService($0, request.writeOptions)
+      WebSessionService($0, request.writeOptions, prefix: prefix)
         .create(user: body.user, value: body.value, timeToLive: body.timeToLive, $1)
     } render: { session, response in
       response.json.beginObject()
@@ -51,8 +52,9 @@ enum WebSessionRoutes {
   private static func read(
     _ request: Request, _ limits: Limits
   ) throws(ClientError) -> Route.Action {
-    try request.serve(limits) {
-      WebSessionService($0, request.writeOptions).read(request.key, $1)
+    let prefix = try request.sessionPrefix()
+    return try request.serve(limits) {
+      WebSessionService($0, request.writeOptions, prefix: prefix).read(request.key, $1)
     } render: { session, response in
       response.head.entityTag = session.revision
       response.json.write(session)
@@ -70,8 +72,9 @@ enum WebSessionRoutes {
     case .absent, .isNotAt:
       throw .badRequest("the only precondition that a session supports is If-Match: REVISION")
     }
+    let prefix = try request.sessionPrefix()
     return try request.serve(limits) {
-      WebSessionService($0, request.writeOptions)
+      WebSessionService($0, request.writeOptions, prefix: prefix)
         .update(request.key, value: value, ifRevision: expected, $1)
     } render: { update, response in
       switch update {
@@ -92,8 +95,9 @@ enum WebSessionRoutes {
   private static func end(
     _ request: Request, _ limits: Limits
   ) throws(ClientError) -> Route.Action {
-    try request.serve(limits) {
-      WebSessionService($0, request.writeOptions).end(request.key, $1)
+    let prefix = try request.sessionPrefix()
+    return try request.serve(limits) {
+      WebSessionService($0, request.writeOptions, prefix: prefix).end(request.key, $1)
     } render: { result, response in
       response.json.write(result)
     }
@@ -105,8 +109,9 @@ enum WebSessionRoutes {
     guard let user = request.parameters[.user], !user.isEmpty else {
       throw .badRequest("specify the user whose sessions to delete with user=NAME")
     }
+    let prefix = try request.sessionPrefix()
     return try request.serve(limits) {
-      WebSessionService($0, request.writeOptions).endAll(of: user, $1)
+      WebSessionService($0, request.writeOptions, prefix: prefix).endAll(of: user, $1)
     } render: { result, response in
       response.json.write(result)
     }
@@ -115,6 +120,24 @@ enum WebSessionRoutes {
 
 extension QueryParameter {
   fileprivate static let user = QueryParameter("user", "the sessions' owner")
+  /// A query parameter, because older nodes reject those that they do not know.
+  fileprivate static let sessionPrefix = QueryParameter(
+    "prefix", "the application's key prefix, such as `shop/`, under which its sessions are stored")
+}
+
+extension Request {
+  /// Empty if the request names no prefix.
+  fileprivate func sessionPrefix() throws(ClientError) -> Bytes {
+    guard let prefix = parameters[.sessionPrefix] else { return [] }
+    // Neither an unset variable nor a forgotten slash may select other sessions.
+    guard let last = prefix.last.map({ Character(Unicode.Scalar($0)) }), last.isASCII,
+      !last.isLetter, !last.isNumber
+    else { throw .badRequest("prefix must end with a separator, as in prefix=shop/") }
+    guard prefix.count <= Limits.sessionPrefixBytes else {
+      throw .exceeds("the length of a session prefix", Limits.sessionPrefixBytes)
+    }
+    return prefix
+  }
 }
 
 extension JSONWriter {
