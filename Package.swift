@@ -283,7 +283,7 @@ let ioTargets: [Target] = [
       "ClusterAdmin", "ClusterBootstrap", "CommandSupervision", "DataTransfer", "JSONText",
       "KeyValueClient", "KeyValueStore", "LineOutput", "LinuxNetwork", "NetworkTypes", "NodeConfig",
       "PosixStorage", "WriteAheadLog",
-    ], external: arguments + nio + system + ["CBuildInfo", "CProcess"]),
+    ], external: arguments + nio + system + ["CBuildInfo", "CCrashReport", "CProcess"]),
   executable(
     "Sources/Commands/vipguard", ["LinuxNetwork", "AddressGuard", "GuardCore", "NetworkTypes"],
     external: ["CBuildInfo"]),

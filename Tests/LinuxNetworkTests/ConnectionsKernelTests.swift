@@ -44,6 +44,45 @@ extension KernelTests {
       #expect(observed == [Bool](repeating: true, count: 7))
     }
 
+    @Test(
+      "only an open socket in this namespace has a user",
+      arguments: [("10.77.0.1", "0.0.0.0"), ("10.77.0.1", "::"), ("fd77::1", "::")])
+    func remoteUser(text: String, wildcard: String) async throws {
+      let address = try #require(IPAddress(text))
+      let listening = try #require(IPAddress(wildcard))
+      let users = try await NamespaceLab.run(hosts: 2) { lab in
+        let server = lab.hosts[0]
+        try server.ip("link set lo up")
+        let listener = try server.listen(on: listening, port: 7000)
+        func user(_ flow: Flow) throws -> UInt32? {
+          try server.withNamespace { try TCPConnections.remoteUser(of: flow) }
+        }
+        func flows() throws -> [Flow] {
+          try server.withNamespace { try TCPConnections.flows(to: address, port: 7000) }
+        }
+        func mapped(_ plain: IPAddress) -> IPAddress {
+          IPAddress(plain.family == .v4 ? "::ffff:\(plain)" : "\(plain)") ?? plain
+        }
+        var local = try server.connect(to: address, port: 7000, within: 1000)
+        let flow = try NamespaceLab.require(try flows().first)
+        let asAccepted = Flow(
+          local: mapped(flow.local), localPort: 7000, remote: mapped(flow.remote),
+          remotePort: flow.remotePort)
+        var users = [try user(flow), try user(asAccepted)]
+        withExtendedLifetime(local) {}
+        local = nil
+        users.append(try user(flow))
+        let remote = try lab.hosts[1].connect(to: address, port: 7000, within: 1000)
+        users.append(try user(NamespaceLab.require(try flows().first { $0.remote != address })))
+        // No such connection exists, but a socket listens on its remote port.
+        users.append(
+          try user(Flow(local: address, localPort: 1, remote: address, remotePort: 7000)))
+        withExtendedLifetime((listener, remote)) {}
+        return users
+      }
+      #expect(users == [geteuid(), geteuid(), nil, nil, nil])
+    }
+
     @Test("an IPv4 client of a socket that serves both families is found and reset")
     func dualStack() async throws {
       let vip = try #require(IPAddress("10.77.0.100"))

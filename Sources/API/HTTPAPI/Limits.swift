@@ -144,10 +144,10 @@ package struct Limits: Hashable, Sendable {
   /// Passes for which a drain assumes half-open connections if the kernel does not report them.
   static let blindHandshakePasses = 20
 
-  /// Upper bound on the size of a response head, excluding `Allow` and `Location`: 330 bytes of
+  /// Upper bound on the size of a response head, excluding `Allow` and `Location`: 410 bytes of
   /// field names, 29 for the date, 20 for each of up to nine numbers, and 190 for the dashboard's
   /// Content-Security-Policy.
-  static let responseHeadBytes = 768
+  static let responseHeadBytes = 848
   /// Maximum width of a JSON array or object that the OpenAPI document prints on a single line.
   static let openAPIColumns = 88
   /// Maximum length of an `Idempotency-Key`, or of a lock, election or user name.

@@ -3,13 +3,16 @@
 #include "CCrashReport.h"
 
 #include <execinfo.h>
+#include <fcntl.h>
 #include <signal.h>
 #include <stddef.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 enum { most_frames = 64 };
 
-static volatile sig_atomic_t fatal_signal;
+static volatile sig_atomic_t fatal_signal, are_dumps_disabled;
 
 // The default action would not do: the kernel ignores it for a container's first process.
 static void give_up(int unused) {
@@ -28,6 +31,8 @@ static void report(int number) {
     backtrace_symbols_fd(frames, backtrace(frames, most_frames), STDERR_FILENO);
   }
   alarm(0);
+  // Even a dump without memory has the registers, which may hold a key.
+  if (are_dumps_disabled) crash_dumps_forbid();
   raise(number);
 }
 
@@ -44,4 +49,25 @@ void crash_report_install(void) {
       sigaction(numbers[index], &action, NULL);
     }
   }
+}
+
+void crash_dumps_forbid(void) { prctl(PR_SET_DUMPABLE, 0, 0, 0, 0); }
+
+void crash_dumps_disable(void) {
+  are_dumps_disabled = 1;
+  struct rlimit limit;
+  getrlimit(RLIMIT_CORE, &limit);
+  limit.rlim_cur = 0;
+  setrlimit(RLIMIT_CORE, &limit);
+  // The kernel ignores that limit if core_pattern names a program or a socket (core(5)).
+  int filter = open("/proc/self/coredump_filter", O_WRONLY | O_CLOEXEC);
+  if (filter < 0 || write(filter, "0", 1) != 1) crash_dumps_forbid();
+  if (filter >= 0) close(filter);
+}
+
+void crash_dumps_enable(void) {
+  struct rlimit limit;
+  getrlimit(RLIMIT_CORE, &limit);
+  limit.rlim_cur = limit.rlim_max;
+  setrlimit(RLIMIT_CORE, &limit);
 }

@@ -1,5 +1,6 @@
 internal import ArgumentParser
 internal import CBuildInfo
+internal import CCrashReport
 internal import Glibc
 
 /// The command-line client and admin tool for Quoin clusters.
@@ -72,6 +73,8 @@ struct Kvctl: AsyncParsableCommand {
     signal(SIGPIPE, SIG_IGN)
     let arguments = Array(CommandLine.arguments.dropFirst())
     SecretArguments.hide(in: arguments)
+    // A core dump would hold passwords, snapshots or the CA's key.
+    if getenv("QUOIN_DEBUG_COREDUMPS").map({ String(cString: $0) }) != "on" { crash_dumps_forbid() }
     do {
       var command = try parsed(arguments)
       if var command = command as? any AsyncParsableCommand {

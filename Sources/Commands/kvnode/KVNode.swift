@@ -40,6 +40,8 @@ enum KVNode {
     } catch {
       terminate(2, "kvnode: \(error)")
     }
+    // From here on, memory holds private keys and the store.
+    if configuration.allowsCoreDumps { crash_dumps_enable() } else { crash_dumps_disable() }
     if CommandLine.arguments.contains(checkFlag) {
       do {
         try RootPrivilegeDropper.impersonate(configuration)

@@ -11,6 +11,15 @@ package struct BasicNodeConfiguration: Equatable, Sendable {
   package var peer: HostPort
   /// The loopback virtual IP and port of a single-host cluster, if configured.
   package var virtualAddress: HostPort?
+  /// Nil if the file does not say. `kvctl cluster up` then makes the choice.
+  package var users: ListenUsers?
+
+  /// Whether only this machine can reach the node's addresses.
+  package var isOnLoopback: Bool {
+    [client, peer, virtualAddress].compactMap(\.self).allSatisfy {
+      IPAddress($0.host)?.isLoopback ?? ($0.host == "localhost")
+    }
+  }
 
   /// The contents of node.yaml for a new node.
   package var text: String {
@@ -23,6 +32,7 @@ package struct BasicNodeConfiguration: Equatable, Sendable {
         peer: "\(peer)"
 
       """
+    if let users { text += "  users: \(users.rawValue)\n" }
     if let virtualAddress {
       text += """
         vip:
@@ -60,18 +70,20 @@ package struct BasicNodeConfiguration: Equatable, Sendable {
     let hasPort = !["interface", "command"].contains(file[.vipMode])
     self.init(
       id: id, data: file[.nodeData].flatMap { $0.isEmpty ? nil : $0 }, client: client, peer: peer,
-      virtualAddress: hasPort ? address(.vipAddress) : nil)
+      virtualAddress: hasPort ? address(.vipAddress) : nil,
+      users: file[.listenUsers].flatMap(ListenUsers.init))
   }
 
   package init(
     id: UInt64, data: String? = nil, client: HostPort, peer: HostPort,
-    virtualAddress: HostPort? = nil
+    virtualAddress: HostPort? = nil, users: ListenUsers? = nil
   ) {
     self.id = id
     self.data = data
     self.client = client
     self.peer = peer
     self.virtualAddress = virtualAddress
+    self.users = users
   }
 }
 

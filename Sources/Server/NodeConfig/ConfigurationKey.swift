@@ -9,6 +9,7 @@ package enum ConfigurationKey: String, CaseIterable, Sendable {
   case nodePreferred = "node.preferred"
   case listenClient = "listen.client"
   case listenPeer = "listen.peer"
+  case listenUsers = "listen.users"
   case clusterFounders = "cluster.founders"
   case clusterSecret = "cluster.secret"
   case clusterRestore = "cluster.restore"
@@ -42,12 +43,13 @@ package enum ConfigurationKey: String, CaseIterable, Sendable {
   case logLevel = "log.level"
   case logFormat = "log.format"
   case auditFile = "audit.file"
+  case debugCoreDumps = "debug.coredumps"
 
   /// The settings that a joining node copies from an existing member. Program paths, allow-lists
   /// and network interfaces are excluded, because they are specific to each host.
   package static let inherited: [ConfigurationKey] = [
     .vipMode, .vipAddress, .vipPort, .profile, .readsLease, .historyKeep, .etcdRequest,
-    .etcdProgress, .backupTo, .backupEvery, .backupKeep, .healthMoves,
+    .etcdProgress, .backupTo, .backupEvery, .backupKeep, .healthMoves, .listenUsers,
   ]
 
   package var section: String { String(rawValue.prefix { $0 != "." }) }
@@ -59,7 +61,7 @@ package enum ConfigurationKey: String, CaseIterable, Sendable {
   /// Turns the Booleans that tools make of `on` and `off` back into those words.
   package func canonical(_ value: String) -> String {
     let switches: [Self] = [
-      .nodeWitness, .readsLease, .healthMoves, .tlsClients, .tlsMembers, .tlsAsk,
+      .nodeWitness, .readsLease, .healthMoves, .tlsClients, .tlsMembers, .tlsAsk, .debugCoreDumps,
     ]
     guard switches.contains(self) else { return value }
     return ["true": "on", "false": "off"][value.lowercased()] ?? value

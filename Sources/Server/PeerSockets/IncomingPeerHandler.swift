@@ -39,6 +39,10 @@ final class IncomingPeerHandler: ChannelInboundHandler {
 
   func channelActive(context: ChannelHandlerContext) {
     channel = context.channel
+    if let reason = hub.connectionRejection?(context.channel) {
+      hub.endHandshake(self, reason)
+      return close()
+    }
     isFromMemberHost = hub.isMemberHost(remoteHost)
     guard hub.beginHandshake(self) else { return close() }
     let deadline = hub.eventLoop.assumeIsolated().scheduleTask(in: hub.timing.handshake.amount) {

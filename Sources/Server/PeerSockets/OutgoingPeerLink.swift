@@ -269,6 +269,10 @@ final class OutgoingPeerLink {
         hub.handleDuplicateRejection()
       }
     case .welcome(let level, let identity):
+      // Anyone can listen on the port of a stopped peer, and would be sent the log.
+      if let reason = hub.connectionRejection?(channel) {
+        return abortHandshake(on: channel, unreachable(reason))
+      }
       if isEncrypted {
         guard let peer = hub.security?.peer(on: channel) else {
           return abortHandshake(

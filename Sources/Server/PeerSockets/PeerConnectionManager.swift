@@ -21,6 +21,8 @@ package final class PeerConnectionManager: PeerLinks {
   package var onMemberHello: ((NodeID, ClusterID) -> Void)?
   /// Set before `listen`. Nil disables TLS.
   package var security: (any PeerSecurity)?
+  /// Returns why a connection's other end may not be a peer, or nil if it may. Set before `listen`.
+  package var connectionRejection: ((any Channel) -> String?)?
   /// The local state against which handshakes are validated.
   package internal(set) var view: Handshake.ValidationContext
   /// Peer addresses (`host:port`) that override the membership at startup. A newer membership

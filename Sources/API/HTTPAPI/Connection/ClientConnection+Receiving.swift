@@ -68,7 +68,8 @@ extension ClientConnection {
     // starts with those bytes.
     guard bytes.readableBytesView.starts(with: "PRI".utf8), let context else { return false }
     guard let serve = server.serveHTTP2 else { return false }
-    (client.certificate, client.denial) = (certificate, missingCertificate?.error)
+    client.certificate = certificate
+    client.denial = rejectionReason.map(ClientError.forbidden) ?? missingCertificate?.error
     do {
       http2 = try serve(context.channel, client, self)
       wireProtocol = .http2

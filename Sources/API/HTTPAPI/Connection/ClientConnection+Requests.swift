@@ -20,15 +20,16 @@ extension ClientConnection {
   }
 
   func route(_ head: RequestHead) throws(HTTPRejection) -> Routing {
+    if let rejectionReason { throw HTTPRejection(.forbidden(rejectionReason)) }
     var fields = head.fields
     try fields.validate(head.version)
     let target = try HTTPRejection.wrapping { () throws(ClientError) in
       try RequestTarget(head.target)
     }
-    if listener.validatesHost {
-      try server.names.check(target.authority ?? fields.host, fields.origin)
-    } else if server.services.requiresAuthentication {
-      try AllowedHosts.checkOrigin(target.authority ?? fields.host, fields.origin)
+    let host = target.authority ?? fields.host
+    if case .text? = host, validatesHostName(fields.browser) { try server.names.check(host) }
+    if !fields.browser.isEmpty {
+      try AllowedHosts.checkOrigin(host, fields.origin, fields.browser, head.method)
     }
     if head.method == .options {
       if let missingCertificate { throw missingCertificate }
@@ -42,6 +43,14 @@ extension ClientConnection {
     // A joining node calls its route before it has a certificate.
     if let missingCertificate, request.route !== JoinRoutes.join { throw missingCertificate }
     return .request(request)
+  }
+
+  /// DNS rebinding gains nothing against a certificate or a password. Without them, programs on
+  /// other machines may still use any name.
+  private func validatesHostName(_ browser: BrowserHints) -> Bool {
+    listener.validatesHost
+      || !isEncrypted && !server.services.requiresAuthentication
+        && (browser.indicatesBrowser || isAtLoopback)
   }
 
   var missingCertificate: HTTPRejection? {

@@ -60,6 +60,10 @@ final class ClientConnection: ChannelDuplexHandler, ClientReplyReceiver {
   private var isReadPending = false
   /// Whether the client has started a TLS handshake.
   var isEncrypted = false
+  /// See `HTTPServer.connectionRejection`.
+  var rejectionReason: String?
+  /// Whether the client connected to a loopback address, which a wildcard listener has too.
+  private(set) lazy var isAtLoopback = context?.channel.localAddress?.isLoopback ?? false
   /// The user name in the client's verified certificate, or nil without one. Available once the
   /// first request has arrived.
   private(set) lazy var callerName: String? =

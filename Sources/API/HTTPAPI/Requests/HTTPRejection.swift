@@ -53,6 +53,10 @@ extension ClientError {
     badRequest("\(header) is not supported by this version; the request had no effect")
   }
 
+  static func forbidden(_ message: String) -> ClientError {
+    ClientError(.permissionDenied, message, outcome: .notApplied, retryable: false)
+  }
+
   static func overloaded(_ message: String) -> ClientError {
     ClientError(.overloaded, message, outcome: .notApplied, retryable: true)
   }

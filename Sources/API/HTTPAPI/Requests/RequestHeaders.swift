@@ -17,6 +17,7 @@ struct RequestHeaders {
   /// False for curl. Without `--location`, even `curl --fail` reports a redirect as success, so a
   /// script would go on as if it held its lock.
   private(set) var isSafeToRedirect = true
+  private(set) var browser: BrowserHints = []
   /// Whether there is an Expect header, supported or not. If so, the client may never send the
   /// body.
   private(set) var hasExpectation = false
@@ -83,6 +84,7 @@ struct RequestHeaders {
     case 6 where name.equalsIgnoringCase("origin"):
       if origin != nil { reject("the Origin header is given twice") }
       origin = URIAuthority(origin: value)
+      browser.insert(.browserHeader)
     case 7 where name.equalsIgnoringCase("if-lock"): readLock(value)
     case 8 where name.equalsIgnoringCase("if-match"):
       if value.isExactly("*") {
@@ -95,6 +97,7 @@ struct RequestHeaders {
     case 10 where name.equalsIgnoringCase("connection"): readConnection(value)
     case 10 where name.equalsIgnoringCase("user-agent"):
       isSafeToRedirect = !value.extracting(first: 5).isExactly("curl/")
+      browser.read(userAgent: value)
     case 11 where name.equalsIgnoringCase("x-min-index"):
       guard let index = value.decimal else {
         return reject("X-Min-Index is not a whole number, or is negative or too large")
@@ -132,6 +135,19 @@ struct RequestHeaders {
         throw .unsupportedTransferCoding
       }
       isChunked = true
+    case 7, 14, 15: readBrowserHint(name, value)
+    default: return
+    }
+  }
+
+  private mutating func readBrowserHint(_ name: Span<UInt8>, _ value: Span<UInt8>) {
+    switch name.count {
+    case 7 where name.equalsIgnoringCase("referer"): browser.insert(.browserHeader)
+    case 14 where name.equalsIgnoringCase("sec-fetch-site"): browser.read(fetchSite: value)
+    case 14 where name.equalsIgnoringCase("sec-fetch-mode"): browser.insert(.fetchMode)
+    case 14 where name.equalsIgnoringCase("sec-fetch-dest"):
+      if value.isExactly("document") { browser.insert(.topLevel) }
+    case 15 where name.equalsIgnoringCase("accept-language"): browser.insert(.acceptLanguage)
     default: return
     }
   }

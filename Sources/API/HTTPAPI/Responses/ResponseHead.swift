@@ -49,9 +49,13 @@ struct ResponseHead {
       text.append(Self.statusLine(status))
       text.append("\r\nDate: ")
       text.append(date)
-      // Caches must revalidate with this node before reusing a response.
+      // Caches must revalidate with this node before reusing a response. Browsers must keep it from
+      // other origins' pages, whose requests over plain HTTP can look like any other.
       text.append(
-        "\r\nCache-Control: no-cache\r\nVary: Accept\r\nX-Raft-Term: ", header.term.number)
+        """
+        \r\nCache-Control: no-cache\r\nVary: Accept\r\nX-Content-Type-Options: nosniff\
+        \r\nCross-Origin-Resource-Policy: same-origin\r\nX-Raft-Term:\u{20}
+        """, header.term.number)
       text.append("\r\nX-Raft-Index: ", header.index.number)
       text.append("\r\nX-Revision: ", header.revision.number)
       text.append("\r\nX-Node: ", header.node.number)

@@ -6,9 +6,6 @@ internal import NIOCore
 ///
 /// Any web page can post a form to 127.0.0.1, or point its own DNS name there so that the browser
 /// treats the node as same-origin. The Host or Origin header reveals such requests.
-///
-/// A non-loopback listener accepts any host name unless allowed names are configured, because an
-/// attacker who can reach it can connect directly, without a victim's browser.
 package struct AllowedHosts: Sendable {
   private let names: Set<String>
   /// Whether non-loopback listeners also validate the host name.
@@ -20,28 +17,31 @@ package struct AllowedHosts: Sendable {
     self.enforceOnAllListeners = enforceOnAllListeners
   }
 
-  /// Returns whether host names are validated on a listener bound to `address`.
+  /// Returns whether host names are validated for every client of a listener bound to `address`.
   func isEnforced(on address: SocketAddress) -> Bool {
     enforceOnAllListeners || address.isLoopback
   }
 
-  /// - Parameter origin: The Origin header, or nil for a non-browser client.
-  func check(_ host: URIAuthority?, _ origin: URIAuthority?) throws(HTTPRejection) {
+  func check(_ host: URIAuthority?) throws(HTTPRejection) {
     if let name = host?.name, !isAllowed(name) {
       let remedy = "use its IP address or localhost, or add the name to http.names in node.yaml"
       throw HTTPRejection(
         .badRequest("'\(name.prefix(80))' is not an allowed host name of this node: \(remedy)"),
         status: 403)
     }
-    try Self.checkOrigin(host, origin)
   }
 
-  /// Rejects cross-origin requests, to which a browser would attach its cached credentials.
-  static func checkOrigin(_ host: URIAuthority?, _ origin: URIAuthority?) throws(HTTPRejection) {
-    guard origin == nil || origin == host else {
+  /// Rejects a request from another origin's page, unless the user follows a link.
+  static func checkOrigin(
+    _ host: URIAuthority?, _ origin: URIAuthority?, _ browser: BrowserHints, _ method: RequestMethod
+  ) throws(HTTPRejection) {
+    // The browser's own verdict holds even behind a proxy that rewrites the Host header.
+    let matches = origin == nil || origin == host || browser.contains(.sameOrigin)
+    let isLink = method == .get && browser.contains(.topLevel)
+    guard matches, !browser.contains(.crossOrigin) || isLink else {
       throw HTTPRejection(
         .badRequest(
-          "cross-origin requests are not allowed: the Origin header must match the Host header"),
+          "cross-origin requests are not allowed: the page's origin must match the Host header"),
         status: 403)
     }
   }

@@ -91,6 +91,7 @@ extension HTTPServer {
         return try channel.pipeline.syncOperations.addHandler(ConnectionLimitHandler(self, permit))
       }
       let connection = ClientConnection(self, listener, permit, from: channel.remoteAddress)
+      connection.rejectionReason = connectionRejection?(channel)
       if let security {
         try channel.pipeline.syncOperations.addHandler(TLSDetector(security, connection))
       }

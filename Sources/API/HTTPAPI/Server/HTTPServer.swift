@@ -41,6 +41,8 @@ package final class HTTPServer {
     ((any Channel, ConnectedClient, any HTTP2RequestServer) throws -> any DrainableConnection)?
   /// While this is false, new connections are reset before anything is read from them.
   package var acceptsConnections = true
+  /// Returns why every request on a new connection must be rejected, or nil to serve it.
+  package var connectionRejection: ((any Channel) -> String?)?
   /// Nil if TLS is disabled.
   package var security: (any ClientTLSProvider)?
   /// The settings that a joining node inherits, by their keys in node.yaml.

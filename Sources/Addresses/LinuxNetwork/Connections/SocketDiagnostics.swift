@@ -3,14 +3,16 @@ import NetworkTypes
 
 /// Requests and replies of sock_diag(7) (linux/sock_diag.h, linux/inet_diag.h).
 enum SocketDiagnostics {
-  /// One TCP socket reported by the kernel, parsed from the first 52 bytes of `struct
-  /// inet_diag_msg`.
+  /// One TCP socket reported by the kernel, parsed from `struct inet_diag_msg`.
   struct SocketEntry: Equatable {
     let flow: Flow
     let family: UInt8
     /// `struct inet_diag_sockid`. Its cookie distinguishes the socket from a later one with the
     /// same ports.
     let identity: [UInt8]
+    /// The user who created the socket. Nil if no process has it open: such a socket has no inode,
+    /// and may be reported as root's.
+    let user: UInt32?
 
     /// Parses a sock_diag reply. Returns nil if the reply is truncated or its two addresses belong
     /// to different families. An IPv4 connection on a dual-stack IPv6 socket is treated as IPv4.
@@ -23,6 +25,8 @@ enum SocketDiagnostics {
       else { return nil }
       family = bytes[start]
       identity = Array(bytes[(start + 4)..<(start + 52)])
+      let inode = ByteOrder.host(bytes, at: 68, as: UInt32.self) ?? 0
+      user = inode == 0 ? nil : ByteOrder.host(bytes, at: 64, as: UInt32.self)
       let local = SocketDiagnostics.address(bytes[(start + 8)..<(start + 24)], family)
       let remote = SocketDiagnostics.address(bytes[(start + 24)..<(start + 40)], family)
       guard let local, let remote, local.family == remote.family else { return nil }
@@ -46,6 +50,20 @@ enum SocketDiagnostics {
       byFamily, .dump, header: request(UInt8(family), states: states, wildcard))
   }
 
+  /// Builds a request for the socket at the local end of a connection within this host.
+  static func find(_ flow: Flow) -> NetlinkMessage {
+    let addresses = [flow.local, flow.remote].flatMap {
+      $0.bytes + [UInt8](repeating: 0, count: 16 - $0.bytes.count)
+    }
+    // Interface 1 is the loopback interface, and also matches sockets that are bound to none. A
+    // cookie of all ones is INET_DIAG_NOCOOKIE.
+    let scope = ByteOrder.host(UInt32(1)) + ByteOrder.host(UInt64.max)
+    let ports = ByteOrder.network(flow.localPort) + ByteOrder.network(flow.remotePort)
+    let family = UInt8(flow.local.family == .v4 ? AF_INET : AF_INET6)
+    return NetlinkMessage(
+      byFamily, [], header: request(family, states: connected, ports + addresses + scope))
+  }
+
   /// Builds a SOCK_DESTROY request that aborts one connection. The remote peer receives a TCP
   /// reset, and the local process that owns the socket gets ECONNABORTED.
   static func destroy(_ entry: SocketEntry) -> NetlinkMessage {
@@ -67,8 +85,11 @@ enum SocketDiagnostics {
   }
 
   private static func address(_ field: ArraySlice<UInt8>, _ family: UInt8) -> IPAddress? {
-    if family == UInt8(AF_INET) { return IPAddress(bytes: field.prefix(4)) }
-    // Convert an IPv4-mapped IPv6 address (::ffff:a.b.c.d, RFC 4291 §2.5.5.2) to IPv4.
+    family == UInt8(AF_INET) ? IPAddress(bytes: field.prefix(4)) : unmapped(field)
+  }
+
+  /// Converts an IPv4-mapped IPv6 address (::ffff:a.b.c.d, RFC 4291 §2.5.5.2) to IPv4.
+  static func unmapped(_ field: ArraySlice<UInt8>) -> IPAddress? {
     let mapped = [UInt8](repeating: 0, count: 10) + [0xff, 0xff]
     return IPAddress(bytes: field.starts(with: mapped) ? field.dropFirst(12) : field)
   }

@@ -12,6 +12,24 @@ package enum TCPConnections {
     return try entries(of: [address], port: port, by: socket).prefix(Limits.maxFlows).map(\.flow)
   }
 
+  /// The user whose socket is the remote end of `flow`. Nil if that end is closed, or is not in
+  /// this network namespace.
+  package static func remoteUser(of flow: Flow) throws(NetworkError) -> UInt32? {
+    guard let local = SocketDiagnostics.unmapped(flow.remote.bytes[...]),
+      let remote = SocketDiagnostics.unmapped(flow.local.bytes[...]), local.family == remote.family
+    else { return nil }
+    let wanted = Flow(
+      local: local, localPort: flow.remotePort, remote: remote, remotePort: flow.localPort)
+    do {
+      let reply = try NetlinkSocket(.socketDiagnostics)
+        .get(SocketDiagnostics.find(wanted), "look up a socket's user")
+      // If the connection is gone, the kernel returns any socket that listens on its port.
+      return SocketDiagnostics.SocketEntry(reply).flatMap { $0.flow == wanted ? $0.user : nil }
+    } catch .refused(_, ENOENT) {
+      return nil
+    }
+  }
+
   /// Resets the addresses' TCP connections and returns their count. Clients receive the RST only
   /// if the fence is not blocking the address. Throws `unsupported` if the kernel was
   /// built without INET_DIAG_DESTROY; only the process that owns the sockets can then close them.

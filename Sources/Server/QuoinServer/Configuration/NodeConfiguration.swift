@@ -17,6 +17,7 @@ package struct NodeConfiguration: Sendable {
   let data: String
   let client: ListenAddress
   let peer: ListenAddress
+  let users: ListenUsers
   /// The settings for automatic bootstrap, or nil if an operator creates the cluster and adds this
   /// node manually.
   let replicas: ReplicaDiscoverySettings?
@@ -42,6 +43,8 @@ package struct NodeConfiguration: Sendable {
   package let logFormat: LogFormat
   /// The path of the audit log, or nil if auditing is off.
   let auditFile: String?
+  /// Only kvnode applies it; a program that embeds a node decides about its own core dumps.
+  package let allowsCoreDumps: Bool
   /// The settings that a new node copies from this one when it joins the cluster.
   let sharedSettings: [(key: String, value: String)]
   /// See `ConfigurationValues.warnings`.
@@ -76,6 +79,11 @@ package struct NodeConfiguration: Sendable {
       of: self.id, configured: values[.nodeData], in: values.fileLocatingData)
     client = try values.endpoint(.listenClient)
     peer = try values.endpoint(.listenPeer)
+    guard let users = ListenUsers(rawValue: values[.listenUsers] ?? "all") else {
+      throw .invalidValue(.listenUsers, values[.listenUsers] ?? "", "owner or all")
+    }
+    self.users = users
+    allowsCoreDumps = try values.isOn(.debugCoreDumps) ?? false
     let ownNames = replicas.map { [$0.host] } ?? []
     names = try Self.names(values, including: [client.host] + ownNames)
     user = values[.nodeUser]
@@ -163,7 +171,9 @@ package struct NodeConfiguration: Sendable {
     for name in names ?? [] where name.isEmpty || name.contains(where: { ":/ ".contains($0) }) {
       throw .invalidValue(.httpNames, name, "host names without a port, such as kv.example.com")
     }
-    return AllowedHosts((names ?? []) + own, enforceOnAllListeners: names != nil)
+    // The machine's own name often resolves to a loopback address.
+    let machine = ProcessMetadata.hostName
+    return AllowedHosts((names ?? []) + own + [machine], enforceOnAllListeners: names != nil)
   }
 
   private static func profile(_ values: ConfigurationValues) throws(ConfigurationError) -> Settings

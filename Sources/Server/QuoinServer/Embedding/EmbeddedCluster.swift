@@ -134,7 +134,8 @@ public final class EmbeddedCluster: Sendable {
     let ports = try (0..<2 * nodes).map { _ in try LoopbackPortReservation() }
     let files = (0..<nodes).map { index in
       BasicNodeConfiguration(
-        id: UInt64(index + 1), client: ports[index].address, peer: ports[nodes + index].address)
+        id: UInt64(index + 1), client: ports[index].address, peer: ports[nodes + index].address,
+        users: rootPassword == nil ? .owner : nil)
     }
     try ClusterCreation(
       directory: directory, nodes: files, ca: rootPassword == nil ? nil : .generate(),

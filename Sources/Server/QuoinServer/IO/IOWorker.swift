@@ -18,6 +18,7 @@ final class IOWorker {
     let source: NIOLoopBound<any NodeStateSource>
     /// Nil until the node belongs to a cluster.
     let member: MemberResources?
+    let owner: OwnerCheck?
     let http: HTTPServerGroup
     let etcd: EtcdServerGroup
     let credentials = CredentialCache()
@@ -49,6 +50,7 @@ final class IOWorker {
     http = HTTPServer(
       on: loop, port: node, services: services, group: shared.http,
       names: shared.configuration.names)
+    http.connectionRejection = shared.owner?.rejection
     let etcd = EtcdServer(
       on: loop, port: node, services: services, settings: shared.configuration.etcd,
       group: shared.etcd, batches: http.batches)

@@ -35,7 +35,7 @@ final class IOWorkerPool {
     accounts = ClientAccounts(watches: plan.watches, streams: plan.streams) { log.notice("\($0)") }
     shared = IOWorker.Shared(
       configuration: configuration, source: NIOLoopBound(source, eventLoop: loop), member: member,
-      http: HTTPServerGroup(limits: limits, accounts: accounts),
+      owner: OwnerCheck(configuration), http: HTTPServerGroup(limits: limits, accounts: accounts),
       etcd: EtcdServerGroup(accounts: accounts, memoryShare: plan.share))
     listeners = ClientListeners(
       on: loop, acceptor: loops.acceptor, group: shared.http, names: configuration.names,

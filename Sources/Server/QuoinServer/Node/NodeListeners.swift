@@ -15,6 +15,7 @@ enum NodeListeners {
     guard let peerAddress = PeerAddress(peer.description) else {
       return loop.makeFailedFuture(StartError.badAddress("listen.peer", peer))
     }
+    hub.connectionRejection = OwnerCheck(configuration)?.rejection
     let peers = hub.listen(on: peerAddress).flatMapErrorThrowing {
       throw StartError.bind("listen.peer", peer, $0)
     }
