@@ -24,7 +24,7 @@ extension LocalCluster {
           + "template",
         status: .usage)
     }
-    do { try DurableFile.makeDirectory(path, mode: 0o755) } catch {
+    do { try DurableFile.makeDirectory(path, mode: 0o700) } catch {
       throw CommandFailure(error.description)
     }
     // A node with a configuration can be started, so its certificates come first.
@@ -65,6 +65,7 @@ extension LocalCluster {
     }
     guard let client = deriveAddress(\.client), let peer = deriveAddress(\.peer) else { return nil }
     return BasicNodeConfiguration(
-      id: id, client: client, peer: peer, virtualAddress: first.virtualAddress)
+      id: id, client: client, peer: peer, virtualAddress: first.virtualAddress,
+      users: files.contains { $0.users == .owner } ? .owner : first.users)
   }
 }

@@ -97,9 +97,13 @@ extension NodeEnrollment {
     }
     let response = try await redeem(token, orReuse: directory, dialer: dialer)
     let path = "\(directory)/n\(response.node)"
-    let file = BasicNodeConfiguration(
+    var file = BasicNodeConfiguration(
       response.node, on: own, clientPort: ports.client, peerPort: ports.peer)
     try response.write(for: file, in: path)
+    // One open member would expose a cluster that serves only its owner.
+    try dialer.encrypt(asStartingNodeIn: path)
+    let shared = try await dialer.client(issuer, within: timeout).sharedSettings()
+    file.users = shared[ConfigurationKey.listenUsers.rawValue].flatMap(ListenUsers.init)
     try ClusterCreation.write(file.text, to: "\(path)/\(BasicNodeConfiguration.name)")
     return try LocalCluster(directory: directory).node(response.node)
   }

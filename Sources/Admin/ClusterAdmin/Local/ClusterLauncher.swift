@@ -4,7 +4,7 @@ internal import ClientProtocol
 package import ClusterBootstrap
 internal import Glibc
 internal import KeyValueClient
-internal import NodeConfig
+package import NodeConfig
 internal import RaftTypes
 
 /// Starts the kvnode processes of a local cluster and waits until they serve requests. Responses
@@ -22,6 +22,9 @@ package struct ClusterLauncher {
   private let kvnode: String
   private let monitor: any ProgressMonitor
   package let dialer: Dialer
+  /// The `listen.users` of nodes whose node.yaml has none. It is passed in the environment, because
+  /// an older kvnode would reject a file with that key.
+  package var defaultUsers: ListenUsers?
   /// The kvnode processes that this launcher started.
   package private(set) var children: [(node: LocalCluster.Node, process: ChildProcess)] = []
 
@@ -44,9 +47,12 @@ package struct ClusterLauncher {
       // PATH.
       let program = kvnode.contains("/") ? kvnode : "./" + kvnode
       let arguments = [program, "--config", node.configuration, "--node-data", node.data]
+      var invocation = ProcessInvocation(arguments)
+      if node.file.users == nil, let defaultUsers {
+        invocation.environment[ConfigurationKey.listenUsers.variable] = defaultUsers.rawValue
+      }
       do throws(SpawnError) {
-        children.append(
-          (node, try ChildProcess(ProcessInvocation(arguments), as: .daemon, log: node.log)))
+        children.append((node, try ChildProcess(invocation, as: .daemon, log: node.log)))
       } catch {
         throw CommandFailure(error.description)
       }

@@ -1,5 +1,6 @@
 package import AdminSupport
 package import KeyValueClient
+internal import NodeConfig
 
 /// The members of a cluster on the command line: `1=10.0.0.1:7380/10.0.0.1:7379,2=…`.
 package struct MemberList: Equatable {
@@ -42,6 +43,15 @@ package struct MemberList: Equatable {
         """, status: .usage)
     }
     self.members = members.sorted { $0.id < $1.id }
+  }
+
+  func files(virtualAddress: Endpoint? = nil, users: ListenUsers? = nil) -> [BasicNodeConfiguration]
+  {
+    members.map {
+      BasicNodeConfiguration(
+        id: $0.id, client: $0.client.hostPort, peer: $0.peer.hostPort,
+        virtualAddress: virtualAddress?.hostPort, users: users)
+    }
   }
 
   /// The canonical text form of the list.

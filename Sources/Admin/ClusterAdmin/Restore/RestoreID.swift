@@ -13,6 +13,8 @@ package struct RestoreID: Hashable {
   let nonce: UInt32
 
   static let lifetime: UInt32 = 24 * 3600
+  /// The number of characters in `text`.
+  package static let length = 17
 
   init(second: UInt32, nonce: UInt32) {
     self.second = second

@@ -1,4 +1,5 @@
 package import AdminSupport
+internal import Certificates
 package import ClusterBootstrap
 package import KeyValueClient
 package import KeyValueStore
@@ -42,8 +43,10 @@ package struct SnapshotRestorer {
 
   /// Formats `directory` as the data directory of `node`. Throws without changes if it is not
   /// empty.
-  package func make(_ directory: String, node: UInt64) throws(CommandFailure) {
-    guard plan.disk(of: node) != nil else {
+  package func make(
+    _ directory: String, node: UInt64, of list: MemberList, _ security: RestoreSecurity
+  ) throws(CommandFailure) {
+    guard let file = list.files().first(where: { $0.id == node }) else {
       throw CommandFailure("--node \(node) is not listed in --members", status: .usage)
     }
     let files = PosixFileSystem(root: directory)
@@ -55,22 +58,21 @@ package struct SnapshotRestorer {
       throw CommandFailure("cannot lock \(directory): \(error); nothing was changed")
     }
     defer { withExtendedLifetime(lock) {} }
-    try format(files, directory, node)
+    try format(files, directory, node) { () throws(CommandFailure) in
+      guard let ca = security.ca else { return }
+      try CertificateDirectory(in: directory).provision(with: ca, for: file, since: 0)
+    }
   }
 
   /// Creates the data directory `n<ID>` and the configuration of every member. Either all are
   /// created or none.
   package func makeAll(
-    in directory: String, _ list: MemberList, virtualAddress: Endpoint?
+    in directory: String, _ list: MemberList, virtualAddress: Endpoint?, _ security: RestoreSecurity
   ) throws(CommandFailure) {
     let absolute = try Paths.absolute(directory)
-    let nodes = list.members.map { member in
-      BasicNodeConfiguration(
-        id: member.id, client: member.client.hostPort, peer: member.peer.hostPort,
-        virtualAddress: virtualAddress?.hostPort)
-    }
+    let nodes = list.files(virtualAddress: virtualAddress, users: security.users)
     try ClusterCreation.finishInterrupted(absolute)
-    try run(ClusterCreation(directory: absolute, nodes: nodes))
+    try run(ClusterCreation(directory: absolute, nodes: nodes, ca: security.ca))
   }
 
   func run(_ creation: ClusterCreation) throws(CommandFailure) {
@@ -81,14 +83,21 @@ package struct SnapshotRestorer {
   }
 
   private func format(
-    _ files: some FileSystem, _ directory: String, _ node: UInt64
+    _ files: some FileSystem, _ directory: String, _ node: UInt64,
+    beforeCommit: () throws(CommandFailure) -> Void = {}
   ) throws(CommandFailure) {
     guard let identity = plan.disk(of: node) else {
       preconditionFailure("SnapshotRestorer: node \(node) is not among the members")
     }
+    var failure: CommandFailure?
     do throws(LogError) {
-      try state.format(files, identity, descriptor)
+      try state.format(files, identity, descriptor) { () throws(LogError) in
+        do throws(CommandFailure) { try beforeCommit() } catch { failure = error }
+        // Any error abandons the format; `failure` is the one reported.
+        if failure != nil { throw .alreadyFormatted(found: []) }
+      }
     } catch {
+      if let failure { throw failure }
       switch error {
       case .alreadyFormatted(let found):
         throw CommandFailure(

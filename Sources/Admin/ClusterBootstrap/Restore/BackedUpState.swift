@@ -84,13 +84,15 @@ package struct BackedUpState: Sendable {
 
 extension Store {
   /// Initializes a data directory and writes this state as its first snapshot.
+  /// - Parameter beforeCommit: runs while no node could start from the directory yet.
   package func format(
     _ files: some FileSystem, _ identity: DiskIdentity, _ descriptor: SnapshotDescriptor,
-    _ options: LogOptions = LogOptions()
+    _ options: LogOptions = LogOptions(), beforeCommit: () throws(LogError) -> Void = {}
   ) throws(LogError) {
     try WriteAheadLog.format(files, identity, from: descriptor, options) {
       writer throws(LogError) in
       for chunk in SnapshotEncoder(view()) { try writer.append(chunk[...]) }
+      try beforeCommit()
     }
   }
 }

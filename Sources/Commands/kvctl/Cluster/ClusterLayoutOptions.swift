@@ -59,7 +59,7 @@ struct ClusterLayoutOptions: ParsableArguments {
   private static let peerBase: UInt16 = 7391
 
   /// The node configurations of a new cluster.
-  var files: [BasicNodeConfiguration] {
+  func files(users: ListenUsers?) -> [BasicNodeConfiguration] {
     let host = host ?? "127.0.0.1"
     let vip = vip ?? "127.0.0.100:7379"
     return (1...UInt16(nodes ?? 3)).map { number in
@@ -67,7 +67,7 @@ struct ClusterLayoutOptions: ParsableArguments {
         id: UInt64(number),
         client: HostPort(host: host, port: (clientBase ?? Self.clientBase) + number - 1),
         peer: HostPort(host: host, port: (peerBase ?? Self.peerBase) + number - 1),
-        virtualAddress: vip == "none" ? nil : Endpoint(vip)?.hostPort)
+        virtualAddress: vip == "none" ? nil : Endpoint(vip)?.hostPort, users: users)
     }
   }
 

@@ -10,9 +10,9 @@ struct ClusterInitCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "init", abstract: "Create a cluster's data directories without starting it.",
     discussion: """
-      By default, all nodes are on this machine. With --machine, creates only the first node and \
-      prints a join command for each other machine. With the Debian package, use kvctl setup \
-      instead.
+      By default, all nodes are on this machine, and serve everyone who can reach them. With \
+      --machine, creates only the first node and prints a join command for each other machine. \
+      With the Debian package, use kvctl setup instead.
 
       If any node already has data, the command fails and changes nothing. This prevents a \
       cluster that lost disks from restarting as a new, empty one. No option overrides this check.
@@ -54,7 +54,8 @@ struct ClusterInitCommand: AsyncParsableCommand {
   func run() async throws {
     let directory = try Paths.absolute(dataDirectory.data)
     try ClusterCreation.finishInterrupted(directory)
-    let files = machine.map { [BasicNodeConfiguration(1, on: $0)] } ?? layout.files
+    let users: ListenUsers? = secure ? nil : .all
+    let files = machine.map { [BasicNodeConfiguration(1, on: $0)] } ?? layout.files(users: users)
     let isSecure = secure || machine != nil
     let creation = ClusterCreation(
       directory: directory, nodes: files, ca: isSecure ? try .generate() : nil,

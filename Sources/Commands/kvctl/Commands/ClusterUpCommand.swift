@@ -5,6 +5,7 @@ internal import ClusterAdmin
 internal import ClusterBootstrap
 internal import JSONText
 internal import KeyValueClient
+internal import NetworkTypes
 internal import NodeConfig
 
 struct ClusterUpCommand: AsyncParsableCommand {
@@ -14,6 +15,9 @@ struct ClusterUpCommand: AsyncParsableCommand {
       Without --detach, runs in the foreground; Ctrl-C stops the nodes that it started. A node \
       that exits is not restarted automatically; restart it with --node and its ID. Each node \
       logs to kvnode.log in its data directory.
+
+      Without --secure or --plain, a new cluster stays on loopback addresses, and serves only \
+      you and root.
 
       Examples:
         kvctl cluster up
@@ -29,6 +33,8 @@ struct ClusterUpCommand: AsyncParsableCommand {
       DIR/root-password.
       """)
   var secure = false
+  @Flag(help: "Serve everyone who can reach the cluster, without TLS or authentication.")
+  var plain = false
   @Flag(help: "Stop the cluster, delete all its data and recreate it.")
   var fresh = false
   @Flag(help: "Return once the cluster is ready, and leave it running.")
@@ -48,6 +54,9 @@ struct ClusterUpCommand: AsyncParsableCommand {
     guard node == nil || !fresh else {
       throw ValidationError("--node and --fresh are mutually exclusive.")
     }
+    guard !secure || !plain else {
+      throw ValidationError("--secure and --plain are mutually exclusive.")
+    }
     guard node != nil || !empty else {
       throw ValidationError("--empty needs --node.")
     }
@@ -61,17 +70,24 @@ struct ClusterUpCommand: AsyncParsableCommand {
     process_ignore_reload_signals()
     let directory = try Paths.absolute(dataDirectory.data)
     if fresh {
+      let files = try newFiles()
+      try ClusterCreation.finishInterrupted(directory)
+      try DirectoryRemoval.checkIsLocalCluster(
+        directory, host: files[0].client.host, installed: InstalledNode.directory)
       _ = try await ClusterShutdown(of: LocalCluster.dataDirectories(directory)).finish()
       // Check that the new cluster's ports are available before deleting the old cluster's
       // directory, so that the old data survives if the new cluster cannot start.
-      try await PortAvailabilityCheck.beforeCreation(layout.files, dialer: dialer)
+      try await PortAvailabilityCheck.beforeCreation(files, dialer: dialer)
       try DirectoryRemoval.remove(directory)
     }
     let cluster = try await existingOrNew(directory, dialer: dialer)
-    if let node, empty {
-      return try await startEmpty(cluster.emptyNode(node.number), program, dialer: dialer)
-    }
-    var launcher = ClusterLauncher(cluster, kvnode: program, dialer: dialer)
+    let users = try defaultUsers(of: cluster)
+    let emptyNode = try node.flatMap { empty ? try cluster.emptyNode($0.number) : nil }
+    // Reload the cluster, to include an empty node.
+    var launcher = ClusterLauncher(
+      try LocalCluster(directory: directory), kvnode: program, dialer: dialer)
+    launcher.defaultUsers = users
+    if let emptyNode { return try await startEmpty(emptyNode, &launcher) }
     if let node { return try await startOne(cluster.node(node.number), &launcher) }
     do {
       try await launcher.start(cluster.nodes)
@@ -81,12 +97,44 @@ struct ClusterUpCommand: AsyncParsableCommand {
       await launcher.undo()
       throw error
     }
-    try printQuickStart(cluster, RootPassword(in: directory).hint, dialer: dialer)
+    try printQuickStart(cluster, users: cluster.nodes[0].file.users ?? users, dialer: dialer)
     guard !launcher.children.isEmpty else {
       Terminal.write("all nodes are already running\n", to: .error)
       return
     }
     if !detach { try await launcher.stayInForeground(of: dataDirectory.data) }
+  }
+
+  private func newFiles() throws(CommandFailure) -> [BasicNodeConfiguration] {
+    let files = layout.files(users: secure ? nil : plain ? .all : .owner)
+    guard secure || plain || files.allSatisfy(\.isOnLoopback) else {
+      throw CommandFailure(
+        "--host or --vip is not a loopback address, so other machines could read and change "
+          + "everything: add --secure for TLS and a password, or --plain to allow that",
+        status: .usage)
+    }
+    return files
+  }
+
+  /// Whom the nodes serve if their files do not say.
+  private func defaultUsers(of cluster: LocalCluster) throws(CommandFailure) -> ListenUsers? {
+    let files = cluster.nodes.map(\.file)
+    let isRestricted = files.contains { $0.users == .owner }
+    let hasTLS = cluster.nodes.contains { CertificateDirectory(in: $0.data).hasCA }
+    guard !plain || !isRestricted && !hasTLS else {
+      throw CommandFailure(
+        "the cluster in \(cluster.directory) "
+          + (hasTLS ? "uses TLS" : "serves only its owner (listen.users in each node.yaml)")
+          + "; omit --plain, or recreate it with --fresh, which deletes its data", status: .usage)
+    }
+    if isRestricted { return .owner }
+    if plain || hasTLS || files.contains(where: { $0.users == .all }) { return nil }
+    guard files.allSatisfy(\.isOnLoopback) else {
+      throw CommandFailure(
+        "the cluster in \(cluster.directory) would be open to the network: pass --plain to allow "
+          + "that; once it runs, kvctl cluster secure enables TLS", status: .usage)
+    }
+    return .owner
   }
 
   private func existingOrNew(_ directory: String, dialer: Dialer) async throws(CommandFailure)
@@ -110,7 +158,7 @@ struct ClusterUpCommand: AsyncParsableCommand {
         status: .usage)
     }
     let creation = ClusterCreation(
-      directory: directory, nodes: layout.files, ca: secure ? try .generate() : nil,
+      directory: directory, nodes: try newFiles(), ca: secure ? try .generate() : nil,
       authentication: secure ? .generatedPassword : .disabled)
     try creation.checkIsFree()
     try await PortAvailabilityCheck.beforeCreation(creation.nodes, dialer: dialer)
@@ -143,12 +191,9 @@ struct ClusterUpCommand: AsyncParsableCommand {
     throw CommandFailure("node \(node.file.id) is already running as process \(process.pid)")
   }
 
-  private func startEmpty(_ node: LocalCluster.Node, _ program: String, dialer: Dialer) async throws
+  private func startEmpty(_ node: LocalCluster.Node, _ launcher: inout ClusterLauncher) async throws
   {
     try rejectRunning(node)
-    // Reload the cluster, which now includes the new node.
-    let cluster = try LocalCluster(directory: try Paths.absolute(dataDirectory.data))
-    var launcher = ClusterLauncher(cluster, kvnode: program, dialer: dialer)
     try await launcher.start([node])
     try await launcher.waitUntilResponding(node)
     let file = node.file
@@ -161,7 +206,10 @@ struct ClusterUpCommand: AsyncParsableCommand {
       ])
   }
 
-  private func printQuickStart(_ cluster: LocalCluster, _ hint: [String], dialer: Dialer) throws {
+  private func printQuickStart(_ cluster: LocalCluster, users: ListenUsers?, dialer: Dialer) throws
+  {
+    let hint = RootPassword(in: cluster.directory).hint
+    let audience = users == .owner ? ["it serves only its owner and root"] : []
     let entry = cluster.endpoints[0]
     let data =
       dataDirectory.data == DataDirectoryOptions.defaultData ? "" : " --data \(dataDirectory.data)"
@@ -174,9 +222,7 @@ struct ClusterUpCommand: AsyncParsableCommand {
       dialer.isEncrypted ? "curl\(user) --cacert \(ca) https://" : "curl http://"
     try report(
       cluster.nodes,
-      [
-        "the cluster is ready at \(entry)", "",
-      ] + hint + [
+      ["the cluster is ready at \(entry)"] + audience + [""] + hint + [
         "  kvctl put\(option) greeting hello",
         "  kvctl get\(option) greeting",
         "  kvctl status\(option)",

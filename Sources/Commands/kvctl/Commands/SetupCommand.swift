@@ -322,7 +322,7 @@ struct SetupCommand: AsyncParsableCommand {
       return .repeated(on: existing.id, changes: transaction.changes)
     }
     let client = Endpoint(host: host, port: clientPort)
-    let clusterCA = try plain ? nil : ca.map(Self.loadCA) ?? .generate()
+    let clusterCA = try plain ? nil : ca.map(CertificateAuthority.load) ?? .generate()
     let restorer = try await makeRestorer(on: host, dialer: dialer)
     try await setup.requireVIPHasNoCluster(isRestore: restorer != nil, onlyWarns: ignoreRunning)
     InterruptSignal.watch(includingHangup: true)
@@ -371,19 +371,6 @@ struct SetupCommand: AsyncParsableCommand {
     return try SnapshotRestorer(
       source, peer: Endpoint(host: host, port: peerPort),
       client: Endpoint(host: host, port: clientPort))
-  }
-
-  private static func loadCA(in file: String) throws -> CertificateAuthority {
-    let text = try TextFileReader.contents(of: file)
-    do {
-      let ca = try CertificateAuthority(certificate: text, key: text)
-      try ca.checkCanIssue(at: Date())
-      return ca
-    } catch {
-      throw CommandFailure(
-        "--ca \(file) cannot be the cluster's CA: \(error); pass a file from kvctl ca export, or "
-          + "omit --ca to create a CA; nothing was changed", status: .usage)
-    }
   }
 
   private func summary(of state: Store, _ directory: CertificateDirectory) -> [String] {

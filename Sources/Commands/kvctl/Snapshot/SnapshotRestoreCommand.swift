@@ -1,4 +1,5 @@
 internal import ArgumentParser
+internal import Certificates
 internal import ClusterAdmin
 internal import ClusterBootstrap
 internal import JSONText
@@ -23,10 +24,15 @@ struct SnapshotRestoreCommand: AsyncParsableCommand {
       epoch (generation number). It therefore rejects nodes that still have the old data. Target \
       directories must be empty or not exist.
 
+      If the snapshot has authentication enabled, the cluster uses TLS, with the CA from --ca or a \
+      new one. Otherwise, a cluster on loopback addresses serves only you and root, and members \
+      on a network need --ca, --secure or --plain.
+
       Examples:
         kvctl snapshot restore backup.snap --data restored \\
           --members 1=127.0.0.1:7491/127.0.0.1:7481 --new-cluster
         kvctl snapshot restore backup.snap --data /var/lib/quoin/n1 --node 1 \\
+          --ca quoin-ca.pem \\
           --members 1=10.0.0.1:7380/10.0.0.1:7379,2=10.0.0.2:7380/10.0.0.2:7379
       """)
 
@@ -64,11 +70,20 @@ struct SnapshotRestoreCommand: AsyncParsableCommand {
       """,
       valueName: "host:port"))
   var vip: String?
+  @Option(help: ArgumentHelp("Use TLS with this CA, from kvctl ca export.", valueName: "file"))
+  var ca: String?
+  @Flag(help: "Use TLS with a new CA. The default if the snapshot has authentication enabled.")
+  var secure = false
+  @Flag(help: "Serve everyone who can reach the cluster, without TLS.")
+  var plain = false
   @OptionGroup var output: OutputOptions
 
   func validate() throws {
     guard epoch == nil || !newCluster else {
       throw ValidationError("--epoch and --new-cluster are mutually exclusive.")
+    }
+    guard !plain || !secure && ca == nil else {
+      throw ValidationError("--plain cannot be combined with --secure or --ca.")
     }
     guard restoreId == nil || node != nil else {
       throw ValidationError("--restore-id needs --node.")
@@ -84,25 +99,36 @@ struct SnapshotRestoreCommand: AsyncParsableCommand {
   func run() async throws {
     let source = try SnapshotSource(file, monitor: TerminalProgressMonitor())
     let list = try MemberList(members)
-    let id = try RestoreID.validOrNew(restoreId)
+    let id = try RestoreID.validOrNew(restoreId.map { String($0.prefix(RestoreID.length)) })
     let plan = try RestorePlan(
       source.descriptor, list, id, as: newCluster ? .new : .later(epoch: epoch))
     let restorer = try SnapshotRestorer(source, plan, id)
+    let choice: RestoreSecurity.Choice? =
+      try ca.map { .ca(try .load(from: $0)) } ?? (plain ? .plain : secure ? .newCA : nil)
+    let security = try RestoreSecurity(
+      choice, hasAuthentication: restorer.state.asksWhoCalls, list,
+      firstSuffix: restoreId.map { String($0.dropFirst(RestoreID.length)) })
+    let fullID = id.text + security.idSuffix
+    let tls = CertificateDirectory(in: node == nil ? "\(data)/n\(list.members[0].id)" : data)
     var lines: [String] = []
     if let node = node?.number {
-      try restorer.make(data, node: node)
+      try restorer.make(data, node: node, of: list, security)
       lines.append(
         "restored data directory \(data) for node \(node) (cluster \(plan.descriptor.cluster))")
       let others = list.members.map(\.id).filter { $0 != node }
       if restoreId == nil, let other = others.first {
+        if security.ca != nil, ca == nil {
+          lines.append("CA         save the new CA, and copy the file to the other machines:")
+          lines.append("           (umask 077; cat \(tls.path)/authority.* >\(Self.newCAFile))")
+        }
         lines.append(
           "next       on the machines of nodes "
             + "\(others.map(String.init).joined(separator: ", ")), run this once each, within a "
             + "day:")
-        lines.append("           \(command(for: other, id, list))")
+        lines.append("           \(command(for: other, fullID, list, security))")
       }
     } else {
-      try restorer.makeAll(in: data, list, virtualAddress: vip.flatMap { Endpoint($0) })
+      try restorer.makeAll(in: data, list, virtualAddress: vip.flatMap { Endpoint($0) }, security)
       let nodes = list.members.map { "n\($0.id)" }.joined(separator: ", ")
       lines.append(
         "restored data directories \(nodes) in \(data) (cluster \(plan.descriptor.cluster))")
@@ -110,11 +136,16 @@ struct SnapshotRestoreCommand: AsyncParsableCommand {
         "next       run kvctl cluster up --data \(data), or copy each directory to its machine")
     }
     lines.append(
+      security.ca == nil
+        ? "TLS        off; kvctl cluster secure enables it once the cluster runs"
+        : "TLS        on; clients need https:// and the CA certificate \(tls.caFile)")
+    lines.append(
       "revision   new writes continue after revision \(restorer.state.revision.number)")
     try output.print(lines) {
       $0.member("directory", data)
       $0.member("cluster", "\(plan.descriptor.cluster)")
-      $0.member("restore_id", id.text)
+      $0.member("restore_id", fullID)
+      if security.ca != nil { $0.member("ca_file", tls.caFile) }
       $0.member("revision", restorer.state.revision.number)
     }
     // Warn about running members only when restoring the first member. When the others are
@@ -126,11 +157,6 @@ struct SnapshotRestoreCommand: AsyncParsableCommand {
         Terminal.printError(warning)
       }
     }
-    guard restorer.state.asksWhoCalls else { return }
-    let parent = node == nil ? data : try Paths.absolute(data + "/..")
-    Terminal.printError(
-      "authentication is enabled as before, but TLS is not: once the cluster runs, enable it with "
-        + "kvctl cluster secure --data \(parent)")
   }
 
   /// Warns if members of the original cluster are still running. This is not an error, because this
@@ -140,9 +166,14 @@ struct SnapshotRestoreCommand: AsyncParsableCommand {
       in: { $0.number == snapshot.cluster.number }, advice: nil, monitor: TerminalProgressMonitor())
   }
 
-  private func command(for other: UInt64, _ id: RestoreID, _ list: MemberList) -> String {
+  private static let newCAFile = "restored-ca.pem"
+
+  private func command(
+    for other: UInt64, _ id: String, _ list: MemberList, _ security: RestoreSecurity
+  ) -> String {
+    let tlsOption = security.ca == nil ? " --plain" : " --ca \(ca ?? Self.newCAFile)"
     let identityOption = newCluster ? " --new-cluster" : epoch.map { " --epoch \($0)" } ?? ""
     return "kvctl snapshot restore \(file) --data DIR --node \(other) --members \(list.text) "
-      + "--restore-id \(id.text)\(identityOption)"
+      + "--restore-id \(id)\(identityOption)\(tlsOption)"
   }
 }
