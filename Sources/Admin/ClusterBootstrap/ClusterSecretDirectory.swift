@@ -32,17 +32,19 @@ package struct ClusterSecretDirectory: Hashable, Sendable {
 
   /// Returns the first line of the password file.
   package func rootPassword() throws(CommandFailure) -> String {
-    let password = try read(passwordFile, isSecret: true).prefix { !$0.isNewline }
-    guard !password.isEmpty else { throw CommandFailure("\(passwordFile) is empty") }
-    return String(password)
+    // Only SecretFile checks the file's type and mode.
+    _ = try read(passwordFile, isSecret: true)
+    return try PasswordInput.read(file: passwordFile)
   }
 
   /// The name and text of each file, after validating them.
   package func contents() throws(CommandFailure) -> [(name: String, text: String)] {
-    _ = (try loadCA(), try rootPassword())
-    return try [certificateFile, keyFile, passwordFile].map { file throws(CommandFailure) in
-      (String(file.dropFirst(directory.count + 1)), try read(file, isSecret: false))
+    _ = try loadCA()
+    let password = (name: RootPassword.name, text: try rootPassword() + "\n")
+    let authority = try [certificateFile, keyFile].map { file throws(CommandFailure) in
+      (name: String(file.dropFirst(directory.count + 1)), text: try read(file, isSecret: false))
     }
+    return authority + [password]
   }
 
   /// Creates any missing files, and validates the result.

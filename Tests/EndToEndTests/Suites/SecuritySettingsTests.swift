@@ -154,7 +154,8 @@ extension EndToEnd {
         try "from Windows\r\n".write(toFile: file, atomically: true, encoding: .utf8)
         let arguments = ["user", "passwd", "ann", "--password-file", file, "--timeout", "30s"]
         let changed = try await launchKvctl(cluster, [], arguments).finish()
-        #expect(changed.code == 0 && changed.errors.contains("carriage return"))
+        #expect(changed.code == 0, "\(changed.errors)")
+        _ = try await cluster.client.signIn(user: "ann", password: "from Windows")
       }
     }
   }

@@ -9,11 +9,9 @@ package enum LoginTokenFile {
     endpoints.map { ($0.isSecure ? "https://" : "") + $0.description }.joined(separator: ",")
   }
 
-  private static func lines() -> [(cluster: String, token: String)] {
-    (path.flatMap(UserConfigDirectory.read) ?? "").split(separator: "\n").compactMap { line in
-      let parts = line.split(separator: " ")
-      return parts.count == 2 ? (String(parts[0]), String(parts[1])) : nil
-    }
+  private static func lines() throws(CommandFailure) -> [(cluster: String, token: String)] {
+    try UserConfigDirectory.lines(of: path).filter { $0.count == 2 }
+      .map { (String($0[0]), String($0[1])) }
   }
 
   /// Whether the token stored for `cluster` may be sent to all `endpoints`. A token obtained over
@@ -28,8 +26,8 @@ package enum LoginTokenFile {
   }
 
   /// Returns the saved login token for the cluster at `endpoints`, if any.
-  package static func token(for endpoints: [Endpoint]) -> String? {
-    lines().last { isUsable($0.cluster, at: endpoints) }?.token
+  package static func token(for endpoints: [Endpoint]) throws(CommandFailure) -> String? {
+    try lines().last { isUsable($0.cluster, at: endpoints) }?.token
   }
 
   /// Stores the token for these endpoints, or removes it if `token` is nil.
@@ -41,7 +39,7 @@ package enum LoginTokenFile {
     let name = name(endpoints)
     // Logging out removes a token whether or not it was obtained over TLS.
     let secured = endpoints.compactMap { Endpoint("https://\($0)") }
-    var kept = lines().filter {
+    var kept = try lines().filter {
       token == nil ? !isUsable($0.cluster, at: secured) : $0.cluster != name
     }
     if let token { kept.append((name, token)) }

@@ -40,18 +40,24 @@ package struct SavedClusterContext: Sendable {
   package init(named name: String) throws(CommandFailure) {
     try Self.check(name)
     let directory = (Self.parent ?? "") + "/" + name
-    let endpoints = (UserConfigDirectory.read(directory + "/endpoints") ?? "").split(
-      separator: "\n"
-    )
-    .compactMap { Endpoint($0) }
+    let file = directory + "/endpoints"
+    let words = try UserConfigDirectory.lines(of: file).flatMap(\.self)
+    let endpoints = try words.map { word throws(CommandFailure) in
+      guard let endpoint = Endpoint(word) else {
+        throw CommandFailure(
+          "\(file): \(word.prefix(80).debugDescription) is not an endpoint such as "
+            + "https://10.0.0.1:7379; correct it, or repeat kvctl login URL", status: .usage)
+      }
+      return endpoint
+    }
     guard !endpoints.isEmpty else {
       throw CommandFailure(
         "context \(name) not found; list contexts with kvctl context ls, or create one with "
           + "kvctl login URL", status: .usage)
     }
-    let trust =
-      UserConfigDirectory.read(directory + "/cluster-ca.pem").map(TrustAnchor.cluster)
-      ?? UserConfigDirectory.read(directory + "/ca.pem").map(TrustAnchor.custom)
+    let own = try UserConfigDirectory.read(directory + "/cluster-ca.pem")
+    let custom = try UserConfigDirectory.read(directory + "/ca.pem")
+    let trust = own.map(TrustAnchor.cluster) ?? custom.map(TrustAnchor.custom)
     try self.init(name: name, endpoints: endpoints, trust: trust ?? .system)
   }
 
@@ -72,7 +78,11 @@ package struct SavedClusterContext: Sendable {
 
   /// The name of the context that commands use by default.
   package static var current: String? {
-    currentFile.flatMap(UserConfigDirectory.read)?.split(separator: "\n").first.map(String.init)
+    get throws(CommandFailure) {
+      // Further words make the name invalid, instead of being ignored.
+      let words = try UserConfigDirectory.lines(of: currentFile).joined()
+      return words.isEmpty ? nil : words.joined(separator: " ")
+    }
   }
 
   /// Sets the current context. With nil, commands use this machine's cluster.
@@ -99,11 +109,11 @@ package struct SavedClusterContext: Sendable {
 
   /// Nil if no login has saved them.
   package var members: Members? {
-    let lines = UserConfigDirectory.read("\(Self.parent ?? "")/\(name)/members")?
-      .split(separator: "\n")
+    let lines = try? UserConfigDirectory.lines(of: "\(Self.parent ?? "")/\(name)/members")
+      .map { $0.joined(separator: " ") }
     guard let lines, let cluster = lines.first else { return nil }
     return Members(
-      cluster: String(cluster), endpoints: lines.dropFirst().compactMap { Endpoint($0) })
+      cluster: cluster, endpoints: lines.dropFirst().compactMap { Endpoint($0) })
   }
 
   package func saveMembers(of status: ClusterStatus) throws(CommandFailure) {
@@ -115,7 +125,7 @@ package struct SavedClusterContext: Sendable {
   /// Deletes the context and its login token.
   package func remove() throws(CommandFailure) {
     try LoginTokenFile.save(nil, for: endpoints)
-    if Self.current == name { try Self.use(nil) }
+    if try Self.current == name { try Self.use(nil) }
     let directory = (Self.parent ?? "") + "/" + name
     for file in Self.files { unlink("\(directory)/\(file)") }
     rmdir(directory)

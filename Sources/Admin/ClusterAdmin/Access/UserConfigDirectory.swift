@@ -27,10 +27,17 @@ enum UserConfigDirectory {
     return path
   }
 
-  /// Nil if the file is missing or unreadable.
-  static func read(_ file: String) -> String? {
-    let bytes = try? InputFile(file, monitor: NoOpProgressMonitor()).readAll(limit: 1 << 20)
-    return bytes.map { String(decoding: $0, as: UTF8.self) }
+  /// Nil if the file is missing. An unreadable one is an error, because ignoring it would select
+  /// another cluster or CA.
+  static func read(_ file: String) throws(CommandFailure) -> String? {
+    access(file, F_OK) == 0 ? try TextFileReader.contents(of: file) : nil
+  }
+
+  /// The words of each line that has any, whatever the line endings are.
+  static func lines(of file: String?) throws(CommandFailure) -> [[Substring]] {
+    guard let file, let text = try read(file) else { return [] }
+    return text.split(whereSeparator: \.isNewline).map { $0.split(whereSeparator: \.isWhitespace) }
+      .filter { !$0.isEmpty }
   }
 
   static func write(_ text: String, to file: String) throws(CommandFailure) {

@@ -19,7 +19,7 @@ struct ContextCommand: ParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func run() throws {
-      let current = SavedClusterContext.current
+      let current = try SavedClusterContext.current
       let contexts = SavedClusterContext.names.map {
         (name: $0, urls: (try? SavedClusterContext(named: $0).urls) ?? [])
       }

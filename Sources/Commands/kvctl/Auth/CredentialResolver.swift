@@ -12,7 +12,7 @@ enum CredentialResolver {
     _ user: String?, _ endpoints: [Endpoint]
   ) throws(CommandFailure) -> ClientCredentials? {
     guard let text = user else {
-      return LoginTokenFile.token(for: endpoints).map { .token($0) }
+      return try LoginTokenFile.token(for: endpoints).map { .token($0) }
     }
     let (name, password) = try nameAndPassword(text)
     return .password(user: name, password: password)
@@ -41,26 +41,18 @@ enum CredentialResolver {
   }
 
   static func read(_ file: String) throws(CommandFailure) -> String {
-    let bytes: ArraySlice<UInt8>
-    do throws(CommandFailure) { bytes = try InputFile(file).readAll(limit: 4096) } catch {
-      throw CommandFailure("cannot read the password: \(error.message)")
-    }
-    let line = bytes.prefix { $0 != UInt8(ascii: "\n") }
-    // Removing it would lock out the users whose password was set from such a file.
-    if line.last == UInt8(ascii: "\r") {
-      Terminal.printError(
-        "warning: the password ends with a carriage return, which is part of it; if that is "
-          + "not intended, convert its file to Unix line endings")
-    }
-    return String(decoding: line, as: UTF8.self)
+    try PasswordInput.read(file: file, monitor: TerminalProgressMonitor())
   }
 
   /// Reads a new password from `file`, or prompts for it. On a terminal, it must be typed twice.
   static func newPassword(of user: String, _ file: String?) throws(CommandFailure) -> String {
-    if let file { return try read(file) }
-    let first = try Terminal.readSecret("New password for \(user): ")
-    guard !first.isEmpty else { throw CommandFailure("the password must not be empty") }
-    guard Terminal.isInteractive else { return first }
+    let prompt = "New password for \(user): "
+    let first = if let file { try read(file) } else { try Terminal.readSecret(prompt) }
+    // Windows' `echo secret > file` writes a space, which no editor shows.
+    guard first.last?.isWhitespace == false else {
+      throw CommandFailure("the new password ends with white space; delete it")
+    }
+    guard file == nil, Terminal.isInteractive else { return first }
     guard try Terminal.readSecret("Repeat the password: ") == first else {
       throw CommandFailure("the passwords do not match; nothing was changed")
     }
@@ -85,7 +77,7 @@ extension Terminal {
         write("\n", to: .error)
       }
     }
-    guard let line = readLine() else {
+    guard let line = try PasswordInput.readLine() else {
       throw CommandFailure(
         """
         a password is required, but standard input ended; type it on a terminal, or pipe it in

@@ -160,7 +160,7 @@ struct LogoutCommand: AsyncParsableCommand {
   func run() async throws {
     let resolver = try connection.resolver
     try LoginTokenFile.save(nil, for: try resolver.endpoints(dialer: Dialer()))
-    guard let context = resolver.context, context.name == SavedClusterContext.current else {
+    guard let context = resolver.context, try context.name == SavedClusterContext.current else {
       return
     }
     Terminal.write(

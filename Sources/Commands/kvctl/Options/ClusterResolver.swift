@@ -27,7 +27,7 @@ struct ClusterResolver {
     if new == nil, name == nil {
       if named == nil { named = try environment["QUOIN_ENDPOINTS"] }
       if named == nil { name = try environment["QUOIN_CONTEXT"] }
-      if named == nil, name == nil { name = SavedClusterContext.current }
+      if named == nil, name == nil { name = try SavedClusterContext.current }
     }
     context = if new == nil, let name { try SavedClusterContext(named: name) } else { new }
     self.named = named ?? context?.urls.joined(separator: ",")
@@ -75,7 +75,8 @@ struct ClusterResolver {
     guard dialer.credentials.current == nil else { return found }
     let user = try access.userName
     // Before the prompt for a password that could not be sent.
-    if user != nil || LoginTokenFile.token(for: found) != nil {
+    let token = try LoginTokenFile.token(for: found)
+    if user != nil || token != nil {
       try dialer.checkSecrets(for: found)
     }
     dialer.credentials.current = try CredentialResolver.credentials(user, found)

@@ -21,7 +21,9 @@ enum ExitHandler {
   /// still keeps root on a member from using the node's certificates, so it says how to leave it.
   static func advice(_ message: String, in context: SavedClusterContext?) -> String {
     guard let context, let url = context.urls.first else { return message }
-    if message.contains("authentication is required"), context.name == SavedClusterContext.current {
+    if message.contains("authentication is required"),
+      context.name == (try? SavedClusterContext.current)
+    {
       return "\(message); to leave the context \(context.name), run kvctl context unset"
     }
     return message.replacing(
