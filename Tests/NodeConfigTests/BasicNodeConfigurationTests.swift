@@ -107,6 +107,13 @@ struct BasicNodeConfigurationTests {
     #expect(try edited(text) == text)
   }
 
+  @Test("the keys of a new section are appended in any order")
+  func interleavedSections() throws {
+    let file = try ConfigurationFile(text: "profile: lan")
+      .merging([(.backupTo, "/b"), (.logLevel, "debug"), (.backupKeep, "14")])
+    #expect([file?[.backupTo], file?[.logLevel], file?[.backupKeep]] == ["/b", "debug", "14"])
+  }
+
   @Test("a section is found however it is written")
   func sections() throws {
     for text in ["vip:\n  mode: none", "'vip': {}", "vip.mode: none"] {

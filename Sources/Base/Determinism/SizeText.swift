@@ -22,10 +22,10 @@ package enum SizeText {
     return (0...index).reduce(1) { power, _ in power * base }
   }
 
-  /// A warning about a number so small that its unit was surely forgotten.
+  /// The error for a number so small that its unit was surely forgotten.
   package static func doubt(about text: String) -> String? {
     guard let number = UInt64(text), (1..<1 << 16).contains(number) else { return nil }
-    return "\(number) means \(number) bytes; add a unit, as in \(number)MiB"
+    return "\(number) needs a unit, such as \(number)B or \(number)MiB"
   }
 
   /// The shortest text that `bytes` reads back exactly.

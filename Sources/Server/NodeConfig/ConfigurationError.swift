@@ -8,6 +8,7 @@ package enum ConfigurationError: Error, CustomStringConvertible {
   case unknownKey(String, file: String)
   case missing(ConfigurationKey)
   case invalidValue(ConfigurationKey, String, String)
+  case ambiguous(ConfigurationKey, String)
   case conflict(ConfigurationKey, ConfigurationKey, String)
 
   package var description: String {
@@ -29,6 +30,7 @@ package enum ConfigurationError: Error, CustomStringConvertible {
       """
     case .invalidValue(let key, let value, let expected):
       "\(key.rawValue): \"\(value)\" is invalid; expected \(expected)"
+    case .ambiguous(let key, let problem): "\(key.rawValue): \(problem)"
     case .conflict(let one, let other, let explanation):
       "\(one.rawValue) and \(other.rawValue) conflict: \(explanation)"
     }

@@ -41,7 +41,12 @@ extension ConfigurationFile {
   /// - Returns: nil if an existing value must change but cannot be edited in place.
   package func merging(_ values: [(key: ConfigurationKey, value: String)]) -> ConfigurationFile? {
     var (file, added, open) = (self, "", "")
-    for (key, value) in values where self[key] != key.canonical(value) {
+    // A section may be opened only once, so its keys must be adjacent.
+    let sections = values.map(\.key.section)
+    let grouped = values.sorted {
+      sections.firstIndex(of: $0.key.section) ?? 0 < sections.firstIndex(of: $1.key.section) ?? 0
+    }
+    for (key, value) in grouped where self[key] != key.canonical(value) {
       if let old = node(for: key) {
         let items = old.sequence?.compactMap(\.string)
         if items?.joined(separator: ",") == value.filter({ $0 != " " }) { continue }

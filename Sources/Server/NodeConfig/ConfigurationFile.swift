@@ -29,6 +29,9 @@ package struct ConfigurationFile {
     guard bytes.count <= Limits.fileBytes else {
       throw .unreadable(file: path, reason: "it is longer than \(Limits.fileBytes) bytes")
     }
+    guard !bytes.prefix(4).contains(0) else {
+      throw .unreadable(file: path, reason: "it looks like UTF-16; save it as UTF-8")
+    }
     let content = bytes.dropFirst(bytes.starts(with: "\u{FEFF}".utf8) ? 3 : 0)
     try self.init(text: String(decoding: content, as: UTF8.self), path: path)
   }
@@ -79,12 +82,20 @@ package struct ConfigurationFile {
         throw .unknownKey(name, file: path)
       }
       guard key.isList || value.sequence == nil else { throw .unexpectedList(name, file: path) }
+      guard values[key] == nil else {
+        throw .unreadable(
+          file: path, reason: "\(name) is set both in its section and by its dotted name; keep one")
+      }
       let items = value.sequence ?? [value]
       values[key] = try items.map { item throws(ConfigurationError) in
         guard let text = item.string else {
           throw .unreadable(file: path, reason: "\(name) must be a list of plain values")
         }
-        return text
+        // Decoding has replaced the bytes that are not UTF-8, which only a comment may have.
+        guard !text.unicodeScalars.contains("\u{FFFD}") else {
+          throw .unreadable(file: path, reason: "\(name) is not UTF-8; save the file as UTF-8")
+        }
+        return item.isNull ? "" : text
       }
     }
     return values
@@ -96,7 +107,8 @@ package struct ConfigurationFile {
   package subscript(key: ConfigurationKey) -> String? {
     guard let value = node(for: key) else { return nil }
     let items = value.sequence ?? [value]
-    return items.count == 1 ? items[0].string.map(key.canonical) : nil
+    guard items.count == 1 else { return nil }
+    return items[0].isNull ? "" : items[0].string.map(key.canonical)
   }
 
   /// Whether the file has this section, nested or as dotted keys, with more than comments.

@@ -74,6 +74,14 @@ package enum ConfigurationKey: String, CaseIterable, Sendable {
     [.vipAddress, .addressesNetworks, .httpNames, .historyKeep, .clusterFounders].contains(self)
   }
 
+  /// Whether the value is a count, a size or a duration.
+  var isQuantity: Bool {
+    [
+      .nodePreferred, .historyKeep, .memoryLimit, .etcdRequest, .etcdProgress, .backupEvery,
+      .backupKeep,
+    ].contains(self)
+  }
+
   package var variable: String {
     "QUOIN_" + rawValue.uppercased().map { $0 == "." ? "_" : String($0) }.joined()
   }

@@ -43,6 +43,9 @@ package struct ConfigurationValues {
     values = Dictionary(uniqueKeysWithValues: merged.map { ($0, $1.map($0.canonical)) })
     warnings = stored?.warnings ?? []
     fileLocatingData = overrides[.nodeData] == nil ? stored?.path : nil
+    for key in ConfigurationKey.allCases where key.isQuantity {
+      if let problem = self[key].flatMap(AmbiguousNumber.problem) { throw .ambiguous(key, problem) }
+    }
   }
 
   /// The value of `key` as a string. A list is returned as comma-separated text.
@@ -51,7 +54,12 @@ package struct ConfigurationValues {
   /// The items of a YAML list, of repeated flags or of comma-separated text; nil if not set.
   package func list(_ key: ConfigurationKey) -> [String]? {
     values[key]?.flatMap { $0.split(separator: ",", omittingEmptySubsequences: false) }
-      .map { String($0.filter { !$0.isWhitespace }) }
+      .map { $0.split(whereSeparator: \.isWhitespace) }.map { words in
+        // `1h 30m` is one duration, but `1 5h` is not 15 hours, and `db1 db2` is not one name.
+        let numbers = words.dropLast().contains { $0.last?.isNumber == true }
+        let isSpacedUnit = words.count == 2 && words[1].first?.isLetter == true
+        return words.joined(separator: key.isQuantity && (!numbers || isSpacedUnit) ? "" : " ")
+      }
   }
 
   package func isOn(_ key: ConfigurationKey) throws(ConfigurationError) -> Bool? {

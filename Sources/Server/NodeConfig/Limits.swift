@@ -6,6 +6,8 @@ enum Limits {
   static let values = 100_000
   /// Settings nest three levels deep. The rest lets an error name the misplaced key.
   static let depth = 16
+  /// The `%TAG` and `%YAML` lines in any YAML file. Real files have at most a few.
+  static let directives = 1000
   /// How much of a YAML tag an error repeats. Real tags are a word or a short URI.
   static let tagCharacters = 64
   /// Warnings about ignored tags. A real file has fewer settings.

@@ -20,9 +20,7 @@ extension MachineSetup {
     }
     try transaction.checkIsNotInterrupted()
     let others = inherited.filter { value in !chosen.contains { $0.key == value.key } }
-    let values = (chosen + others).enumerated()
-      .sorted { ($0.element.key.section, $0.offset) < ($1.element.key.section, $1.offset) }
-    let revised = try configuration.revised(with: file(id).values + values.map(\.element))
+    let revised = try configuration.revised(with: file(id).values + chosen + others)
     let directories = [directory] + (revised[.backupTo].map { [$0] } ?? [])
     let data = "\(directory)/n\(id)"
     let isWaiting = hasFounders ? try NodeProcess.running(on: data) != nil : false

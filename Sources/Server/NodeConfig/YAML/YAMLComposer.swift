@@ -27,6 +27,7 @@ package struct YAMLComposer {
     _ text: String, within bounds: YAMLBounds,
     onUnsupportedTag: @escaping TagHandler = { error throws(YAMLError) in throw error }
   ) throws(YAMLError) -> YAMLNode? {
+    try checkDirectives(in: text)
     let surrogates = YAMLSurrogates(hidingIn: text)
     let text = surrogates.text
     // libyaml keeps pointers to the parser and the input, so both need a stable address.
@@ -50,6 +51,20 @@ package struct YAMLComposer {
       try composer.checkBounds(at: event.start_mark)
     }
     throw failure(of: parser.pointee, in: text)
+  }
+
+  /// libyaml compares each `%TAG` directive with all earlier ones before it reports any event.
+  private static func checkDirectives(in text: String) throws(YAMLError) {
+    var (directives, line, previous) = (0, 1, UInt8(0))
+    for byte in text.utf8 {
+      // Some of YAML's line breaks are not ASCII.
+      if byte == UInt8(ascii: "%"), !(0x20..<0x80).contains(previous) { directives += 1 }
+      guard directives <= Limits.directives else {
+        throw .syntax("more than \(Limits.directives) directives", line: line, column: 1)
+      }
+      if byte == UInt8(ascii: "\n") { line += 1 }
+      previous = byte
+    }
   }
 
   private static func failure(of parser: yaml_parser_t, in text: String) -> YAMLError {
@@ -135,7 +150,10 @@ package struct YAMLComposer {
     as anchor: String?
   ) throws(YAMLError) {
     let resolved = tag?.resolve(content)
+    var size = size
     if let tag, resolved == nil {
+      // A `%TAG` directive multiplies a long prefix as an alias does.
+      size.bytes += tag.name.utf8.count
       try onUnsupportedTag(.unsupportedTag(tag.problem(with: content), line: mark.line + 1))
     }
     var isNull = tag?.name == "!!null"

@@ -67,8 +67,10 @@ package struct NodeConfiguration: Sendable {
   }
 
   init(_ values: ConfigurationValues) throws(ConfigurationError) {
-    let doubt = values[.memoryLimit].flatMap(SizeText.doubt)
-    warnings = values.warnings + (doubt.map { ["memory.limit: \($0)"] } ?? [])
+    if let doubt = values[.memoryLimit].flatMap(SizeText.doubt) {
+      throw .ambiguous(.memoryLimit, doubt)
+    }
+    warnings = values.warnings
     replicas = try ReplicaDiscoverySettings(values)
     let number = if let replicas { "\(replicas.id.number)" } else { try values.required(.nodeID) }
     guard let id = UInt64(number), id > 0 else {
