@@ -14,26 +14,34 @@ struct ApplyPlanTests {
     users: [{name: ann, roles: [root, web]}, {name: bob, roles: [web]}, {name: root, roles: [root]}]
     """
 
-  @Test("only --prune removes, and only from the sections in the file")
+  @Test("only --prune removes entries, and only from the sections in the file")
   func pruning() throws {
     var cluster = try StoredCluster(site)
-    let file = "{addresses: [{address: 10.0.0.1}], roles: [{name: web}], users: [{name: ann}]}"
+    let file = "{addresses: [{address: 10.0.0.1}], users: [{name: ann, roles: [root, web]}]}"
     #expect(try cluster.apply(file) == [])
-    #expect(try cluster.plan(file).unpruned.count == 6)
+    #expect(try cluster.plan(file).unpruned.count == 3)
     #expect(try cluster.plan("roles: []", prunes: true).steps.map(\.summary) == ["remove role web"])
     #expect(cluster.errors("users:\n- name: an", prunes: true).contains("truncated"))
     #expect(
       try cluster.apply(file, prunes: true) == [
-        "remove address 10.0.0.2", "change address 10.0.0.1", "change role web: forbid prefix a",
-        "change user ann: revoke root", "change user ann: revoke web", "remove user bob",
+        "remove address 10.0.0.2", "change address 10.0.0.1", "remove user bob",
       ])
   }
 
+  @Test("a listed role or user has exactly what the file lists", arguments: [nil, "ann"])
+  func exactAccess(caller: String?) throws {
+    var cluster = try StoredCluster(site)
+    cluster.state.caller = caller
+    #expect(
+      try cluster.apply("roles: [{name: web, permissions: [{prefix: a/b, access: read}]}]")
+        == ["change role web: permit read on prefix a/b", "change role web: forbid prefix a"])
+    #expect(try cluster.apply("users: [{name: bob}]") == ["change user bob: revoke web"])
+  }
+
   @Test(
-    "the caller keeps its user, roles and permissions",
+    "the caller and root keep their users and the role root",
     arguments: [
-      "{roles: [], users: []}", "{roles: [{name: web}], users: [{name: ann}, {name: root}]}",
-      "{roles: [{name: web, permissions: [{prefix: a, access: read}]}], users: []}",
+      "{roles: [], users: []}", "users: [{name: ann, roles: [web]}, {name: root}]",
     ])
   func ownAccess(file: String) throws {
     var cluster = try StoredCluster(site)
@@ -45,10 +53,11 @@ struct ApplyPlanTests {
   func quotas() throws {
     var cluster = try StoredCluster("quotas: [{prefix: a/, size: 1GiB, keys: 5, warn_only: true}]")
     #expect(try cluster.plan(cluster.dump).steps.isEmpty)
-    let plan = try cluster.plan("quotas: [{prefix: a/, size: 1, keys: 5}]")
+    let plan = try cluster.plan("quotas: [{prefix: a/, size: 1B, keys: 5}]")
     #expect(
       plan.steps.flatMap(\.lines)
         == ["change quota 'a/'", "  - size: 1GiB", "  + size: 1 B", "  - warn_only: true"])
+    #expect(try StoredCluster("quotas: [{prefix: '', size: 1B}]").dump.contains("1B"))
     #expect(plan.notes == ["the new quota of 'a/' is used up already"])
     #expect(cluster.errors("quotas: [{prefix: a/}]").contains("needs size, keys or both"))
     #expect(try cluster.apply("quotas: []") == [])
@@ -63,7 +72,7 @@ struct ApplyPlanTests {
     #expect(
       try cluster.apply(file, prunes: true) == [
         "add role x", "change user bob: grant x", "change user bob: revoke web",
-        "change user ann: grant x",
+        "change user ann: grant x", "change user ann: revoke web",
       ])
   }
 

@@ -32,10 +32,9 @@ struct ToolOutputTests {
     #expect(written.addresses?.count == 1 && written.warnings.isEmpty)
   }
 
-  @Test("a section with only comments is not managed, and a size without a unit is doubted")
+  @Test("a section with only comments is not managed")
   func warnings() throws {
-    let file = try manifest("users:\n  # - name: ann\nquotas:\n- {prefix: a, size: 500}\n")
-    #expect(file.users == nil && file.warnings.count == 2)
-    #expect(file.warnings.last == "line 4: the size 500 means 500 bytes; add a unit, as in 500MiB")
+    let file = try manifest("users:\n  # - name: ann\n")
+    #expect(file.users == nil && file.warnings.count == 1)
   }
 }

@@ -1,6 +1,5 @@
 package import BinaryCodec
 internal import ClientProtocol
-internal import Determinism
 internal import KeyValueClient
 internal import NetworkTypes
 
@@ -48,11 +47,6 @@ package struct Manifest {
     try errors.throwIfAny()
     warnings = root.members.filter(\.value.isNull).map { key, _ in
       "\(key) has no entries, so the file does not manage them; write `\(key): []` for none"
-    }
-    for node in (try? root["quotas"]?.list("quotas")) ?? [] {
-      guard let text = try? node["size"]?.text("size"), let doubt = SizeText.doubt(about: text)
-      else { continue }
-      warnings.append("line \(node.line ?? 0): the size \(doubt)")
     }
   }
 

@@ -56,6 +56,7 @@ extension DefinitionRecord {
       }
       let items = field.isList ? try value.list(key) : [value]
       let texts = try items.map { item throws(ManifestError) in try item.text(key) }
+      if field.kind == .duration { _ = try value.quantity(key) }
       // The API would read milliseconds where keepalived reads seconds.
       if field.kind == .duration, let number = UInt64(texts[0]), number > 0 {
         throw value.error("\(key) needs a unit: \(number)s or \(number)ms")

@@ -1,3 +1,5 @@
+internal import NodeConfig
+
 /// A value in a YAML or JSON file.
 struct ManifestNode: Sendable {
   typealias Member = (key: String, value: ManifestNode)
@@ -38,9 +40,21 @@ struct ManifestNode: Sendable {
     }
   }
 
+  /// The text of a count, a size or a duration.
+  func quantity(_ name: String) throws(ManifestError) -> String {
+    let text = try text(name)
+    if let problem = AmbiguousNumber.problem(in: text) { throw error("\(name): \(problem)") }
+    return text
+  }
+
   func list(_ name: String) throws(ManifestError) -> [ManifestNode] {
     switch content {
-    case .list(let items): return items
+    case .list(let items):
+      let limit = Limits.entries[name] ?? Limits.listItems
+      guard items.count <= limit else {
+        throw error("\(name) has \(items.count) entries; a cluster accepts no more than \(limit)")
+      }
+      return items
     case .null: throw error("\(name) has no value; write `\(name): []` for none")
     case .text, .literal, .mapping: throw error("\(name) must be a list, such as `\(name): [a, b]`")
     }

@@ -3,23 +3,34 @@ internal import ClientProtocol
 internal import JSONText
 internal import KeyValueClient
 
-// A permission has the fields of the HTTP API.
+// A permission has the fields of the HTTP API, and `all`.
 extension Permission {
   init(_ node: ManifestNode) throws(ManifestError) {
     let bounds = ["key", "prefix", "start", "end"]
-    try node.checkKeys(["access"] + bounds + bounds.map { $0 + "_b64" }, of: "a permission")
+    try node.checkKeys(["access", "all"] + bounds + bounds.map { $0 + "_b64" }, of: "a permission")
     let accessNode = try node.required("access", of: "a permission")
     guard let access = Access(text: try accessNode.text("access")) else {
       throw accessNode.error("access must be read, write or readwrite")
     }
     let found = try bounds.map { name throws(ManifestError) in try Self.bound(name, in: node) }
+    let all = try node["all"]?.text("all").lowercased()
+    guard all == nil || all == "true" else { throw node.error("all must be true, or be omitted") }
     switch (found[0], found[1], found[2], found[3]) {
     case (let key?, nil, nil, nil) where !key.isEmpty: self.init(access, on: .key(key))
     case (nil, let prefix?, nil, nil): self.init(access, on: .prefix(prefix))
-    case (nil, nil, let start, let end) where start != nil || end != nil:
+    case (nil, nil, let start, let end) where start != nil || end != nil || all != nil:
       self.init(
         access, on: KeyRange(start: start ?? [], end: end.map { .before($0) } ?? .unbounded))
-    default: throw node.error("a permission needs either a key, a prefix, or start and end")
+    default: throw node.error("a permission needs either a key, a prefix, start and end, or all")
+    }
+    // A template with an unset variable leaves an empty or missing bound.
+    guard all != nil || !range.isOpen else {
+      throw node.error(
+        "\(range.summary) has an empty or missing bound, so it covers every key on that side; "
+          + "write the bound, or add `all: true`")
+    }
+    guard all == nil || range.isOpen || found[2] != nil && found[3] == nil else {
+      throw node.error("`all: true` contradicts \(range.summary); delete one of them")
     }
   }
 
@@ -35,12 +46,17 @@ extension Permission {
   }
 
   var node: ManifestNode {
-    ManifestNode(.mapping(range.members + [("access", ManifestNode(access.text))]))
+    let bounds = range == .all ? [] : range.members
+    let all: [ManifestNode.Member] = range.isOpen ? [("all", ManifestNode(.literal("true")))] : []
+    return ManifestNode(.mapping(bounds + all + [("access", ManifestNode(access.text))]))
   }
 }
 
 extension KeyRange {
   var summary: String { members.map { "\($0.key) \($0.value.inline)" }.joined(separator: " ") }
+
+  /// A prefix of 0xff bytes has no upper bound either, but it is as narrow as any other prefix.
+  fileprivate var isOpen: Bool { start.isEmpty || end == .unbounded && self != .prefix(start) }
 
   fileprivate var members: [ManifestNode.Member] {
     switch end {

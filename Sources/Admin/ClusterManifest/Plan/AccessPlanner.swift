@@ -1,8 +1,11 @@
 internal import ClientProtocol
 internal import KeyValueClient
 
-/// Plans the changes to roles and users.
+/// Plans the changes to roles and users. The permissions of a listed role and the roles of a listed
+/// user are exact, so that narrowing them in the file takes access away.
 struct AccessPlanner {
+  private static let ownAccess = "to keep your own access"
+
   private let cluster: ClusterState
   private let prunes: Bool
   private var plan = ApplyPlan()
@@ -21,13 +24,15 @@ struct AccessPlanner {
   }
 
   /// Grants precede revocations, so that replacing a role or permission interrupts no client. The
-  /// caller's own grants come last, because they invalidate its login token.
+  /// changes to the caller's own access come last, because they invalidate its login token.
   private func phase(of step: ApplyStep, _ ownRoles: [String]) -> Int {
     switch step.operation {
     case .permit(let role, _): ownRoles.contains(role) ? 3 : 0
     case .grant(_, let user): user == cluster.caller ? 3 : 0
     case .addRole, .addUser, .define, .removeAddress, .quota: 0
-    case .forbid, .revoke, .removeUser: 1
+    case .forbid(let role, _): ownRoles.contains(role) ? 4 : 1
+    case .revoke(_, let user): user == cluster.caller ? 4 : 1
+    case .removeUser: 1
     case .removeRole: 2
     }
   }
@@ -56,25 +61,17 @@ struct AccessPlanner {
       let (name, existing) = (role.name, current[role.name] ?? [])
       if current[name] == nil { plan.steps.append(ApplyStep(.addRole(name), line: role.line)) }
       for permission in role.permissions where !existing.contains(permission.value) {
-        let step = ApplyStep(.permit(role: name, permission.value), line: permission.line)
-        let narrows =
-          permission.value.access != .readAndWrite
-          && existing.contains { $0.range == permission.value.range }
-        if narrows, ownRoles.contains(name) {
-          plan.notes.append("skipped, to keep your own access: \(step.summary)")
-        } else {
-          plan.steps.append(step)
-        }
+        plan.steps.append(ApplyStep(.permit(role: name, permission.value), line: permission.line))
       }
       let ranges = Set(role.permissions.map(\.value.range))
       for permission in existing where !ranges.contains(permission.range) {
-        remove(.forbid(role: name, permission.range), isOwn: ownRoles.contains(name))
+        plan.steps.append(ApplyStep(.forbid(role: name, permission.range), line: role.line))
       }
     }
     // The role root works without a definition, and removing one would revoke it from everyone.
     let names = Set(roles.map(\.name) + [AuthChange.root])
     for role in cluster.roles where !names.contains(role.name) {
-      remove(.removeRole(role.name), isOwn: ownRoles.contains(role.name))
+      remove(.removeRole(role.name), unless: ownRoles.contains(role.name) ? Self.ownAccess : nil)
     }
   }
 
@@ -92,21 +89,29 @@ struct AccessPlanner {
         plan.steps.append(ApplyStep(.grant(role: role.value, user: name), line: role.line))
       }
       for role in existing where !roles.contains(role) {
-        remove(.revoke(role: role, user: name), isOwn: name == cluster.caller)
+        let step = ApplyStep(.revoke(role: role, user: name), line: user.line)
+        if role == AuthChange.root, let reason = reasonToKeep(user: name) {
+          plan.notes.append("skipped, \(reason): \(step.summary)")
+        } else {
+          plan.steps.append(step)
+        }
       }
     }
     let names = Set(users.map(\.name))
     for user in cluster.users where !names.contains(user.name) {
-      remove(.removeUser(user.name), isOwn: user.name == cluster.caller)
+      remove(.removeUser(user.name), unless: reasonToKeep(user: user.name))
     }
   }
 
-  private mutating func remove(_ operation: ApplyStep.Operation, isOwn: Bool) {
-    let (step, root) = (ApplyStep(operation), AuthChange.root)
-    if isOwn {
-      if prunes { plan.notes.append("skipped, to keep your own access: \(step.summary)") }
-    } else if [.removeUser(root), .revoke(role: root, user: root)].contains(operation) {
-      if prunes { plan.notes.append("skipped, as authentication needs root: \(step.summary)") }
+  private func reasonToKeep(user: String) -> String? {
+    if user == cluster.caller { return Self.ownAccess }
+    return user == AuthChange.root ? "as authentication needs root" : nil
+  }
+
+  private mutating func remove(_ operation: ApplyStep.Operation, unless reasonToKeep: String?) {
+    let step = ApplyStep(operation)
+    if let reasonToKeep {
+      if prunes { plan.notes.append("skipped, \(reasonToKeep): \(step.summary)") }
     } else if prunes {
       plan.steps.append(step)
     } else {

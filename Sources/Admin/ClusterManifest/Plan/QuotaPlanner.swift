@@ -34,10 +34,13 @@ extension Quota {
       throws(ManifestError) -> Value?
     {
       guard let field = node[key] else { return nil }
-      guard let value = parse(try field.text(key)) else {
+      guard let value = parse(try field.quantity(key)) else {
         throw field.error("\(key) must be \(expected)")
       }
       return value
+    }
+    if let size = node["size"], let doubt = SizeText.doubt(about: try size.text("size")) {
+      throw size.error("the size \(doubt)")
     }
     self.init(
       prefix: prefix, size: try value("size", "a size such as 500MiB", SizeText.bytes),
@@ -57,7 +60,7 @@ extension Quota {
 
   private var limits: [ManifestNode.Member] {
     let all: [(String, ManifestNode?)] = [
-      ("size", size.map { ManifestNode(SizeText.exact($0)) }),
+      ("size", size.map { ManifestNode(SizeText.exact($0) + ($0 % 1024 == 0 ? "" : "B")) }),
       ("keys", keys.map { ManifestNode(.literal("\($0)")) }),
       ("warn_only", warnsOnly ? ManifestNode(.literal("true")) : nil),
     ]

@@ -8,6 +8,7 @@ struct ApplyCommand: AsyncParsableCommand {
     commandName: "apply", abstract: "Make addresses, roles, users and quotas match a file.",
     discussion: """
       The file is YAML or JSON, as kvctl dump prints it, and is validated before the first change. \
+      A listed role or user gets exactly the listed permissions or roles. \
       Drains and passwords are kept. An interrupted run can be repeated.
 
       Examples:
