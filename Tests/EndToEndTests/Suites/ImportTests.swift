@@ -81,6 +81,60 @@ extension EndToEnd {
       }
     }
 
+    @Test("an import overwrites the cluster's own key only with --overwrite")
+    func ownKey() async throws {
+      try await Migration.use { migration in
+        let (source, target) = (migration.source.client, migration.target)
+        try await source.put("db", "staging")
+        try await target.client.put("db", "production")
+        let run = try await target.kvctl(migration.arguments)
+        #expect(run.code == 2 && run.errors.contains("'db'"), "\(run.errors)")
+        #expect(try await target.readAll("") == ["db": "production"])
+        #expect(try await target.kvctl(migration.arguments + ["--overwrite"]).code == 0)
+        #expect(try await target.readAll("") == ["db": "staging"])
+      }
+    }
+
+    @Test("an import does not discard old values unasked", arguments: [true, false])
+    func ownHistory(isDeleted: Bool) async throws {
+      try await Migration.use { migration in
+        let target = migration.target
+        try await target.client.put("own", "old")
+        _ = try await isDeleted ? target.ctl("del", "own") : target.ctl("put", "own", "new")
+        let run = try await target.kvctl(migration.arguments)
+        #expect(run.code == 2 && run.errors.contains("history"), "\(run.errors)")
+        #expect(try await target.ctl("history", "own").output.contains("old"))
+      }
+    }
+
+    @Test("a repeated import updates its copies, but not one that a client has changed since")
+    func changedCopy() async throws {
+      try await Migration.use { migration in
+        let (source, target) = (migration.source.client, migration.target)
+        for key in ["a", "b"] { try await source.put(key, "1") }
+        #expect(try await target.kvctl(migration.arguments).code == 0)
+        try await source.delete(.key(Array("b".utf8)[...]))
+        for key in ["a", "a", "b"] { try await source.put(key, "2") }
+        #expect(try await target.kvctl(migration.arguments).code == 0)
+        try await target.client.put("a", "mine")
+        for value in ["3", "4"] { try await source.put("a", value) }
+        #expect(try await target.kvctl(migration.arguments).code == 2)
+        #expect(try await target.readAll("") == ["a": "mine", "b": "2"])
+      }
+    }
+
+    @Test("an import that follows stops before it overwrites the cluster's own key")
+    func ownKeyWhileFollowing() async throws {
+      try await Migration.use { migration in
+        try await migration.target.client.put("own", "mine")
+        let run = try await migration.follow()
+        try await migration.source.client.put("own", "theirs")
+        run.process.signal(SIGINT)
+        #expect(try await run.finish().code == 1)
+        #expect(try await migration.target.readAll("") == ["own": "mine"])
+      }
+    }
+
     @Test("a short lease that is granted while following is renewed in time")
     func shortLease() async throws {
       try await Migration.use { migration in

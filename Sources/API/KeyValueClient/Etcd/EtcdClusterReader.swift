@@ -84,9 +84,12 @@ package struct EtcdClusterReader: Sendable {
     return try await range(body)
   }
 
-  /// Reads a key's current value and metadata. Returns nil if the key does not exist.
-  package func item(_ key: Bytes) async throws(ClientError) -> KeyValuePair? {
-    try await range(#"{"key":"\#(Self.base64(key))"}"#).items.first
+  /// Reads a key's value and metadata, by default the current ones. Returns nil if the key does not
+  /// exist.
+  package func item(_ key: Bytes, at revision: UInt64 = 0) async throws(ClientError)
+    -> KeyValuePair?
+  {
+    try await range(#"{"key":"\#(Self.base64(key))","revision":\#(revision)}"#).items.first
   }
 
   /// Returns etcd's current revision, using a linearizable read.

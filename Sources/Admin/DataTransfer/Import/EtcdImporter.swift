@@ -27,10 +27,11 @@ package struct EtcdImporter: Sendable {
   /// Checks that etcd is reachable, and raises the destination's revision far above etcd's.
   /// - Parameter prunes: whether to delete destination keys that etcd does not have, instead of
   ///   only reporting them.
+  /// - Parameter overwrites: whether the destination's own keys and history may be lost.
   package init(
     from endpoint: Endpoint, encryption: ClientEncryption,
     login: EtcdClusterReader.UserCredentials?,
-    to client: KeyValueClient, prunes: Bool, monitor: any ProgressMonitor
+    to client: KeyValueClient, prunes: Bool, overwrites: Bool, monitor: any ProgressMonitor
   ) async throws {
     source = EtcdClusterReader(
       endpoint, deadline: .seconds(5), encryption: encryption, login: login)
@@ -67,17 +68,20 @@ package struct EtcdImporter: Sendable {
             + "cluster; check --from-etcd; nothing was changed", status: .usage)
       }
     }
+    let raised = Self.revision(above: newest)
+    let check = ImportOriginCheck(source: source, client: client)
+    let own = overwrites ? [] : try await check.run(at: newest, raisingTo: raised)
     let keepsOrigins = try await client.status().level >= FeatureLevel(4)
     writer = ImportWriter(
       client: client, leases: LeaseMirror(source, client, replacesConflicts: prunes),
-      keepsOrigins: keepsOrigins)
+      keepsOrigins: keepsOrigins, protectedKeys: own)
     if !keepsOrigins {
       monitor.warn(
         "below feature level 4, imported keys lose their creation order, so a client waiting "
           + "for a lock can become its holder; to preserve the order, run `kvctl cluster "
           + "upgrade` and repeat the import")
     }
-    try await client.raiseRevision(to: Self.revision(above: newest))
+    try await client.raiseRevision(to: raised)
   }
 
   private static func unreachable(_ endpoint: Endpoint, _ error: ClientError) -> CommandFailure {

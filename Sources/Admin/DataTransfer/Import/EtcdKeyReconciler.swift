@@ -54,7 +54,7 @@ struct EtcdKeyReconciler {
     defer { monitor.clear() }
     var (start, size): (Bytes, AdaptivePageSize) = ([0], AdaptivePageSize())
     while !isInterrupted() {
-      let page = try await page(from: start, &size)
+      let page = try await source.page(from: start, at: revision, &size)
       let end = page.more ? page.items.last.map { $0.key + [0] } : nil
       try await reconcile(try await differences(page.items, from: start, to: end))
       monitor.update(
@@ -63,25 +63,6 @@ struct EtcdKeyReconciler {
       start = end
     }
     return false
-  }
-
-  private func page(
-    from start: Bytes, _ size: inout AdaptivePageSize
-  ) async throws(ClientError) -> EtcdClusterReader.KeyValuePage {
-    while true {
-      do throws(ClientError) {
-        let page = try await source.page(from: start, at: revision, limit: size.keys)
-        let bytes = page.items.reduce(0) { $0 + $1.key.count + $1.value.count }
-        size.received(keys: page.items.count, bytes: bytes)
-        return page
-      } catch {
-        // Retry with a smaller page. Besides `tooLarge`, an oversized page can also cause a timeout
-        // or a closed connection.
-        guard [.tooLarge, .timeout, .connectionLost].contains(error.code), size.shrink() else {
-          throw error
-        }
-      }
-    }
   }
 
   /// Returns the items that are missing or different in the destination. Keys that exist only in
@@ -153,5 +134,26 @@ struct EtcdKeyReconciler {
     monitor.warn("skipped \(rejection)")
     oversized += 1
     return false
+  }
+}
+
+extension EtcdClusterReader {
+  func page(
+    from start: Bytes, at revision: UInt64, _ size: inout AdaptivePageSize
+  ) async throws(ClientError) -> KeyValuePage {
+    while true {
+      do throws(ClientError) {
+        let page = try await page(from: start, at: revision, limit: size.keys)
+        let bytes = page.items.reduce(0) { $0 + $1.key.count + $1.value.count }
+        size.received(keys: page.items.count, bytes: bytes)
+        return page
+      } catch {
+        // Retry with a smaller page. Besides `tooLarge`, an oversized page can also cause a timeout
+        // or a closed connection.
+        guard [.tooLarge, .timeout, .connectionLost].contains(error.code), size.shrink() else {
+          throw error
+        }
+      }
+    }
   }
 }

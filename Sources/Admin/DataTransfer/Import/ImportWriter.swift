@@ -11,6 +11,8 @@ struct ImportWriter: Sendable {
   /// Whether the destination cluster supports importing keys with their original create revisions
   /// and versions. This depends on its feature level.
   let keepsOrigins: Bool
+  /// The destination's own keys, which the source must not begin to change.
+  let protectedKeys: Set<Bytes>
 
   /// Returns whether the destination's `existing` key already equals etcd's `item`, apart from its
   /// modification revision.
@@ -29,6 +31,11 @@ struct ImportWriter: Sendable {
   @discardableResult
   func write(_ changes: [EtcdWatchStream.KeyChangeEvent]) async throws -> [Bytes] {
     var rest = changes.map(translate).filter { $0.sizeViolation() == nil }[...]
+    if let own = rest.first(where: { protectedKeys.contains($0.key) }) {
+      throw CommandFailure(
+        "the copy is incomplete: etcd has written \(WriteBatch.KeyWrite.quoted(own.key)), which is "
+          + "one of this cluster's own keys; delete it, or repeat the import with --overwrite")
+    }
     var ended = try await leases.grantMissing(rest.compactMap(\.lease))
     var (skipped, failures) = ([Bytes](), 0)
     while !rest.isEmpty {

@@ -118,13 +118,8 @@ actor LeaseMirror {
     for key in lease.keys.prefix(Limits.comparedLeaseKeys) {
       if try await source.item(key)?.lease == lease.id.number { return true }
       // The source may have deleted the lease's keys since the earlier import, so also check
-      // whether the key itself looks imported. An imported key keeps the source's create revision,
-      // which is at least `Limits.revisionGap` below its modification revision in the destination.
-      if let item = try await client.get(key),
-        item.modRevision.number >= item.createRevision.number + Limits.revisionGap
-      {
-        return true
-      }
+      // whether the key itself looks imported.
+      if try await client.get(key)?.looksImported == true { return true }
     }
     return lease.keys.isEmpty
   }

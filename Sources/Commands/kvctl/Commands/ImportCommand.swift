@@ -17,8 +17,9 @@ struct ImportCommand: AsyncParsableCommand {
       The import ends by comparing both clusters, and succeeds only if nothing is missing. Keys \
       that exist only in Quoin are reported and kept, unless you pass --prune.
 
-      The import raises Quoin's revision far above etcd's. This discards Quoin's existing MVCC \
-      history.
+      The import raises Quoin's revision far above etcd's. Without --overwrite, it fails if that \
+      would discard old values from Quoin's history, or if it would overwrite a key that did not \
+      come from this etcd.
 
       Examples:
         kvctl import users.ndjson
@@ -33,6 +34,8 @@ struct ImportCommand: AsyncParsableCommand {
   var follow = false
   @Flag(help: "Delete every key that etcd does not have, and replace leases with conflicting IDs.")
   var prune = false
+  @Flag(help: "Overwrite this cluster's own keys, and discard its history. Implied by --prune.")
+  var overwrite = false
   @Option(help: ArgumentHelp("CA certificate that verifies etcd's certificate.", valueName: "file"))
   var etcdCacert: String?
   @Option(help: ArgumentHelp("Client certificate for etcd.", valueName: "file"))
@@ -51,6 +54,7 @@ struct ImportCommand: AsyncParsableCommand {
     guard let fromEtcd else {
       guard !follow else { throw ValidationError("--follow needs --from-etcd.") }
       guard !prune else { throw ValidationError("--prune needs --from-etcd.") }
+      guard !overwrite else { throw ValidationError("--overwrite needs --from-etcd.") }
       guard (etcdCacert ?? etcdCert ?? etcdKey ?? etcdUser) == nil else {
         throw ValidationError(
           "--etcd-user, --etcd-cacert, --etcd-cert and --etcd-key need --from-etcd.")
@@ -101,7 +105,7 @@ struct ImportCommand: AsyncParsableCommand {
     }
     var importer = try await EtcdImporter(
       from: source, encryption: encryption, login: login, to: client, prunes: prune,
-      monitor: TerminalProgressMonitor())
+      overwrites: overwrite || prune, monitor: TerminalProgressMonitor())
     InterruptSignal.watch()
     try await importer.run(following: follow) { line in
       try Printer.print(line)
