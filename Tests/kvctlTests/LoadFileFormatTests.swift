@@ -10,11 +10,7 @@ private func read(
   options: RecordParsingOptions = RecordParsingOptions()
 ) throws -> [String] {
   let file = try TemporaryFile(bytes, suffix: suffix)
-  let format = options.format ?? RecordFormat(fileName: file.path)
-  var source = InputRecordStream(
-    try TextFileReader(file.path, encoding: encoding),
-    RecordParsingOptions(format: format, separator: options.separator, hasHeader: options.hasHeader)
-  )
+  var source = InputRecordStream(try TextFileReader(file.path, encoding: encoding), options)
   try source.check(RecordSizeLimits(keyBytes: 100, valueBytes: 1000))
   var found: [String] = []
   while let record = try source.next() {
@@ -130,6 +126,90 @@ struct LoadFileFormatTests {
       ])
   }
 
+  @Test(
+    "a spreadsheet's backslashes are never decoded unasked",
+    arguments: [#"C:\temp\new"#, #"\\nas\temp"#, #"CORP\nancy"#, #"..\run"#, #"copy %TMP%\new"#],
+    ["\n", "\r\n", "\r", ""])
+  func windowsNames(name: String, end: String) throws {
+    let text = "a\t\(name)\(end)"
+    for bytes in [Array(text.utf8), utf16(text)] {
+      let message = #expect(throws: CommandFailure.self) { try read(bytes) }?.message ?? ""
+      #expect(message.contains("--format csv") && message.contains("--format tsv"))
+      #expect(try read(bytes, options: RecordParsingOptions(format: .csv)) == ["a=\(name)"])
+    }
+  }
+
+  @Test("escapes are decoded only in a file that kvctl could have written")
+  func escapes() throws {
+    let listing = #"a\#tone\ntwo\#nb\#tC:\\temp\\new\#nc\#tx:\n  - 1\#n"#
+    #expect(try read(listing) == ["a=one\ntwo", #"b=C:\temp\new"#, "c=x:\n  - 1"])
+    for saved in [listing.replacing("\n", with: "\r\n"), "\u{feff}" + listing] {
+      #expect(throws: CommandFailure.self) { try read(saved) }
+      let declared = try read(saved, options: RecordParsingOptions(format: .tsv))
+      #expect(try read(listing) == declared)
+    }
+  }
+
+  @Test(
+    "a row wider than its header is rejected",
+    arguments: [
+      "key,value\nprice,1,50\n", "key,value,\nprice,1,50\n", "key,value,note\nprice,1,50,\n",
+    ])
+  func wideRow(text: String) {
+    let message = #expect(throws: CommandFailure.self) { try read(text, ".csv") }?.message ?? ""
+    #expect(message.contains("line 2") && message.contains("\"1,50\", quote it"), "\(message)")
+  }
+
+  @Test("a further tab is a column, or needs --format tsv")
+  func furtherTabs() throws {
+    #expect(try read("key\tvalue\tnote\na\t1\told\n") == ["a=1"])
+    #expect(throws: CommandFailure.self) { try read("a\t1\told\nb\t2\n") }
+    #expect(try read("a\t1\t2\n", options: RecordParsingOptions(format: .tsv)) == ["a=1\t2"])
+  }
+
+  @Test(
+    "titles, repeated headers and totals are loaded only with --all-rows",
+    arguments: [
+      "Price list,\n,\na,1\n", "Prices,\na,1\n", "# from the shop, Monday\na,1\n",
+      "a,1\nTotal,1\n", "a,1\nGrand Total:,1\n", "a,1\nPrinted on Monday,\n", "a,1\n\u{feff}b,2\n",
+    ], [(",", ".csv"), ("\t", ".tsv")])
+  func otherRows(table: String, form: (separator: String, suffix: String)) throws {
+    let text = table.replacing(",", with: form.separator)
+    let failure = #expect(throws: CommandFailure.self) { try read(text, form.suffix) }
+    #expect(failure?.message.contains("--all-rows") == true)
+    #expect(try read(text, form.suffix, options: .init(loadsAllRows: true)).count == 2)
+  }
+
+  @Test("a header is recognized wherever it is repeated", arguments: [",", "\t"])
+  func repeatedHeader(separator: String) throws {
+    for table in ["key,value\na,1\nkey,value\n", "Artikel,Preis\na,1\nArtikel,Preis\n"] {
+      let text = table.replacing(",", with: separator)
+      let failure = #expect(throws: CommandFailure.self) {
+        try read(text, separator == "," ? ".csv" : ".tsv", options: .init(hasHeader: true))
+      }
+      #expect(failure?.message.contains("line 3") == true)
+    }
+  }
+
+  @Test("ordinary keys with empty values are data")
+  func emptyValues() throws {
+    #expect(try read("API_KEY\t\ndocs/my file\t\nflag\t\ntotal\t3\n").count == 4)
+  }
+
+  @Test("a row with too many cells is rejected, also across lines", arguments: [",", "\"\n\","])
+  func hugeRow(cell: String) {
+    let text = "a," + String(repeating: cell, count: 20_000) + "\n"
+    let failure = #expect(throws: CommandFailure.self) { try read(text, ".csv") }
+    #expect(failure?.message.contains("more than 16384 cells") == true)
+  }
+
+  @Test("keys that had a lease are loaded only on request")
+  func leases() throws {
+    let text = #"{"key":"a","value":"","lease":0}\#n{"key":"lock","value":"","lease":7}"#
+    #expect(try read(text, ".ndjson") == ["a="])
+    #expect(try read(text, ".ndjson", options: .init(includesLeased: true)) == ["a=", "lock="])
+  }
+
   @Test("the CSV separator is detected from consistent column counts")
   func separators() throws {
     #expect(try read("a,1\nb,\"x, \"\"y\"\"\"\n", ".csv") == ["a=1", #"b=x, "y""#])
@@ -138,6 +218,7 @@ struct LoadFileFormatTests {
     #expect(try read("sep=;\r\na;1,5\r\n", ".csv") == ["a=1,5"])
     #expect(try read("a, \"1\" \n", ".csv") == ["a=1"])
     #expect(try read("a, 1\nb, 2\n", ".csv") == ["a=1", "b=2"])
+    #expect(try read("a, 1\nb, \"x, y\"\n", ".csv") == ["a=1", "b=x, y"])
     #expect(try read("a, 1\nb,2\n", ".csv") == ["a= 1", "b=2"])
     let failure = #expect(throws: CommandFailure.self) { try read("a;1,5\nb;2,5\n", ".csv") }
     #expect(failure?.message.contains("--separator") == true)

@@ -1,5 +1,4 @@
 import BinaryCodec
-import Synchronization
 import Testing
 
 @testable import DataTransfer
@@ -12,16 +11,6 @@ private func records(_ text: String, _ format: RecordFormat) throws -> [LoadReco
   var found: [LoadRecord] = []
   while let record = try source.next() { found.append(record) }
   return found
-}
-
-private final class WarningRecorder: ProgressMonitor {
-  let lines = Mutex<[String]>([])
-  var isInterrupted: Bool { false }
-
-  func update(share: Double?, _ text: @autoclosure () -> String) {}
-  func clear() {}
-  func warn(_ message: String) { lines.withLock { $0.append(message) } }
-  func stopPolling() {}
 }
 
 private func text(_ bytes: Bytes) -> String { String(decoding: bytes, as: UTF8.self) }
@@ -85,20 +74,22 @@ struct RecordSourceTests {
   }
 
   @Test(
-    "a first row that looks like a header causes one warning, unless a flag has decided",
+    "a first row that looks like a header is rejected, unless a flag has decided",
     arguments: [
-      ("key\tvalue", nil, 1), ("user_id\tFull Name", nil, 1), ("key\tvalue", false, 0),
-      ("key\tvalue", true, 0), ("config/name\tvalue", nil, 0), ("name\tAnn", nil, 0),
-    ] as [(String, Bool?, Int)])
-  func header(row: String, hasHeader: Bool?, warnings: Int) throws {
-    let (file, monitor) = (try TemporaryFile(row + "\nid\tname\n"), WarningRecorder())
+      ("key\tvalue", nil, nil), ("user_id\tFull Name", nil, nil), ("key\tvalue", false, 2),
+      ("key\tvalue", true, 1), ("config/name\tvalue", nil, 2), ("name\tAnn", nil, 2),
+    ] as [(String, Bool?, Int?)])
+  func header(row: String, hasHeader: Bool?, records: Int?) throws {
+    let file = try TemporaryFile(row + "\na\t1\n")
+    // As on standard input, the file is not checked first.
     var source = InputRecordStream(
-      try TextFileReader(file.path), RecordParsingOptions(format: .tsv, hasHeader: hasHeader),
-      monitor: monitor)
-    try source.check()
+      try TextFileReader(file.path), RecordParsingOptions(format: .tsv, hasHeader: hasHeader))
     var count = 0
-    while try source.next() != nil { count += 1 }
-    #expect(count == (hasHeader == true ? 1 : 2))
-    #expect(monitor.lines.withLock { $0.count { $0.contains("--header") } } == warnings)
+    do throws(CommandFailure) {
+      while try source.next() != nil { count += 1 }
+      #expect(count == records)
+    } catch {
+      #expect(records == nil && count == 0 && error.message.contains("--no-header"))
+    }
   }
 }

@@ -19,6 +19,8 @@ enum Limits {
   static let pageBytes = 4 << 20
   /// The maximum number of bytes of a key that are shown in an error message.
   static let shownKeyBytes = 100
+  /// The maximum number of cells in a CSV row: as many as a spreadsheet has columns.
+  static let rowCells = 16_384
   /// The number of CSV rows sampled to detect the separator. Parsing them takes about a
   /// millisecond.
   static let separatorSampleRows = 200

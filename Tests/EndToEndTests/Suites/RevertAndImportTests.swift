@@ -45,7 +45,7 @@ extension EndToEnd {
         #expect(kept.code == 0, "\(kept)")
         #expect(try await cluster.client.get("owner")?.lease == new.lease.id)
         try await cluster.client.put("k", "mine", holding: new.proof)
-        #expect(try await cluster.ctl("export", "shop/").errors.contains("--skip-leased"))
+        #expect(try await cluster.ctl("export", "shop/").output.contains(#""lease":"#))
         #expect(try await cluster.ctl("export", "shop/", "--skip-leased").output.isEmpty)
         try await new.release()
       }

@@ -11,6 +11,8 @@ package struct TextFileReader: ~Copyable {
   private var encoding = TextEncoding.utf8
   private var decoder: TextDecoder?
   private var hasStarted = false
+  /// Whether the text read so far was neither converted nor preceded by a byte-order mark.
+  package private(set) var isVerbatim = true
 
   package init(_ path: String, encoding: TextEncoding? = nil, monitor: any ProgressMonitor)
     throws(CommandFailure)
@@ -88,7 +90,7 @@ package struct TextFileReader: ~Copyable {
     encoding = declared ?? .utf8
     if let mark = TextEncoding.detectBOM(start) {
       start.removeFirst(mark.length)
-      encoding = mark.encoding
+      (encoding, isVerbatim) = (mark.encoding, false)
     } else if declared == nil, let likely = TextEncoding.guessUTF16(start) {
       throw CommandFailure(
         "\(name) looks like \(likely.name) without a byte-order mark: convert it with iconv "
@@ -96,7 +98,7 @@ package struct TextFileReader: ~Copyable {
       )
     }
     guard encoding != .utf8 else { return }
-    decoder = TextDecoder(encoding)
+    (decoder, isVerbatim) = (TextDecoder(encoding), false)
     guard decoder != nil else {
       throw CommandFailure(
         "\(name) is encoded in \(encoding.name), which this system cannot decode")

@@ -12,6 +12,8 @@ package struct BulkLoader: ~Copyable {
     /// The number of records skipped because an earlier run wrote them.
     package var skipped = 0
     package var bytes: UInt64 = 0
+    /// The number of records skipped because they had a lease.
+    package var leased = 0
   }
 
   private let client: KeyValueClient
@@ -62,7 +64,8 @@ package struct BulkLoader: ~Copyable {
     try saveState()
     if problem == nil, monitor.isInterrupted { problem = CommandFailure("interrupted") }
     guard let problem else {
-      return Result(loaded: progress.acknowledged, skipped: skipped, bytes: bytes)
+      return Result(
+        loaded: progress.acknowledged, skipped: skipped, bytes: bytes, leased: source.leased)
     }
     let hint =
       statePath == nil

@@ -13,6 +13,9 @@ struct CSVReader: RecordReader {
   /// Whether a header row selected the columns, in which case extra columns are allowed.
   private var hasNamedColumns = false
   private var hasReadFirstRow = false
+  /// The header row's cells, and how many of them are named: spreadsheets pad it with empty ones.
+  private var width: (cells: Int, named: Int)?
+  private(set) var header: [Bytes]?
   private var row: CSVRow?
   private(set) var openLines = 0
   /// Whether the input contains a backslash, which is literal in CSV but starts an escape in TSV.
@@ -58,8 +61,21 @@ struct CSVReader: RecordReader {
       hasNamedColumns = true
     }
     defer { hasReadFirstRow = true }
-    if !hasReadFirstRow, hasNamedColumns || hasHeader == true { return nil }
     let used = (cells.lastIndex { !$0.isEmpty } ?? 0) + 1
+    if !hasReadFirstRow, hasNamedColumns || hasHeader == true {
+      header =
+        hasNamedColumns ? [cells[columns.key], cells[columns.value]] : Array(cells.prefix(2))
+      width = hasNamedColumns ? (cells.count, used) : nil
+      return nil
+    }
+    // If other columns follow the value, its overflow can leave nothing but empty cells at the end.
+    if let width, used > width.named || cells.count > width.cells && width.named > 2 {
+      let whole = cells.dropFirst(columns.value).prefix(2).joined(separator: [separator.byte])
+      throw RecordParseError(
+        "\(cells.count) cells, but the header names \(width.named): if a cell contains "
+          + "\(separator.name), as in \"\(EscapedText.string(Bytes(whole.prefix(40))))\", quote "
+          + "it; if the row has another column, name that in the header")
+    }
     guard hasNamedColumns || used <= 2 else {
       throw RecordParseError(
         "\(used) cells instead of a key and a value; quote any value that contains "

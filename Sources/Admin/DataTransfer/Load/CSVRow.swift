@@ -3,10 +3,11 @@ internal import BinaryCodec
 /// Parses one CSV row (RFC 4180). A quoted cell may contain separators, line breaks and doubled
 /// quotation marks.
 struct CSVRow {
-  /// A cell's content and whether it was quoted.
+  /// A cell's content, whether it was quoted, and whether a space followed the separator.
   struct Cell: Equatable {
     var content: Bytes
     var isQuoted = false
+    var startsWithSpace: Bool
   }
 
   private static let quote = UInt8(ascii: "\"")
@@ -17,6 +18,8 @@ struct CSVRow {
   /// Whether a quoted cell is unfinished. `content` holds its bytes so far.
   private var isInQuotes = false
   private var content: [UInt8] = []
+  private var startsWithSpace = false
+  private var bytes = 0
 
   init(separator: UInt8) { self.separator = separator }
 
@@ -27,26 +30,34 @@ struct CSVRow {
   ///
   /// - Parameter end: The line ending, which is appended to an unfinished quoted cell.
   mutating func read(_ line: Bytes, end: [UInt8]) throws(RecordParseError) -> Bool {
-    var rest = line
-    guard isInQuotes ? try readQuoted(&rest) : try readCell(&rest) else {
-      return try continueCell(end)
+    bytes += line.count + end.count
+    guard bytes <= Limits.lineBytes else {
+      throw RecordParseError(
+        "the row is longer than \(Limits.lineBytes) bytes; a quotation mark may be unclosed"
+      )
     }
+    var rest = line
+    guard isInQuotes ? try readQuoted(&rest) : try readCell(&rest) else { return continueCell(end) }
     // At the start of each iteration, `rest` begins with a separator. Drop it and parse the cell
     // that follows, which may be empty.
     while !rest.isEmpty {
       rest = rest.dropFirst()
-      guard try readCell(&rest) else { return try continueCell(end) }
+      guard try readCell(&rest) else { return continueCell(end) }
     }
     return true
   }
 
-  private mutating func continueCell(_ end: [UInt8]) throws(RecordParseError) -> Bool {
+  private mutating func continueCell(_ end: [UInt8]) -> Bool {
     content += end
-    guard content.count <= Limits.lineBytes else { throw .unclosed }
     return false
   }
 
   private mutating func readCell(_ rest: inout Bytes) throws(RecordParseError) -> Bool {
+    guard cells.count < Limits.rowCells else {
+      throw RecordParseError(
+        "the row has more than \(Limits.rowCells) cells; check that this is the right file")
+    }
+    startsWithSpace = rest.first == Self.space
     let text = rest.drop { $0 == Self.space }
     if text.first == Self.quote {
       isInQuotes = true
@@ -55,7 +66,7 @@ struct CSVRow {
       return try readQuoted(&rest)
     }
     let end = rest.indexOfByte(of: separator) ?? rest.endIndex
-    cells.append(Cell(content: rest[..<end]))
+    cells.append(Cell(content: rest[..<end], startsWithSpace: startsWithSpace))
     rest = rest[end...]
     return true
   }
@@ -76,7 +87,7 @@ struct CSVRow {
           "unexpected text after a cell's closing quotation mark; write a quotation mark "
             + "inside a cell as two quotation marks")
       }
-      cells.append(Cell(content: content[...], isQuoted: true))
+      cells.append(Cell(content: content[...], isQuoted: true, startsWithSpace: startsWithSpace))
       isInQuotes = false
       return true
     }

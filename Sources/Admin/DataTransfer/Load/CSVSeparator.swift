@@ -57,10 +57,7 @@ package struct CSVSeparator: Equatable, Sendable {
     var padded = self
     padded.isPadded =
       self != .tab && !rows.isEmpty
-      && rows.allSatisfy { row in
-        row.dropFirst().allSatisfy { $0.isQuoted || $0.content.first == UInt8(ascii: " ") }
-          && row.dropFirst().contains { !$0.isQuoted }
-      }
+      && rows.allSatisfy { $0.count > 1 && $0.dropFirst().allSatisfy(\.startsWithSpace) }
     return padded
   }
 

@@ -13,7 +13,7 @@ package struct InputRecordStream: ~Copyable {
   }
 
   private var lines: LineReader
-  private let hasHeader: Bool?
+  private let options: RecordParsingOptions
   private var format: InputFormat
   /// The parser for the input's format, created when the first record is requested.
   private var reader: (any RecordReader)?
@@ -24,6 +24,8 @@ package struct InputRecordStream: ~Copyable {
   private let monitor: any ProgressMonitor
   /// A note for the user on how the input was interpreted.
   package private(set) var note: String?
+  /// The number of records that were skipped because they had a lease.
+  private(set) var leased = 0
 
   package init(
     _ input: consuming TextFileReader, _ options: RecordParsingOptions,
@@ -32,7 +34,7 @@ package struct InputRecordStream: ~Copyable {
     self.monitor = monitor
     let named = options.expectsJSON ? .ndjson : RecordFormat(fileName: input.name)
     lines = LineReader(input)
-    hasHeader = options.hasHeader
+    self.options = options
     format =
       switch options.format ?? named {
       case .ndjson: .ndjson(isDeclared: options.format != nil)
@@ -54,13 +56,30 @@ package struct InputRecordStream: ~Copyable {
   }
 
   mutating func next() throws(CommandFailure) -> LoadRecord? {
+    guard let record = try nextRecord() else { return nil }
+    // `check` passes over this, because it may yet find that the input is CSV with a header.
+    guard record.number == 0, !isChecking, !isJSON, options.hasHeader == nil, !options.loadsAllRows,
+      record.resemblesHeader
+    else { return record }
+    let line = lines.lines
+    guard try nextRecord() != nil else { return record }
+    throw failure(
+      "the row looks like a header: pass --header to skip it, or --no-header if it is data",
+      line: line)
+  }
+
+  private mutating func nextRecord() throws(CommandFailure) -> LoadRecord? {
     if reader == nil { reader = try makeReader() }
     while let line = try nextInput() {
       do throws(RecordParseError) {
         guard let (key, value) = try record(on: line) else { continue }
+        guard options.includesLeased || reader?.isLeased != true else {
+          leased += 1
+          continue
+        }
         records += 1
         let record = LoadRecord(number: records - 1, key: key, value: value, end: position)
-        if record.number == 0 { warnIfHeader(record) }
+        try checkIsData(record)
         if !isChecking, !hasWarned, let warning = reader?.warning {
           hasWarned = true
           monitor.warn("\(name): line \(lines.lines): \(warning)")
@@ -84,12 +103,12 @@ package struct InputRecordStream: ~Copyable {
     return try lines.nextChunk(through: UInt8(ascii: "}"))
   }
 
-  private func warnIfHeader(_ first: LoadRecord) {
-    guard !isChecking, hasHeader == nil, !isJSON, first.resemblesHeader else { return }
-    monitor.warn(
-      "\(name): line \(lines.lines) looks like a header, but is loaded as the key "
-        + "'\(EscapedText.string(first.key))'; pass --header to skip it, or "
-        + "--no-header if it is data")
+  private func checkIsData(_ record: LoadRecord) throws(RecordParseError) {
+    guard !isJSON, !options.loadsAllRows, let other = record.otherReading(under: reader?.header)
+    else { return }
+    throw RecordParseError(
+      "the row \(WriteBatch.KeyWrite.quoted(record.key)) looks like \(other): remove it and any "
+        + "other row that is not data, or pass --all-rows to load it as a key")
   }
 
   /// Parses one line and returns the record that ends on it, or nil if no record does.
@@ -136,11 +155,14 @@ package struct InputRecordStream: ~Copyable {
     }
     switch format {
     case .tsv(let confidence):
+      // The first read determines the encoding.
+      _ = try lines.peek()
       return TSVReader(
-        confidence, hasHeader: hasHeader == true, allowsMultilineCells: lines.isRewindable)
+        confidence, hasHeader: options.hasHeader == true, allowsMultilineCells: lines.isRewindable,
+        isForeign: !lines.isVerbatim)
     case .csv(let declared):
       let found = try findSeparator(declared)
-      return CSVReader(found, hasHeader: hasHeader)
+      return CSVReader(found, hasHeader: options.hasHeader)
     case .ndjson(let isDeclared): return NDJSONReader(isDeclared: isDeclared)
     case .consul: return ConsulReader()
     }
@@ -173,17 +195,9 @@ extension InputRecordStream {
     isChecking = true
     defer { isChecking = false }
     let sizes = sizes ?? RecordSizeLimits()
-    var startsWithHeader: Bool
-    do throws(CommandFailure) {
-      startsWithHeader = try validateAll(sizes)
-    } catch {
+    do throws(CommandFailure) { try validateAll(sizes) } catch {
       guard format == .tsv(.none) else { throw error }
-      startsWithHeader = try resolveTSVAmbiguity(error, sizes)
-    }
-    guard !startsWithHeader || hasHeader != nil || format == .tsv(.declared) || isJSON else {
-      throw failure(
-        "the row looks like a header: pass --header to skip it, or --no-header if it is data",
-        line: 1)
+      try resolveTSVAmbiguity(error, sizes)
     }
     try rewind()
   }
@@ -193,51 +207,33 @@ extension InputRecordStream {
   /// it starts an escape only in TSV.
   private mutating func resolveTSVAmbiguity(
     _ problem: CommandFailure, _ sizes: RecordSizeLimits
-  ) throws(CommandFailure) -> Bool {
+  ) throws(CommandFailure) {
     format = .csv(.tab)
     try rewind()
     if (try? validateAll(sizes)) != nil {
       guard (reader as? CSVReader)?.hasBackslash == false else { throw problem }
       note =
-        "\(name) is read as tab-separated CSV: quotation marks around fields are removed; "
-        + "--format tsv keeps them"
-      return false
+        "\(name) is read as tab-separated CSV: quotation marks around fields and further cells are "
+        + "removed; --format tsv keeps them"
+      return
     }
     format = .tsv(.likely)
     try rewind()
-    return try validateAll(sizes)
+    try validateAll(sizes)
   }
 
   private mutating func rewind() throws(CommandFailure) {
     try lines.rewind()
     reader = nil
-    records = 0
+    (records, leased) = (0, 0)
   }
 
-  /// Validates all records. Returns true if there are several records and the first one looks like
-  /// a header row.
-  private mutating func validateAll(_ sizes: RecordSizeLimits) throws(CommandFailure) -> Bool {
-    var startsWithHeader = false
-    var (endsInCells, hasCells) = (true, true)
+  private mutating func validateAll(_ sizes: RecordSizeLimits) throws(CommandFailure) {
     while let record = try next() {
       guard !monitor.isInterrupted else {
         throw CommandFailure("interrupted before anything was written")
       }
       if let excess = sizes.violation(of: record) { throw failure(excess) }
-      if record.number == 0 { startsWithHeader = record.isHeader }
-      endsInCells = endsInCells && record.value.last == UInt8(ascii: "\t")
-      hasCells = hasCells && record.value.indexOfByte(of: UInt8(ascii: "\t")) != nil
     }
-    guard !endsInCells || records == 0 || format != .tsv(.none) else {
-      throw failure(
-        "every line ends with an empty cell: pass --format csv to drop it, or --format tsv if the "
-          + "tab belongs to the value")
-    }
-    if hasCells, records > 0, format == .tsv(.none) {
-      note =
-        "every line of \(name) has more than one tab: the value is everything after the first; "
-        + "pass --format tsv to confirm that"
-    }
-    return startsWithHeader && records > 1
   }
 }

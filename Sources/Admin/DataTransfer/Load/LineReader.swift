@@ -28,6 +28,7 @@ struct LineReader: ~Copyable {
   var name: String { input.name }
   var size: Int? { input.size }
   var isRewindable: Bool { input.isSeekable }
+  var isVerbatim: Bool { input.isVerbatim }
   var needsUTF8Validation: Bool { input.needsUTF8Validation }
 
   /// Returns to the first line. Requires `isRewindable`.

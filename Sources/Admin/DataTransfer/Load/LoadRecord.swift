@@ -10,10 +10,24 @@ struct LoadRecord: Equatable, Sendable {
 
   var bytes: Int { key.count + value.count }
 
-  /// Whether the record consists of the column names `key` and `value`, ignoring case.
-  var isHeader: Bool {
-    [key, value].map { String(decoding: $0.prefix(8), as: UTF8.self).lowercased() }
-      == ["key", "value"]
+  /// What the record may be in a table besides data, such as "a total". Nil if nothing suggests so.
+  /// - Parameter header: The cells of the table's header row, if it has one.
+  func otherReading(under header: [Bytes]?) -> String? {
+    if key.starts(with: "\u{FEFF}".utf8) { return "the start of another file" }
+    if key.starts(with: "# ".utf8) { return "a comment" }
+    if let header, header == [key, value] || number == 0 && resemblesHeader { return "a header" }
+    // This runs for every record, so it avoids making strings of most of them.
+    guard key.count <= 200, key.indexOfByte(of: UInt8(ascii: "/")) == nil || value.isEmpty else {
+      return nil
+    }
+    let text = String(decoding: key, as: UTF8.self)
+    let words = text.lowercased().split { " :".contains($0) }
+    if number > 0, words == ["key"], resemblesHeader { return "a header" }
+    let isCapitalized = text.first?.isUppercase == true
+    if isCapitalized, Self.totals.contains(words.joined(separator: " ")) { return "a total" }
+    let isWord = isCapitalized && text.allSatisfy(\.isLetter) && text != text.uppercased()
+    let isPhrase = text.contains(" ") && !text.prefix { $0 != " " }.contains("/")
+    return value.isEmpty && (isPhrase || isWord && number == 0) ? "a title or a note" : nil
   }
 
   /// Whether both fields are common column names, such as `user_id` and `Description`.
@@ -25,6 +39,12 @@ struct LoadRecord: Equatable, Sendable {
         && words.last.map { Self.columnNames.contains($0) } == true
     }
   }
+
+  /// The labels that spreadsheets give to their rows of sums.
+  private static let totals: Set<String> = [
+    "total", "totals", "subtotal", "grand total", "sum", "summe", "gesamt", "gesamtergebnis",
+    "totale", "totaal", "total général", "total general", "итого",
+  ]
 
   private static let columnNames: Set<Substring> = [
     "address", "amount", "code", "content", "count", "data", "description", "email", "host",

@@ -2,13 +2,14 @@ internal import BinaryCodec
 internal import JSONText
 
 /// Parses one JSON object per line with the fields `key` and `value`, or `key_b64` and `value_b64`
-/// for binary data. Other fields are ignored.
+/// for binary data, and `lease` from an export. Other fields are ignored.
 struct NDJSONReader: RecordReader {
   let openLines = 0
   /// Whether the user specified this format. If not, records that look like Consul's are rejected
   /// as ambiguous.
   private let isDeclared: Bool
   private(set) var warning: String?
+  private(set) var isLeased = false
 
   init(isDeclared: Bool) { self.isDeclared = isDeclared }
 
@@ -19,6 +20,7 @@ struct NDJSONReader: RecordReader {
     var key: Bytes?
     var value: Bytes?
     var hasFlags = false
+    isLeased = false
     do throws(JSONError) {
       try scanner.beginObject()
       while let name = try scanner.nextMember() {
@@ -36,6 +38,8 @@ struct NDJSONReader: RecordReader {
         case "value_b64":
           guard value == nil else { throw .expected("only one value", at: start) }
           value = try scanner.readBase64()
+        case "lease":
+          isLeased = (UInt64(String(decoding: try scanner.skipValue(), as: UTF8.self)) ?? 0) != 0
         default:
           hasFlags = hasFlags || name == "flags" || name == "Flags"
           try scanner.skipValue()

@@ -30,14 +30,20 @@ package struct RecordParsingOptions: Sendable {
   var hasHeader: Bool?
   /// Whether to assume JSON regardless of the file name when `format` is nil.
   var expectsJSON: Bool
+  /// Whether rows that look like titles, headers or totals are data.
+  var loadsAllRows: Bool
+  /// Whether to load keys that had a lease, which then never expire.
+  var includesLeased: Bool
 
   package init(
     format: RecordFormat? = nil, separator: CSVSeparator? = nil, hasHeader: Bool? = nil,
-    expectsJSON: Bool = false
+    expectsJSON: Bool = false, loadsAllRows: Bool = false, includesLeased: Bool = false
   ) {
     self.format = format
     self.separator = separator
     self.hasHeader = hasHeader
     self.expectsJSON = expectsJSON
+    self.loadsAllRows = loadsAllRows || hasHeader == false
+    self.includesLeased = includesLeased
   }
 }

@@ -13,6 +13,12 @@ protocol RecordReader {
   /// The number of lines read so far that belong to a record that has not ended yet.
   var openLines: Int { get }
 
+  /// The key and value cells of the header row that was skipped, if any.
+  var header: [Bytes]? { get }
+
+  /// Whether the last record was attached to a lease when it was exported.
+  var isLeased: Bool { get }
+
   /// A warning for the user about the records read so far.
   var warning: String? { get }
 
@@ -21,6 +27,8 @@ protocol RecordReader {
 }
 
 extension RecordReader {
+  var header: [Bytes]? { nil }
+  var isLeased: Bool { false }
   var warning: String? { nil }
 
   func finish() throws(RecordParseError) {}

@@ -8,7 +8,8 @@ struct ExportCommand: AsyncParsableCommand {
     commandName: "export", abstract: "Export keys and values as NDJSON.",
     discussion: """
       Prints one {"key":…,"value":…} object per line, with key_b64 and value_b64 for binary data. \
-      All keys are read at the same revision. kvctl import reads this format.
+      All keys are read at the same revision. kvctl import reads this format, and skips the \
+      keys whose lease field marks them as temporary.
 
       Examples:
         kvctl export user/ > users.ndjson
@@ -35,7 +36,7 @@ struct ExportCommand: AsyncParsableCommand {
     // sees them arrive.
     let showsProgress = !Terminal.Stream.output.isTerminal
     var count = 0
-    let leased = try await KeyExporter.run(
+    try await KeyExporter.run(
       query, from: client, consistency: read.consistency, skipsLeased: skipLeased
     ) { record in
       try printer.line(record)
@@ -45,10 +46,5 @@ struct ExportCommand: AsyncParsableCommand {
       }
     }
     try printer.flush()
-    guard leased > 0 else { return }
-    monitor.warn(
-      "the export includes \(NumberFormat.counted(leased, "key")) attached to a lease (such as "
-        + "locks), which would never expire after an import; use --skip-leased to omit leased "
-        + "keys")
   }
 }

@@ -9,13 +9,15 @@ struct LoadCommand: AsyncParsableCommand {
     commandName: "load", abstract: "Bulk-load keys from a TSV, CSV, NDJSON or Consul file.",
     discussion: """
       TSV: each line has a key, a tab and a value, as printed by kvctl ls --values. Both use \
-      backslash escapes; write a backslash as \\\\.
+      backslash escapes; write a backslash as \\\\. If a backslash may be text, as in a \
+      spreadsheet's C:\\temp, the file needs --format csv (text) or --format tsv (escapes).
 
       CSV: fields are separated by commas, semicolons or tabs. An optional header row names the \
       key and value columns.
 
       NDJSON: one {"key":…,"value":…} object per line, with key_b64 and value_b64 for binary \
-      data. A non-string value is stored as JSON.
+      data. A non-string value is stored as JSON. Records with a lease, such as the locks \
+      in an export, are skipped.
 
       Consul: the output of consul kv export, or the same records one per line. Values are decoded \
       from base64; flags are dropped.
@@ -51,6 +53,10 @@ struct LoadCommand: AsyncParsableCommand {
   var separator: CSVSeparator?
   @Flag(inversion: .prefixedNo, help: "Whether the first TSV or CSV row is a header.")
   var header: Bool?
+  @Flag(help: "Load rows that look like a title, a repeated header or a total, instead of failing.")
+  var allRows = false
+  @Flag(help: "Load keys that had a lease, such as locks, as permanent keys.")
+  var includeLeased = false
   @Option(help: "Record progress in this file, and resume from it.")
   var state: String?
   @Option(help: "Maximum number of concurrent requests.")
@@ -88,7 +94,8 @@ struct LoadCommand: AsyncParsableCommand {
     var source = InputRecordStream(
       try TextFileReader(file, encoding: encoding),
       RecordParsingOptions(
-        format: format, separator: separator, hasHeader: header, expectsJSON: expectsJSON))
+        format: format, separator: separator, hasHeader: header, expectsJSON: expectsJSON,
+        loadsAllRows: allRows, includesLeased: includeLeased))
     InterruptSignal.watch()
     let sizes = try await RecordSizeLimits.of(client)
     do throws(CommandFailure) {
@@ -102,6 +109,11 @@ struct LoadCommand: AsyncParsableCommand {
       client, source, inFlight: inFlight, cluster: try await client.status().cluster,
       statePath: state, resuming: resuming, monitor: TerminalProgressMonitor())
     let result = try await loader.run()
+    if result.leased > 0 {
+      Terminal.printError(
+        "skipped \(NumberFormat.counted(result.leased, "key")) attached to a lease, such as locks; "
+          + "--include-leased loads such keys, which then never expire")
+    }
     try print(result, seconds: (ContinuousClock.now - start) / .seconds(1))
   }
 
@@ -121,6 +133,7 @@ struct LoadCommand: AsyncParsableCommand {
       writer.beginObject()
       writer.member("loaded", UInt64(result.loaded))
       writer.member("skipped", UInt64(result.skipped))
+      writer.member("skipped_leased", UInt64(result.leased))
       writer.member("bytes", result.bytes)
       writer.name("seconds")
       writer.value(seconds)
