@@ -74,8 +74,8 @@ struct ClusterResolver {
     let found = try endpoints(dialer: dialer)
     guard dialer.credentials.current == nil else { return found }
     let user = try access.userName
+    let token = user == nil ? try LoginTokenFile.token(for: found) : nil
     // Before the prompt for a password that could not be sent.
-    let token = try LoginTokenFile.token(for: found)
     if user != nil || token != nil {
       try dialer.checkSecrets(for: found)
     }
