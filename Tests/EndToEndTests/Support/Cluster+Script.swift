@@ -8,7 +8,7 @@ extension Cluster {
   ///
   /// The script has the programs on its PATH, this cluster's address as `$host`, and these
   /// functions: `up` starts a cluster in `c`, `guest` runs a command as another user, `within`
-  /// repeats a command until it succeeds, and `fails TEXT COMMAND…` expects a failure with that text.
+  /// repeats a command until it succeeds, and `fails TEXT COMMAND…` expects that error.
   func expectScript(_ script: String, sourceLocation: SourceLocation = #_sourceLocation)
     async throws
   {
@@ -20,7 +20,7 @@ extension Cluster {
       up() { kvctl cluster up --data c --detach --host $host --vip \(vip) "$@"; }
       guest() { setpriv --reuid 4242 --regid 4242 --clear-groups "$@"; }
       within() { for _ in $(seq 150); do "$@" && return; sleep 0.2; done; return 1; }
-      fails() { if "${@:2}" >said 2>&1; then cat said >&2; return 1; fi; grep -e "$1" said || { cat said >&2; return 1; }; }
+      fails() { ! "${@:2}" >said 2>&1 && grep -e "$1" said || { cat said >&2; return 1; }; }
       set -ex
       """
     let result = try await run("/bin/bash", ["-c", prelude + "\n" + script])

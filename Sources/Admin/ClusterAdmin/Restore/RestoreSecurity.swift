@@ -17,7 +17,7 @@ package struct RestoreSecurity {
   /// Appended to the restore ID, so that the other machines can check that they have the same CA.
   package let idSuffix: String
 
-  /// - Parameter firstSuffix: the `idSuffix` of the first machine's restore, or nil on that machine.
+  /// - Parameter firstSuffix: the first machine's `idSuffix`, or nil on that machine.
   package init(
     _ choice: Choice?, hasAuthentication: Bool, _ list: MemberList, firstSuffix: String?
   ) throws {
