@@ -41,6 +41,19 @@ final class ClientChainFixture: Sendable {
       authorities.map { try $0.chainText }.joined(), to: data + "/users.pem", isSecret: false)
   }
 
+  /// A chain below the root with one certificate for each element, ending with the leaf. The
+  /// intermediates expire after one day.
+  func makeUser(extensions: [[Certificate.Extension]]) throws -> CertificateKeyPair {
+    var (last, chain) = (root, "")
+    for (depth, own) in extensions.enumerated() {
+      let isCA = depth < extensions.count - 1
+      let end = start + (isCA ? 1 : 9) * Self.day
+      last = try Self.issue("depth \(depth)", by: last, until: end, isCA: isCA, own)
+      chain = try last.chainText + chain
+    }
+    return try CertificateKeyPair(chain: chain, key: last.keyText)
+  }
+
   func makeNode(clock: @escaping @Sendable () -> Date = { Date() }) throws -> NodeCertificates {
     try NodeCertificates(
       TLSOptions(

@@ -17,12 +17,21 @@ struct OpenConnectionTests {
     let client: EmbeddedChannel
     let server: EmbeddedChannel
 
-    init(to node: NodeCertificates, as user: CertificateKeyPair?, isPeer: Bool = false) throws {
-      let handler: any ChannelHandler =
+    convenience init(to node: NodeCertificates, as user: CertificateKeyPair?, isPeer: Bool = false)
+      throws
+    {
+      func handler(_ scheduler: HandshakeScheduler) throws -> any ChannelHandler {
         isPeer
-        ? try node.makePeerServerHandler(scheduler: harness.scheduler, isPreferred: false)
-        : node.makeClientPortHandler(named: "tls", scheduler: harness.scheduler)
-      server = EmbeddedChannel(handler: handler, loop: harness.loop)
+          ? try node.makePeerServerHandler(scheduler: scheduler, isPreferred: false)
+          : node.makeClientPortHandler(named: "tls", scheduler: scheduler)
+      }
+      try self.init(to: handler, as: user)
+    }
+
+    init(
+      to handler: (HandshakeScheduler) throws -> any ChannelHandler, as user: CertificateKeyPair?
+    ) throws {
+      server = EmbeddedChannel(handler: try handler(harness.scheduler), loop: harness.loop)
       var settings = TLSConfiguration.makeClientConfiguration()
       (settings.certificateVerification, settings.trustRoots) = (.none, .certificates([]))
       if let (chain, key) = try user?.sources() {
@@ -112,18 +121,45 @@ struct OpenConnectionTests {
     #expect(!connection.isServed() && !connection.server.isActive)
   }
 
-  @Test("policy constraints are still enforced, and trap nothing", arguments: [true, false])
+  /// requireExplicitPolicy: the number of further certificates that need no policy.
+  private static func requiringPolicy(after count: UInt8) -> Certificate.Extension {
+    Certificate.Extension(oid: [2, 5, 29, 36], critical: false, value: [0x30, 3, 0x80, 1, count])
+  }
+
+  @Test("policy constraints do not weaken the checks of any connection", arguments: [true, false])
   func policyConstraints(isViolated: Bool) throws {
-    // requireExplicitPolicy: the number of further certificates that need no policy.
-    let constraints = Certificate.Extension(
-      oid: [2, 5, 29, 36], critical: false, value: [0x30, 3, 0x80, 1, isViolated ? 0 : 9])
-    let fixture = try ClientChainFixture(short: .leaf, extensions: [constraints])
+    let fixture = try ClientChainFixture(
+      short: .intermediate, extensions: [Self.requiringPolicy(after: isViolated ? 0 : 9)])
     let node = try fixture.makeNode()
-    #expect(try !Connection(to: node, as: fixture.user).isServed())
-    let retry = try Connection(to: node, as: fixture.user)
-    #expect(retry.isServed() == !isViolated)
+    let constrained = try Connection(to: node, as: fixture.user)
+    #expect(constrained.isServed() == !isViolated)
+    let later = try Connection(to: node, as: fixture.makeUser(extensions: [[], []]))
+    #expect(later.isServed())
     _ = node.closeInvalidConnections(at: fixture.start + Self.day)
-    #expect(!retry.isServed())
+    #expect(!constrained.isServed() && !later.isServed())
+  }
+
+  /// A chain that only BoringSSL rejects would crash the node.
+  @Test("a node accepts the same certificate policies as BoringSSL")
+  func policies() throws {
+    let fixture = try ClientChainFixture()
+    let node = try fixture.makeNode()
+    var settings = TLSConfiguration.makeServerConfiguration(
+      certificateChain: try fixture.other.sources().0, privateKey: try fixture.other.sources().1)
+    settings.certificateVerification = .noHostnameVerification
+    settings.trustRoots = .certificates(
+      try NIOSSLCertificate.fromPEMBytes(Array(fixture.root.chainText.utf8)))
+    let context = try NIOSSLContext(configuration: settings)
+    var generator = PolicyExtensionGenerator()
+    var accepted = 0
+    for round in 0..<300 {
+      let user = try fixture.makeUser(extensions: (0...round % 4).map { _ in generator.next() })
+      let expected = try Connection(to: { _ in NIOSSLServerHandler(context: context) }, as: user)
+        .isServed()
+      #expect(try Connection(to: node, as: user).isServed() == expected, "round \(round)")
+      if expected { accepted += 1 }
+    }
+    #expect((50...250).contains(accepted))
   }
 
   @Test("a member's expiry closes it after a delay, unless the CA ends too", arguments: [1, 9000])

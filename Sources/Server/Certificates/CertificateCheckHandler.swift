@@ -14,9 +14,7 @@ final class CertificateCheckHandler: ChannelInboundHandler, RemovableChannelHand
   private let tlsName: String?
   /// The certificates that BoringSSL has verified, starting with the root.
   private var path: [NIOSSLCertificate] = []
-
-  /// The DER encoding of the identifier of the policy constraints extension (RFC 5280, 4.2.1.11).
-  private static let policyConstraints: [UInt8] = [0x06, 0x03, 0x55, 0x1D, 0x24]
+  private var policies = PolicyValidator()
 
   init(_ session: SessionContext, _ monitor: CertificateMonitor, tlsName: String? = nil) {
     self.session = session
@@ -30,8 +28,7 @@ final class CertificateCheckHandler: ChannelInboundHandler, RemovableChannelHand
     }
     let factory: any TLSHandlerFactory = ObservingTLSHandlerFactory()
     do {
-      let isObserved = monitor.observesChains.load(ordering: .relaxed)
-      let tls = try factory.makeHandler(session, isObserved ? observer : nil)
+      let tls = try factory.makeHandler(session, observer)
       try context.pipeline.syncOperations.addHandler(tls, name: tlsName, position: .before(self))
     } catch {
       context.close(promise: nil)
@@ -39,17 +36,13 @@ final class CertificateCheckHandler: ChannelInboundHandler, RemovableChannelHand
   }
 
   /// Returns false to abort the handshake. BoringSSL checks policy constraints next, and reports a
-  /// violation without a certificate, on which NIOSSL's callback traps. Such a chain therefore
-  /// turns the callback off, and the client's next attempt succeeds.
+  /// violation without a certificate, on which NIOSSL's callback traps. Such a chain must therefore
+  /// be rejected here.
   private func record(_ certificate: NIOSSLCertificate) -> Bool {
     guard let der = try? certificate.toDERBytes() else { return false }
+    defer { path.append(certificate) }
     // A root's constraints do not apply.
-    guard path.isEmpty || der.firstRange(of: Self.policyConstraints) == nil else {
-      monitor.observesChains.store(false, ordering: .relaxed)
-      return false
-    }
-    path.append(certificate)
-    return true
+    return path.isEmpty || policies.accepts(der)
   }
 
   func channelRead(context: ChannelHandlerContext, data: NIOAny) {}
@@ -69,7 +62,8 @@ final class CertificateCheckHandler: ChannelInboundHandler, RemovableChannelHand
     guard let leaf = try channel.pipeline.syncOperations.nioSSL_peerCertificate() else {
       return true
     }
-    return monitor.admit(channel, try session.chain(of: leaf, path: path), from: session)
+    guard let chain = try session.chain(of: leaf, path: path) else { return false }
+    return monitor.admit(channel, chain, from: session)
   }
 }
 
@@ -79,13 +73,13 @@ private typealias VerificationObserver = (NIOSSLVerificationResult, NIOSSLCertif
 /// Only a deprecated callback of NIOSSL shows the chain that BoringSSL has verified; its successor
 /// replaces the verification. A call through this protocol compiles without a warning.
 private protocol TLSHandlerFactory {
-  func makeHandler(_ session: SessionContext, _ observer: VerificationObserver?) throws
+  func makeHandler(_ session: SessionContext, _ observer: @escaping VerificationObserver) throws
     -> NIOSSLHandler
 }
 
 private struct ObservingTLSHandlerFactory: TLSHandlerFactory {
   @available(*, deprecated)
-  func makeHandler(_ session: SessionContext, _ observer: VerificationObserver?) throws
+  func makeHandler(_ session: SessionContext, _ observer: @escaping VerificationObserver) throws
     -> NIOSSLHandler
   {
     guard session.role == .peerDialer else {

@@ -22,8 +22,6 @@ final class CertificateMonitor: Sendable {
     var nextCheck = Date.distantFuture
   }
 
-  /// Cleared for good by the first chain that `CertificateCheckHandler` cannot observe.
-  let observesChains = Atomic(true)
   private let state: Mutex<State>
   private let clock: @Sendable () -> Date
 

@@ -26,17 +26,14 @@ final class SessionContext: Sendable {
     (ssl, self.role, self.trust) = (try NIOSSLContext(configuration: settings), role, trust)
   }
 
-  /// The chain of a completed handshake.
+  /// The chain of a completed handshake, or nil if it resumed a session whose chain is unknown.
   /// - Parameter path: the certificates that BoringSSL verified in it; empty if it resumed a
-  ///   session or was not observed.
-  func chain(of leaf: NIOSSLCertificate, path: [NIOSSLCertificate]) throws -> VerifiedChain {
+  ///   session.
+  func chain(of leaf: NIOSSLCertificate, path: [NIOSSLCertificate]) throws -> VerifiedChain? {
     let (key, trusted) = (SHA256.hash(data: try leaf.toDERBytes()), trust.authorities(for: role))
-    if path.isEmpty, let known = sessions.withLock({ $0.chains[key] }) { return known }
+    guard let expiry = path.map(\.expiry).min() else { return sessions.withLock { $0.chains[key] } }
     let used = try path.map { VerifiedChain.authority(try $0.toDERBytes()) }
-    // An unknown path may lead through any of the CAs.
-    let chain = VerifiedChain(
-      expiry: path.map(\.expiry).min() ?? leaf.expiry,
-      authorities: path.isEmpty ? trusted : Set(used.filter(trusted.contains)))
+    let chain = VerifiedChain(expiry: expiry, authorities: Set(used.filter(trusted.contains)))
     sessions.withLock {
       if $0.chains.count < Limits.sessionChains { $0.chains[key] = chain }
       $0.earliestExpiry = min($0.earliestExpiry, chain.expiry)
