@@ -53,6 +53,7 @@ struct BalancerTests {
     host.hold()
     host.wait(.seconds(2))
     #expect(chosen(by: host) == (own == 4 ? [4, 5, 6] : [4, 5]))
+    #expect(host.health?.remark.contains("10.0.0.6") == false, "every user can read the remark")
     for case .forward(let rules) in host.requests where own == 6 {
       #expect(!rules[0].activeTargets.contains { $0.port == 22 }, "not even for a moment")
     }

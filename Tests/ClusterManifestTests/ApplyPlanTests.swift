@@ -82,6 +82,11 @@ struct ApplyPlanTests {
     cluster.state.caller = "bob"
     #expect(cluster.errors(site).contains("needs the role root"))
     #expect(try cluster.plan(cluster.dump).steps.isEmpty && !cluster.dump.contains("users"))
+    let complete = cluster.dump
+    cluster.state.addresses[0].check = "http://127.0.0.1:80/(not shown)"
+    #expect(cluster.errors(complete).contains("redacted addresses needs the role root"))
+    cluster.state.caller = nil
+    #expect(cluster.errors(cluster.dump).contains("check is redacted"))
   }
 
   @Test("a drain is not dumped, and outlasts a new weight")

@@ -108,6 +108,34 @@ struct ServiceAddressRoutesTests {
   }
 
   @Test(
+    "metrics name a registered backend only if its prefix is readable", arguments: ["web/", "db/"])
+  func backendMetrics(readable: String) throws {
+    guard case .services(.overview(let overview)) = try overview(names: ["web"]) else { return }
+    var page = MetricsPage()
+    page.writeBackends(of: overview.lines, readable: [readable])
+    let text = String(decoding: page.bytes, as: UTF8.self)
+    #expect(text.contains("10.0.1.2") == (readable == "web/"))
+    #expect(text.contains(#"backend="backend-1"} 1"#) == (readable != "web/"))
+  }
+
+  @Test(
+    "a redacted definition cannot be written back",
+    arguments: [
+      #""check":"https://127.0.0.1:8443/health?token=s3cret""#,
+      #""backend_check":"/s3cret""#, #""backend_prefix":"s3cret/""#,
+    ])
+  func redactedDefinition(field: String) throws {
+    let body = #"{"address":"10.0.0.1","port":80,"backends":["10.0.1.1:80"],\#(field)}"#
+    let service = try ServiceAddressDefinition(json: Array(body.utf8)[...]).stored()
+    let redacted = ServiceAddressDefinition(service.redacted { _ in false }).json()
+    #expect(!redacted.contains("s3cret"))
+    let http = try EmbeddedHTTPConnection()
+    try http.request("POST", "/v1/addresses", body: Array(redacted.utf8))
+    let response = try http.response()
+    #expect(response.status == 400 && response.text.contains("is redacted"))
+  }
+
+  @Test(
     "registrations need read permission on the whole prefix",
     arguments: ["", "web", "web/", "web/a", "web.", "db/"], [false, true])
   func visibility(prefix: String, reads: Bool) throws {
@@ -115,14 +143,15 @@ struct ServiceAddressRoutesTests {
     let context = RequestContext(
       http.server.services, caller: .user("ann", password: 0), timeout: .seconds(1))
     defer { context.end() }
-    var status: BalancerStatus?
-    context.addressOverview { status = try? $0.get().lines[0].balancers[0] }
+    var line: ServiceAddressOverview.AddressStatus?
+    context.addressOverview { line = try? $0.get().lines[0] }
     http.node.reply(try overview(names: ["web"]))
     let permission = Permission(reads ? .read : .write, on: .prefix(Array(prefix.utf8)[...]))
     let roles = [RoleView(name: "r", permissions: [permission])]
     let view = AuthView(isEnabled: true, changes: 1, isWhole: false, users: [], roles: roles)
     http.node.reply(.found(.rights(view)))
-    let isVisible = reads && "web/".hasPrefix(prefix)
+    let (isVisible, status) = (reads && "web/".hasPrefix(prefix), line?.balancers[0])
+    #expect((line?.entry.service.options.balancers[0].prefix == "web/") == isVisible)
     #expect(status?.backends.isEmpty == !isVisible)
     #expect(status?.warnings.contains("web/secret") == isVisible)
   }

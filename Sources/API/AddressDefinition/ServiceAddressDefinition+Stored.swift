@@ -60,6 +60,7 @@ extension ServiceAddressDefinition {
 
   package func stored() throws(ValidationError) -> ServiceAddress {
     try validateBounds()
+    try Self.requireUnredacted(check, "check")
     let primary = try Self.unicast(address, "address")
     var service = ServiceAddress(
       primary, name: try Self.label(name, "name") ?? "\(primary)", policy: policy ?? .spread)
@@ -82,7 +83,11 @@ extension ServiceAddressDefinition {
     try require(
       balancers.count <= PortForwardingRule.maxPerAddress, "balancers", Self.balancerLimitRule)
     for (index, balancer) in balancers.enumerated() {
-      do { service.options.balancers.append(try balancer.stored(addingTo: service)) } catch {
+      do {
+        try Self.requireUnredacted(balancer.backendCheck, "backend_check")
+        try Self.requireUnredacted(balancer.backendPrefix, "backend_prefix")
+        service.options.balancers.append(try balancer.stored(addingTo: service))
+      } catch {
         throw error.inBalancer(index)
       }
     }
@@ -91,6 +96,12 @@ extension ServiceAddressDefinition {
 
   static let balancerLimitRule =
     "are limited to \(PortForwardingRule.maxPerAddress) per address: use another address"
+
+  private static func requireUnredacted(_ text: String?, _ key: String) throws(ValidationError) {
+    try require(
+      text?.hasSuffix(ServiceAddress.redactionMark) != true, key,
+      "is redacted, because it was read without the role root: read the definition as root")
+  }
 
   private func storedCheck() throws(ValidationError) -> HealthCheck? {
     guard let check else {

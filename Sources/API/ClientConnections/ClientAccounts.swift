@@ -61,17 +61,10 @@ package final class ClientAccounts: Sendable {
     for account in all { account.periodStarts.withLock { $0 = ($0.current, account.counts) } }
   }
 
-  /// Returns the resources that were denied since the last call, each with its largest user.
-  package func takeExhausted() -> [(resource: ClientResource, user: ClientUsage.ID)] {
-    let accounts = all.map { (account: $0, denied: $0.denied.withLock { $0.take() }) }
-    return ClientResource.allCases.compactMap { resource in
-      guard accounts.contains(where: { $0.denied == resource }) else { return nil }
-      // A burst may be over by now, so those who were denied come first.
-      let ranked = accounts.map { (id: $0.account.id, $0.account[resource], $0.denied == resource) }
-      let hasHolder = ranked.contains { $0.1 > 0 && $0.2 }
-      let largest = ranked.filter { hasHolder || $0.2 }.max { $0.1 < $1.1 }
-      return largest.map { (resource, $0.id) }
-    }
+  /// Returns the resources that were denied since the last call.
+  package func takeExhausted() -> [ClientResource] {
+    let denied = all.compactMap { account in account.denied.withLock { $0.take() } }
+    return ClientResource.allCases.filter(denied.contains)
   }
 
   /// Logs a line about `account`, unless another one was logged too recently.

@@ -35,6 +35,9 @@ package protocol HTTPNodeDelegate: AnyObject {
     _ completion: @escaping Completion<StorageUsage>)
   /// Reports the quotas on prefixes that `caller` may read.
   func fetchQuotas(for caller: Caller?, _ completion: @escaping Completion<[QuotaUsage]>)
+  /// Reports those of `prefixes` that `caller` may read.
+  func fetchReadable(
+    among prefixes: [String], for caller: Caller?, _ completion: @escaping Completion<[String]>)
   /// Reads the next chunk of a snapshot file off the event loop. `receiver` is called exactly once,
   /// possibly before this method returns.
   func read(_ request: SnapshotReadRequest, for receiver: any SnapshotChunkReceiver)
@@ -64,6 +67,12 @@ extension HTTPNodeDelegate {
 
   package func fetchLocalAddresses(_ completion: @escaping Completion<ServiceAddressOverview>) {
     completion(.success(ServiceAddressOverview(lines: [], candidates: [])))
+  }
+
+  package func fetchReadable(
+    among prefixes: [String], for caller: Caller?, _ completion: @escaping Completion<[String]>
+  ) {
+    completion(.success([]))
   }
 
   package func checkHost(_ completion: @escaping Completion<[HostCheck]>) {
@@ -104,10 +113,15 @@ extension HTTPNodeDelegate {
 package struct NodeMetrics: Sendable {
   let text: [UInt8]
   let http: HTTPMetricsSnapshot?
+  /// Nil except on the leader. Not part of `text`, because permissions decide how backends appear.
+  let addresses: [ServiceAddressOverview.AddressStatus]?
 
   /// - Parameter http: The sum over the node's HTTP servers, or nil if there is only one.
-  package init(_ page: MetricsPage, http: HTTPMetricsSnapshot? = nil) {
-    (text, self.http) = (page.bytes, http)
+  package init(
+    _ page: MetricsPage, http: HTTPMetricsSnapshot? = nil,
+    addresses: [ServiceAddressOverview.AddressStatus]? = nil
+  ) {
+    (text, self.http, self.addresses) = (page.bytes, http, addresses)
   }
 }
 

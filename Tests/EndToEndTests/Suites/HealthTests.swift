@@ -128,6 +128,8 @@ extension EndToEnd {
         try await site.require(
           """
           kvctl address add 10.77.0.50 --check 'http://127.0.0.1:9/planted?token=planted-query'
+          kvctl balancer add lb 10.77.0.52:80 --backend-prefix planted/ --backend-check /planted
+          kvctl quota set planted-quota/ --keys 0 && kvctl put planted/backend malformed
           kvctl login https://\(site.cluster.endpoint(2)) \(site.user)
           cp \(site.cluster.launcher.spec(1).log) \(log)
           printf '%s\\n' 'x.php: Fatal error: planted-hook' '12:00 Draining node planted-hook' \\
@@ -142,6 +144,7 @@ extension EndToEnd {
         for part in [
           "history.keep: 24h", "connected to node 2", #""name":"db""#, #""history":["#,
           "table inet quoin", "[address_down]", "pasword: REDACTED",
+          #""backend_prefix":"REDACTED""#, #"{prefix="REDACTED""#,
         ] {
           #expect(text.contains(part), "\(part)")
         }

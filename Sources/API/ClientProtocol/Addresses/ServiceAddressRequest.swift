@@ -124,7 +124,7 @@ public struct ServiceAddressOverview: Hashable, Sendable {
 
   /// A service address and its remaining failure tolerance.
   public struct AddressStatus: Hashable, Sendable {
-    public let entry: ServiceAddressEntry
+    public package(set) var entry: ServiceAddressEntry
     /// How many more nodes can fail before none is left to hold the address.
     public let mayFail: UInt64
     /// Not sent between nodes below feature level 5.

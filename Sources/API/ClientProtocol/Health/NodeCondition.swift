@@ -3,7 +3,8 @@ package import BinaryCodec
 /// A problem that a node reports about itself. Programs read only the code.
 package struct NodeCondition: Hashable, Sendable {
   package let code: HealthCode
-  /// The evidence, for people. It completes a sentence that starts with the node's name.
+  /// The evidence, for people. It completes a sentence that starts with the node's name. Every user
+  /// can read it, so it must not contain a key, a value, a user name or the path of a health check.
   package let message: String
 
   package init(_ code: HealthCode, _ message: String) {
@@ -12,7 +13,7 @@ package struct NodeCondition: Hashable, Sendable {
 
   package init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     code = HealthCode(name: try reader.readText(limit: Limits.name))
-    message = try reader.readText(limit: Limits.name)
+    message = ReleasedRemarks.withoutNames(try reader.readText(limit: Limits.name))
   }
 
   package func write(to writer: inout ByteWriter) {

@@ -32,7 +32,18 @@ package enum ReleasedRemarks {
     let code =
       remark.hasSuffix(addressSuffix)
       ? addressCode(for: remark) : prefixes.first { remark.hasPrefix($0.text) }?.code
-    return NodeCondition(code ?? .other, remark)
+    return NodeCondition(code ?? .other, withoutNames(remark))
+  }
+
+  /// Removes the prefix or user that 0.4.0 names in `quota_reached` and `budget_exhausted`, because
+  /// every user can read the status.
+  static func withoutNames(_ message: String) -> String {
+    if message.utf8.starts(with: "reports that '".utf8) {
+      return "reports that a quota is at least 90 % used"
+    }
+    let isBudget = ["rejects requests at its limit on ", "is at its memory.limit;"]
+    return isBudget.contains(where: message.hasPrefix)
+      ? String(message.prefix { $0 != ";" }) : message
   }
 
   /// Parses "reports that NAME at ADDRESS PROBLEM". The only other form counts further problems,

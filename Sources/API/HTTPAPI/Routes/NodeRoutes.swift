@@ -72,6 +72,26 @@ enum NodeRoutes {
     }
   }
 
+  /// The metrics, with the quotas and backend prefixes that the caller may read.
+  private typealias Scrape = (NodeMetrics, [QuotaUsage], [String])
+
+  private static func fetchScrape(
+    _ request: Request, _ server: HTTPServer, _ completion: @escaping Completion<Scrape>
+  ) {
+    server.port.fetchMetrics { result in
+      guard case .success(let metrics) = result else {
+        return completion(result.map { ($0, [], []) })
+      }
+      let balancers = (metrics.addresses ?? []).flatMap(\.entry.service.options.balancers)
+      // A scrape during the replay of the log may not be allowed to see any.
+      server.port.fetchQuotas(for: request.caller) { quotas in
+        server.port.fetchReadable(among: balancers.compactMap(\.prefix), for: request.caller) {
+          completion(.success((metrics, (try? quotas.get()) ?? [], (try? $0.get()) ?? [])))
+        }
+      }
+    }
+  }
+
   static let all: [Route] = [
     status, hostChecks,
     probe("/livez", "liveness probe: 200 while the process is working") { _, server, completion in
@@ -105,20 +125,13 @@ enum NodeRoutes {
       `linearizable_read` or `non_learner`. For `vip` or a service address: 200 only on a \
       healthy holder
       """, fetch: fetchReadinessCheck),
-    Route(.get, "/metrics", "Prometheus metrics", reporting: (NodeMetrics, [QuotaUsage]).self) {
-      request, server, completion in
-      server.port.fetchMetrics { metrics in
-        guard case .success = metrics else { return completion(metrics.map { ($0, []) }) }
-        // A scrape during the replay of the log may not be allowed to see any.
-        server.port.fetchQuotas(for: request.caller) { quotas in
-          completion(metrics.map { ($0, (try? quotas.get()) ?? []) })
-        }
-      }
-    } render: { result, request, server, response throws(ClientError) in
-      let (metrics, quotas) = try result.get()
+    Route(.get, "/metrics", "Prometheus metrics", reporting: Scrape.self, fetch: fetchScrape) {
+      result, request, server, response throws(ClientError) in
+      let (metrics, quotas, readable) = try result.get()
       var page = MetricsPage()
       (metrics.http ?? server.metricsSnapshot).write(to: &page)
       page.write(server.clients(visibleTo: request), quotas)
+      if let addresses = metrics.addresses { page.writeBackends(of: addresses, readable: readable) }
       response.body((metrics.text + page.bytes)[...], .metrics)
     },
     Route(.get, "/", "lists routes and parameters; browsers get the dashboard", for: .anonymous) {

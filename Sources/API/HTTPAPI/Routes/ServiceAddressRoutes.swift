@@ -14,8 +14,13 @@ enum ServiceAddressRoutes {
     [.timeout], reporting: ServiceAddressOverview.self
   ) { _, server, completion in
     server.port.fetchLocalAddresses(completion)
-  } render: { result, _, _, response throws(ClientError) in
-    response.json.write(try result.get(), isStale: true)
+  } render: { result, request, server, response throws(ClientError) in
+    let overview = try result.get()
+    // Without a leader, the caller's permissions may be outdated, so none of them counts.
+    let isRoot =
+      request.credential == .rootCertificate
+      || request.caller.map { server.services.authenticator?.isRoot($0) == true } ?? true
+    response.json.write(isRoot ? overview : overview.redacted(readable: []), isStale: true)
   }
 
   static let all = [

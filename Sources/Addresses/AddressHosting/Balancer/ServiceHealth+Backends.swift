@@ -13,7 +13,8 @@ extension ServiceHealth {
     if active == 0, let fallback = all.first(where: { $0.isFallback && $0.verdict == .up }) {
       parts.append("using the fallback \(fallback.target)")
     }
-    parts += all.compactMap { backend in
+    // Every user can read the remark, and a registered backend's endpoint is the value of a key.
+    parts += all.filter { !$0.isRegistered }.compactMap { backend in
       if backend.verdict == .down, backend.remark != Self.outsideNetworks {
         return "\(backend.target) down (\(backend.remark))"
       }

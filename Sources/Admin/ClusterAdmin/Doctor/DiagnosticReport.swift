@@ -12,6 +12,13 @@ package struct DiagnosticReport {
     "/v1/status/addresses", "/metrics",
   ]
 
+  /// What precedes a key, a prefix or the path of a backend check in a quoted string. Only 0.4.0's
+  /// status has the last two.
+  private static let keyIntroductions = [
+    #""backend_prefix":""#, #""backend_check":"/"#, #""the key "#, #"{prefix=""#, #"{prefix_b64=""#,
+    "reports that '", "the largest prefix is '",
+  ]
+
   private var lines: [String]
   private var secrets: [String] = []
 
@@ -73,10 +80,10 @@ package struct DiagnosticReport {
     do { add(title, try await body()) } catch { add(title, ["not collected: \(error)"]) }
   }
 
-  /// The report without the configurations' secrets, and without what follows the port in a URL,
-  /// which is where a health check has its token.
+  /// The report without the configurations' secrets, the names of keys, and what follows the port
+  /// in a URL, which is where a health check has its token.
   package var text: String {
-    var text = lines.map(Self.withoutQuotedSetting).joined(separator: "\n")
+    var text = lines.map(Self.withoutQuotedSetting).map(Self.withoutKeys).joined(separator: "\n")
     let parts = secrets.flatMap { [$0] + $0.split(whereSeparator: \.isNewline).map(String.init) }
     // A short value is no secret, and would match all over the report.
     for secret in parts where secret.count >= 6 { text = text.replacing(secret, with: "REDACTED") }
@@ -90,6 +97,21 @@ package struct DiagnosticReport {
     guard let start = start.map(\.upperBound).min() else { return line }
     let end = line[start...].ranges(of: "\" is invalid").last?.lowerBound ?? line.endIndex
     return line[..<start] + "REDACTED" + line[end...]
+  }
+
+  private static func withoutKeys(_ text: String) -> String {
+    var (result, isHidden, isEscaped) = ([UInt8](), false, false)
+    for byte in text.utf8 {
+      defer { isEscaped = byte == UInt8(ascii: "\\") && !isEscaped }
+      guard !isHidden || byte == UInt8(ascii: "\n") || byte == UInt8(ascii: "\"") && !isEscaped
+      else { continue }
+      result.append(byte)
+      isHidden = keyIntroductions.contains {
+        $0.utf8.last == byte && result.suffix($0.utf8.count).elementsEqual($0.utf8)
+      }
+      if isHidden { result += "REDACTED".utf8 }
+    }
+    return String(decoding: result, as: UTF8.self)
   }
 
   private static func withoutURLPaths(_ text: String) -> String {

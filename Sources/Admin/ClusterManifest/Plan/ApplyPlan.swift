@@ -20,6 +20,11 @@ package struct ApplyPlan {
     guard !cluster.isRestricted || manifest.quotas == nil else {
       throw ManifestError("comparing quotas needs the role root; log in as such a user")
     }
+    // The server sends only valid definitions, unless it has redacted them.
+    guard !cluster.isRestricted || cluster.addresses.allSatisfy({ (try? $0.stored()) != nil })
+    else {
+      throw ManifestError("comparing redacted addresses needs the role root; log in as such a user")
+    }
     let parts = [
       try AddressPlanner.plan(manifest, on: cluster, prunes: prunes),
       QuotaPlanner.plan(manifest, on: cluster, prunes: prunes),

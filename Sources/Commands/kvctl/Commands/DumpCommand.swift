@@ -25,7 +25,9 @@ struct DumpCommand: AsyncParsableCommand {
     for line in format == .json ? [cluster.json] : cluster.yamlLines { try printer.line(line.utf8) }
     try printer.flush()
     if cluster.isRestricted {
-      Terminal.printError("roles, users and quotas are left out: listing them needs the role root")
+      Terminal.printError(
+        "roles, users, quotas and the paths of health checks are left out: reading them needs the "
+          + "role root")
     }
   }
 }

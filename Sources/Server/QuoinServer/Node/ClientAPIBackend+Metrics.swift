@@ -13,8 +13,9 @@ extension ClientAPIBackend {
   var metrics: NodeMetricsSample.ReplicaSample? {
     var page = MetricsPage()
     writeMetrics(to: &page)
+    let addresses = replica.flatMap { page.writeServiceAddresses(of: $0.replica) }
     return NodeMetricsSample.ReplicaSample(
-      page: page, isLeader: replica?.replica.state.core.isLeader == true,
+      page: page, addresses: addresses, isLeader: replica?.replica.state.core.isLeader == true,
       openContexts: services?.openContexts ?? 0, version: version,
       directory: directory, memoryLimit: memoryLimit, processMetrics: processMetrics)
   }
@@ -56,7 +57,6 @@ extension ClientAPIBackend {
       Double(others.count { $0.state == .seen }))
     write(loop.replica, to: &page)
     writeSpeed(of: loop.replica, to: &page)
-    page.writeServiceAddresses(of: loop.replica)
     writeEtcdMetrics(to: &page)
   }
 

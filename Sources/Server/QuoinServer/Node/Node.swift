@@ -132,8 +132,7 @@ final class Node: RunningNode {
     gateway.security = security
     gateway.version = configuration.version
     gateway.reporter = ProcessStatusReporter(
-      gateway, configuration, hub, audit, BudgetReporter(workers.accounts, scans: scans, on: loop),
-      on: loop)
+      gateway, configuration, hub, audit, BudgetReporter(workers.accounts), on: loop)
     gateway.epochs = RecoveryEpochService(disk, on: loop, log: log)
     gateway.epochs?.didChange = { [weak gateway] in
       gateway?.replica?.enqueue(.superseded($0))

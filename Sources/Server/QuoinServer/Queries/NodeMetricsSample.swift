@@ -10,6 +10,7 @@ import RaftTypes
 struct NodeMetricsSample: Sendable {
   struct ReplicaSample: Sendable {
     let page: MetricsPage
+    let addresses: [ServiceAddressOverview.AddressStatus]?
     let isLeader: Bool
     let openContexts: Int
     let version: String
@@ -60,7 +61,7 @@ struct NodeMetricsSample: Sendable {
       "Tasks of streams, lock waiters and multi-step requests. One request can have several.",
       Double(workers.reduce(replica.openContexts) { $0 + $1.openContexts }))
     writeEtcdMetrics(memoryLimit: replica.memoryLimit, to: &page)
-    return NodeMetrics(page, http: http)
+    return NodeMetrics(page, http: http, addresses: replica.addresses)
   }
 
   private func write(_ health: ClusterAssessment, isLeader: Bool, to page: inout MetricsPage) {

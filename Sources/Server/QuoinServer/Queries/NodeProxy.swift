@@ -138,6 +138,18 @@ final class NodeProxy: HTTPNodeDelegate, EtcdNodeDelegate {
     }
   }
 
+  func fetchReadable(
+    among prefixes: [String], for caller: Caller?, _ completion: @escaping Completion<[String]>
+  ) {
+    guard !prefixes.isEmpty else { return completion(.success([])) }
+    fetch(completion) { view in
+      let readable = prefixes.filter { prefix in
+        (try? view.open(for: caller, reading: .ranges([.prefix(Bytes(prefix.utf8))]))) != nil
+      }
+      completion(.success(readable))
+    }
+  }
+
   /// Passes a view to `body`, and any error to `completion`.
   private func fetch<Value>(
     _ completion: @escaping Completion<Value>,
