@@ -54,7 +54,11 @@ struct EtcdClient: APIClient {
   }
 
   static func encode(_ request: [String: Any], as form: ProtobufMessageSchema) throws -> [UInt8] {
-    var scanner = JSONScanner(try JSON.encode(request)[...])
+    try encode(json: JSON.encode(request), as: form)
+  }
+
+  static func encode(json: [UInt8], as form: ProtobufMessageSchema) throws -> [UInt8] {
+    var scanner = JSONScanner(json[...])
     return try form.message(from: &scanner)
   }
 
