@@ -17,7 +17,7 @@ extension EndToEnd {
         try cluster.start(id)
       }
       _ = try await eventually("every voter is in sync") {
-        try await cluster.client.status().canLose == 1 ? true : nil
+        (try? await cluster.client.status())?.canLose == 1 ? true : nil
       }
     }
 
