@@ -49,6 +49,10 @@ extension EndToEnd {
           let result = try await site.sh("\(kvctl) --endpoints 10.77.0.1:7579 \(command)")
           #expect(result.errors.contains("write http://10.77.0.1:7579"), "\(command): \(result)")
         }
+        try site.start(1, 2, 3)
+        try await site.retry("kvctl put app/first 1")
+        let source = try await site.sh("kvctl import --from-etcd 10.77.0.1:7579 --etcd-user ann:x")
+        #expect(source.errors.contains("write http://10.77.0.1:7579"), "\(source)")
         #expect(TextFile.read(site.scratch + "/wire").isEmpty)
         _ = try await site.sh("\(kvctl) --endpoints http://10.77.0.1:7579 get a --user ann")
         #expect(TextFile.read(site.scratch + "/wire").contains("Authorization: Basic"))
@@ -134,6 +138,20 @@ extension EndToEnd {
         #expect(
           try await cluster.ctl("del", "--start", "users/10", "--all").output.hasPrefix(
             "deleted 2,"))
+      }
+    }
+
+    @Test("a role gets all keys only with --all")
+    func allKeys() async throws {
+      try await Cluster.use(nodes: 1) { cluster in
+        try await cluster.client.addRole("audit")
+        for keys in [["", "--prefix"], ["", "--end", "m"]] {
+          let permit = ["role", "permit", "audit", "read"] + keys + cluster.clientFlags
+          #expect(try await cluster.kvctl(permit).code == 2)
+          #expect(try await cluster.kvctl(permit + ["--all"]).code == 0)
+        }
+        let granted = try await cluster.client.roles().first { $0.name == "audit" }?.permissions
+        #expect(granted?.count == 2 && granted?.contains { $0.range == .all } == true)
       }
     }
 

@@ -213,7 +213,11 @@ struct ClusterUpCommand: AsyncParsableCommand {
     let entry = cluster.endpoints[0]
     let data =
       dataDirectory.data == DataDirectoryOptions.defaultData ? "" : " --data \(dataDirectory.data)"
-    let isDefault = Endpoint.localCluster.starts(with: cluster.endpoints)
+    // Without --endpoints, the examples would go to a context's cluster or the installed node.
+    let isDefault =
+      Endpoint.localCluster.starts(with: cluster.endpoints)
+      && (try? ConnectionOptions.parse([]).resolver.isNamed) == false
+      && (try? MachineCluster().endpoints().contains(entry)) == true
     let option =
       isDefault ? "" : " --endpoints \(cluster.endpoints.map(\.description).joined(separator: ","))"
     let ca = CertificateDirectory(in: cluster.nodes[0].data).caFile

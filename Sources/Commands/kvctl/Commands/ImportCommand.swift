@@ -94,6 +94,11 @@ struct ImportCommand: AsyncParsableCommand {
       authority: try etcdCacert.map(TextFileReader.contents),
       certificate: try etcdCert.map(TextFileReader.contents),
       key: try etcdKey.map(TextFileReader.contents))
+    if etcdUser != nil, fromEtcd?.hasPrefix("http://") == false {
+      let plain = Dialer()
+      plain.keepSecretsOnLoopback()
+      try plain.checkSecrets(for: [source])
+    }
     let login = try etcdUser.map { text in
       // Do not read the etcd password from $QUOIN_PASSWORD_FILE, which holds the password for the
       // destination Quoin cluster.
