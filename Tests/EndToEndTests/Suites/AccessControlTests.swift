@@ -194,7 +194,7 @@ private struct RouteRequest {
     "POST /v1/users/{name}/grant": ("", #"{"role":"z"}"#),
     "POST /v1/users/{name}/revoke": ("", #"{"role":"z"}"#),
     "POST /v1/roles": ("", #"{"name":"z"}"#),
-    "POST /v1/roles/{name}/permit": ("", #"{"prefix":"","access":"read"}"#),
+    "POST /v1/roles/{name}/permit": ("", #"{"all":true,"access":"read"}"#),
     "POST /v1/roles/{name}/forbid": ("", #"{"prefix":""}"#),
   ]
 

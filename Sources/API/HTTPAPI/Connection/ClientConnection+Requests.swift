@@ -4,6 +4,7 @@ internal import ClientProtocol
 internal import ClientServices
 internal import Determinism
 internal import NIOCore
+internal import RaftTypes
 
 /// The steps of a request that HTTP/1 and HTTP/2 share, in the order in which they are taken.
 extension ClientConnection {
@@ -171,6 +172,7 @@ extension ClientConnection {
         let action = try makeAction(request, server.limits)
         try request.validateHeaderOptions(for: action)
         try request.bareDuration?.admit(in: request, on: server)
+        if request.hasEmptyBound, server.group.level >= FeatureLevel(7) { throw .emptyBound }
         return try work(for: request, action)
       case .local(let render):
         try request.validateHeaderOptions(for: nil)

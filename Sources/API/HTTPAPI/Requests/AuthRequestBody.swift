@@ -6,7 +6,7 @@ internal import JSONText
 /// The parsed body of a user or role management request.
 struct AuthRequestBody {
   enum Field: String {
-    case name, user, password, role, roles, access, key, prefix, start, end
+    case name, user, password, role, roles, access, key, prefix, start, end, all
   }
 
   private var values: [Field: Bytes] = [:]
@@ -32,6 +32,8 @@ struct AuthRequestBody {
             roles.append(try scanner.readString())
           }
           values[field] = []
+        } else if field == .all {
+          if try scanner.readBool() { values[field] = [] }
         } else {
           values[field] = try isBase64 ? scanner.readBase64() : scanner.readBytes()
         }
@@ -51,7 +53,15 @@ struct AuthRequestBody {
     return String(decoding: bytes, as: UTF8.self)
   }
 
+  var hasEmptyBound: Bool { (values[.prefix] ?? values[.start])?.isEmpty == true }
+
   func range() throws(ClientError) -> KeyRange {
+    if values[.all] != nil {
+      guard [.key, .prefix, .start, .end].allSatisfy({ values[$0] == nil }) else {
+        throw .badRequest(#"specify "all":true, or a key range, not both"#)
+      }
+      return .all
+    }
     if let key = values[.key] {
       guard values[.prefix] == nil, values[.start] == nil, values[.end] == nil, !key.isEmpty else {
         throw .badRequest("specify only one of key, prefix, or start and end")

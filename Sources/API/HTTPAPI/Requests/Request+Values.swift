@@ -146,3 +146,9 @@ extension RangeQuery.Order {
     }
   }
 }
+
+extension ClientError {
+  /// An empty value is usually an unset variable.
+  static let emptyBound = badRequest(
+    #"prefix or start is empty; omit start to begin at the first key, or specify "all":true"#)
+}

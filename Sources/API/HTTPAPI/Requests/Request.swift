@@ -30,6 +30,9 @@ final class Request {
   var resumeParameters: [(QueryParameter, String)] = []
   /// The first duration without a unit that the route's handler has parsed.
   var bareDuration: BareDuration?
+  /// Whether the request grants access from an empty prefix or start, as 0.4.0's clients do for
+  /// all keys.
+  var hasEmptyBound = false
 
   init(
     _ method: RequestMethod, _ target: RequestTarget, _ fields: RequestHeaders, _ limits: Limits,

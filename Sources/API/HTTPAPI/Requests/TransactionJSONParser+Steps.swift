@@ -59,6 +59,7 @@ extension TransactionJSONParser {
         "this would delete every key: add \"all\":true to confirm, or specify a prefix")
     case (false, true): throw .badRequest("specify \"all\":true, or a key range, not both")
     }
+    guard isAll || fields.start?.isEmpty != true else { throw .rejected(.emptyBound) }
     return Delete(range: range, wantsPrevious: wantsPrevious)
   }
 
@@ -92,7 +93,7 @@ extension TransactionJSONParser {
 struct KeyRangeFields {
   private var key: Bytes?
   private var prefix: Bytes?
-  private var start: Bytes?
+  private(set) var start: Bytes?
   private var end: Bytes?
 
   var isEmpty: Bool { key == nil && prefix == nil && start == nil && end == nil }

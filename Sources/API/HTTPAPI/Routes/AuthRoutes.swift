@@ -133,12 +133,13 @@ enum AuthRoutes {
       .post, "/v1/roles/{name}/permit",
       """
       `{"prefix":"web/","access":"readwrite"}` grants `read`, `write` or `readwrite` on a \
-      `prefix`, a `key`, or `start` to `end`
+      `prefix`, a `key`, `start` to `end`, or `"all":true`
       """
     ) { request, _ throws(ClientError) in
       let body = try AuthRequestBody(
-        request.body, allowing: [.key, .prefix, .start, .end, .access],
+        request.body, allowing: [.key, .prefix, .start, .end, .all, .access],
         like: #"{"prefix":"web/","access":"read"}"#)
+      request.hasEmptyBound = body.hasEmptyBound
       let permission = Permission(try body.access(), on: try body.range())
       return .write(.rights([.permit(role: request.name, permission)]), .permissionsChanged)
     },
@@ -147,7 +148,7 @@ enum AuthRoutes {
       #"`{"prefix":"web/"}` revokes the permission on exactly that range"#
     ) { request, _ throws(ClientError) in
       let body = try AuthRequestBody(
-        request.body, allowing: [.key, .prefix, .start, .end], like: #"{"prefix":"web/"}"#)
+        request.body, allowing: [.key, .prefix, .start, .end, .all], like: #"{"prefix":"web/"}"#)
       return .write(.rights([try .forbid(role: request.name, body.range())]), .permissionsChanged)
     },
   ]

@@ -1,6 +1,7 @@
 internal import BinaryCodec
 public import ClientProtocol
 internal import JSONText
+internal import RaftTypes
 
 extension KeyValueClient {
   /// All roles if the caller has the role `root`, otherwise only the caller's.
@@ -22,10 +23,13 @@ extension KeyValueClient {
   public func grantPermission(
     _ access: Permission.Access, on range: KeyRange, toRole name: String
   ) async throws(ClientError) {
+    // Level 7 rejects an empty prefix, and below it a node may not know the field `all`.
+    var isAll = range == .all
+    if isAll { isAll = try await status().level >= FeatureLevel(7) }
     try await send(
       HTTPRequest(post: Self.path(role: name) + "/permit") { json in
         json.member("access", access.text)
-        json.members(ofPermitted: range)
+        if isAll { json.member("all", true) } else { json.members(ofPermitted: range) }
       })
   }
 
@@ -67,7 +71,7 @@ extension JSONWriter {
     case _ where range == .prefix(range.start): member("prefix", data: range.start)
     case .unbounded: member("start", data: range.start)
     case .before(let end):
-      member("start", data: range.start)
+      if !range.start.isEmpty { member("start", data: range.start) }
       member("end", data: end)
     }
   }

@@ -66,10 +66,11 @@ struct RequestTarget {
 }
 
 extension KeyRange {
-  /// The form of this range to send in a delete request. The server rejects a delete with an empty
-  /// prefix as a likely mistake. "All keys" is therefore sent as an unbounded range that starts at
-  /// the smallest key; every server version accepts that form.
-  var forDeletion: KeyRange { self == .all ? KeyRange(start: [0], end: .unbounded) : self }
+  /// The form of this range to send in a delete request. The server rejects an empty prefix or
+  /// start as a likely mistake, so the range starts at the smallest key instead.
+  var forDeletion: KeyRange {
+    start.isEmpty && end != .single ? KeyRange(start: [0], end: end) : self
+  }
 
   /// Returns the part of the range that remains after the key `after` in the given order, for
   /// reading the next page. `after` may lie outside the range.
