@@ -218,7 +218,7 @@ struct LoadFileFormatTests {
     #expect(try read("sep=;\r\na;1,5\r\n", ".csv") == ["a=1,5"])
     #expect(try read("a, \"1\" \n", ".csv") == ["a=1"])
     #expect(try read("a, 1\nb, 2\n", ".csv") == ["a=1", "b=2"])
-    #expect(try read("a, 1\nb, \"x, y\"\n", ".csv") == ["a=1", "b=x, y"])
+    #expect(try read("a, 1\nb,\"x, y\"\n", ".csv") == ["a=1", "b=x, y"])
     #expect(try read("a, 1\nb,2\n", ".csv") == ["a= 1", "b=2"])
     let failure = #expect(throws: CommandFailure.self) { try read("a;1,5\nb;2,5\n", ".csv") }
     #expect(failure?.message.contains("--separator") == true)

@@ -3,11 +3,10 @@ internal import BinaryCodec
 /// Parses one CSV row (RFC 4180). A quoted cell may contain separators, line breaks and doubled
 /// quotation marks.
 struct CSVRow {
-  /// A cell's content, whether it was quoted, and whether a space followed the separator.
+  /// A cell's content and whether it was quoted.
   struct Cell: Equatable {
     var content: Bytes
     var isQuoted = false
-    var startsWithSpace: Bool
   }
 
   private static let quote = UInt8(ascii: "\"")
@@ -18,7 +17,6 @@ struct CSVRow {
   /// Whether a quoted cell is unfinished. `content` holds its bytes so far.
   private var isInQuotes = false
   private var content: [UInt8] = []
-  private var startsWithSpace = false
   private var bytes = 0
 
   init(separator: UInt8) { self.separator = separator }
@@ -57,7 +55,6 @@ struct CSVRow {
       throw RecordParseError(
         "the row has more than \(Limits.rowCells) cells; check that this is the right file")
     }
-    startsWithSpace = rest.first == Self.space
     let text = rest.drop { $0 == Self.space }
     if text.first == Self.quote {
       isInQuotes = true
@@ -66,7 +63,7 @@ struct CSVRow {
       return try readQuoted(&rest)
     }
     let end = rest.indexOfByte(of: separator) ?? rest.endIndex
-    cells.append(Cell(content: rest[..<end], startsWithSpace: startsWithSpace))
+    cells.append(Cell(content: rest[..<end]))
     rest = rest[end...]
     return true
   }
@@ -87,7 +84,7 @@ struct CSVRow {
           "unexpected text after a cell's closing quotation mark; write a quotation mark "
             + "inside a cell as two quotation marks")
       }
-      cells.append(Cell(content: content[...], isQuoted: true, startsWithSpace: startsWithSpace))
+      cells.append(Cell(content: content[...], isQuoted: true))
       isInQuotes = false
       return true
     }

@@ -56,8 +56,10 @@ package struct CSVSeparator: Equatable, Sendable {
   private func padded(as rows: [[CSVRow.Cell]]) -> CSVSeparator {
     var padded = self
     padded.isPadded =
-      self != .tab && !rows.isEmpty
-      && rows.allSatisfy { $0.count > 1 && $0.dropFirst().allSatisfy(\.startsWithSpace) }
+      self != .tab && rows.first?.dropFirst().contains { !$0.isQuoted } == true
+      && rows.allSatisfy { row in
+        row.dropFirst().allSatisfy { $0.isQuoted || $0.content.first == UInt8(ascii: " ") }
+      }
     return padded
   }
 
