@@ -132,6 +132,7 @@ final class CommandTreeTests {
       ("login 10.0.0.1 --endpoints 10.0.0.2", "only once"), ("login ann --user bob", "only once"),
       ("del --start a", "all keys from a on"), ("del --end a", "all keys before a"),
       ("del --start '' --end a", "--all"), ("del --start a --end ''", "--all"),
+      ("quota set a/ --size 500", "500B or 500MiB"), ("quota set a/ --size 1.000MB", "can mean"),
       ("del --all", "one key"), ("del a --prefix b", "one key"), ("del ''", "empty"),
       ("revert users/1 --revision 2", "--single-key or --prefix"),
       ("revert städte/köln --revision 2 --dry-run", "--single-key or --prefix"),

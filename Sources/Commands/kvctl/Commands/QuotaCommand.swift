@@ -4,6 +4,7 @@ internal import ClientProtocol
 internal import ClusterAdmin
 internal import Determinism
 internal import KeyValueClient
+internal import NodeConfig
 
 struct QuotaCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
@@ -65,6 +66,9 @@ struct QuotaCommand: ParsableCommand {
 
     func validate() throws {
       guard size != nil || keys != nil else { throw ValidationError("give --size, --keys or both") }
+      if let size, let doubt = SizeText.doubt(about: size) ?? AmbiguousNumber.problem(in: size) {
+        throw ValidationError("--size: \(doubt)")
+      }
       if let size, SizeText.bytes(size) == nil {
         throw ValidationError("--size must be a whole number of bytes, KiB, MiB, GiB or TiB")
       }
