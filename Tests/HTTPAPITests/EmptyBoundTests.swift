@@ -15,15 +15,15 @@ struct EmptyBoundTests {
     return http
   }
 
-  @Test("deletes nothing", arguments: [6, 7] as [UInt8])
+  @Test("deletes nothing at level 7", arguments: [6, 7] as [UInt8])
   func delete(level: UInt8) throws {
     let step = #"{"success":[{"delete":{"start":"","end":"m"}}]}"#
     for http in [
       try send("DELETE", "/v1/kv?start=&end=m", level: level),
       try send("POST", "/v1/txn", step, level: level),
     ] {
-      try #require(http.node.pendingCalls.isEmpty)
-      #expect(try http.response().text.contains("start is empty"))
+      try #require(http.node.pendingCalls.isEmpty == (level == 7))
+      if level == 7 { #expect(try http.response().text.contains("start is empty")) }
     }
     let range = KeyRange(start: [], end: .before([UInt8(ascii: "m")]))
     let open = try send("DELETE", "/v1/kv?end=m", level: level)

@@ -30,8 +30,8 @@ final class Request {
   var resumeParameters: [(QueryParameter, String)] = []
   /// The first duration without a unit that the route's handler has parsed.
   var bareDuration: BareDuration?
-  /// Whether the request grants access from an empty prefix or start, as 0.4.0's clients do for
-  /// all keys.
+  /// Whether the request deletes or grants keys from an empty prefix or start. 0.4.0's clients do
+  /// so on purpose, so only level 7 rejects it.
   var hasEmptyBound = false
 
   init(

@@ -7,7 +7,9 @@ enum TransactionRoutes {
   static let all = [
     Route(.post, "/v1/txn", "runs a transaction") { request, limits throws(ClientError) in
       var reader = TransactionJSONParser(request.body, limits)
-      return .write(.transaction(try reader.read()), .transaction)
+      let transaction = try reader.read()
+      request.hasEmptyBound = reader.hasEmptyBound
+      return .write(.transaction(transaction), .transaction)
     },
     Route(
       .post, "/v1/compact",
