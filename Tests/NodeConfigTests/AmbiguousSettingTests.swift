@@ -20,6 +20,11 @@ struct AmbiguousSettingTests {
     #expect(error?.description.contains(problem) == true)
   }
 
+  @Test("a list of a count and an age has one reading")
+  func list() throws {
+    #expect(try values("history.keep: [500, 24h]").list(.historyKeep) == ["500", "24h"])
+  }
+
   @Test("a variable is checked like the file")
   func variable() {
     #expect(throws: ConfigurationError.self) {

@@ -44,7 +44,10 @@ package struct ConfigurationValues {
     warnings = stored?.warnings ?? []
     fileLocatingData = overrides[.nodeData] == nil ? stored?.path : nil
     for key in ConfigurationKey.allCases where key.isQuantity {
-      if let problem = self[key].flatMap(AmbiguousNumber.problem) { throw .ambiguous(key, problem) }
+      // YAML reads `[1,5h]` as two items, but nobody keeps so few revisions beside an age.
+      let items = values[key] ?? []
+      let text = items.joined(separator: (items.first?.count ?? 0) < 3 ? "," : ", ")
+      if let problem = AmbiguousNumber.problem(in: text) { throw .ambiguous(key, problem) }
     }
   }
 
