@@ -54,7 +54,8 @@ struct ListeningSocketTests {
     _ sockets: [ListeningSocket], installed: Bool = false, readable: Bool = true,
     as caller: UInt32 = 0
   ) throws -> [Endpoint] {
-    let node = MachineCluster.Node(endpoint: Self.member, vips: [Self.vip], data: "n1")
+    let node = MachineCluster.Node(
+      endpoint: Self.member, vips: [Self.vip], data: "n1", owner: Self.nodeUser)
     return try MachineCluster(
       sockets: sockets, installed: installed && readable ? node : nil, isInstalled: installed,
       caller: caller, nodeUsers: [0, Self.nodeUser]
@@ -84,6 +85,14 @@ struct ListeningSocketTests {
       #expect(try chosen(others + node, installed: true, as: owner) == [Self.member, Self.vip])
       #expect(try chosen(others, installed: true) == [Self.member])
     }
+  }
+
+  @Test("the installed node is found at an address that overrides its file")
+  func overriddenAddress() throws {
+    let sockets = try [
+      socket("10.0.0.6", 7379, user: Self.guest), socket("10.0.0.5", 7379, user: Self.nodeUser),
+    ]
+    #expect(try chosen(sockets, installed: true) == [Endpoint(host: "10.0.0.5", port: 7379)])
   }
 
   @Test("a configuration that cannot be read is not a machine without a node")

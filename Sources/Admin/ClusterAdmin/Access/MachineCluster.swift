@@ -2,6 +2,7 @@ package import AdminSupport
 internal import Glibc
 package import KeyValueClient
 internal import NetworkTypes
+internal import NodeConfig
 internal import SystemPackage
 
 /// Finds this machine's cluster, for a command that names none: the installed node's, or else the
@@ -10,7 +11,9 @@ package struct MachineCluster {
   struct Node {
     let endpoint: Endpoint
     let vips: [Endpoint]
-    let data: String
+    let data: String?
+    /// The user who owns its data, if that is known.
+    var owner: uid_t?
   }
 
   package let sockets: [ListeningSocket]
@@ -36,13 +39,15 @@ package struct MachineCluster {
     if !nodes.isEmpty, isInstalled || !hasLocal { return nodes }
     guard installed != nil || !isInstalled else {
       throw CommandFailure(
-        "this machine's node is not running, and \(InstalledNode.configuration) cannot be read; "
+        "no node of this machine was found, and \(InstalledNode.configuration) cannot be read; "
           + "see kvctl doctor, or specify --endpoints", status: .unavailable)
     }
     // Nothing listens at a node's endpoint while it restarts.
     let wanted = installed.map { [$0.endpoint] } ?? local
     let foreign = wanted.flatMap { endpoint in
-      listeners(at: endpoint).filter { $0.user != caller }.map { (endpoint, $0.user) }
+      listeners(at: endpoint).filter {
+        $0.user != caller && !(isInstalled && nodeUsers.contains($0.user))
+      }.map { (endpoint, $0.user) }
     }
     guard let (endpoint, user) = foreign.first else { return wanted }
     if hasLocal, !isInstalled { return local.filter { own in !foreign.contains { $0.0 == own } } }
@@ -57,7 +62,7 @@ package struct MachineCluster {
     let port = installed?.endpoint.port ?? 7379
     let own = installed.flatMap { IPAddress($0.endpoint.host) }
     let vips = installed?.vips.compactMap { IPAddress($0.host) } ?? []
-    return sockets.filter { socket in
+    var found = sockets.filter { socket in
       guard socket.port == port, nodeUsers.contains(socket.user) || socket.user == caller else {
         return false
       }
@@ -65,7 +70,18 @@ package struct MachineCluster {
       if let own { return address == own || address.isUnspecified || vips.contains(address) }
       // Local clusters use the other IPv4 loopback addresses as VIPs.
       return !address.isLoopback || address == IPAddress("127.0.0.1") || address.family == .v6
-    }.map { Endpoint(host: $0.address.isUnspecified ? "127.0.0.1" : "\($0.address)", port: port) }
+    }
+    if found.isEmpty, let installed {
+      // A flag or a variable may have replaced the file's address.
+      found = sockets.filter { socket in
+        guard [port, 7379].contains(socket.port) else { return false }
+        return socket.user != 0 && socket.user == installed.owner
+          || installed.data != nil && PortOwner.kvnode(of: [socket.inode]) == installed.data
+      }
+    }
+    return found.map {
+      Endpoint(host: $0.address.isUnspecified ? "127.0.0.1" : "\($0.address)", port: $0.port)
+    }
   }
 
   private func listeners(at endpoint: Endpoint) -> [ListeningSocket] {
@@ -75,21 +91,21 @@ package struct MachineCluster {
 
 extension MachineCluster {
   package init() {
-    let location =
-      InstalledNode.location ?? InstalledNode.findReplica().map { (Endpoint($0.client), $0.data) }
+    let (file, replica) = (InstalledNode.find(), InstalledNode.findReplica())
+    let data = file?.data ?? replica?.data
     // Other users cannot see the data directory, but only its parent.
-    let directories = location.map { [$0.data, FilePath($0.data).removingLastComponent().string] }
-    let owners = (directories ?? []).compactMap { path in
+    let directories = data.map { [$0, FilePath($0).removingLastComponent().string] } ?? []
+    let owner = directories.compactMap { path in
       var status = stat()
       return stat(path, &status) == 0 ? status.st_uid : nil
-    }
+    }.first
     self.init(
       sockets: ListeningSocket.all(),
-      installed: location.map {
-        Node(endpoint: $0.endpoint, vips: InstalledNode.vips, data: $0.data)
+      installed: (file?.client ?? replica?.client).map {
+        Node(endpoint: Endpoint($0), vips: InstalledNode.vips, data: data, owner: owner)
       },
       isInstalled: access(InstalledNode.configuration, F_OK) == 0 || errno == EACCES,
       caller: geteuid(),
-      nodeUsers: [0, owners.first, getpwnam("quoin")?.pointee.pw_uid].compactMap(\.self))
+      nodeUsers: [0, owner, getpwnam("quoin")?.pointee.pw_uid].compactMap(\.self))
   }
 }

@@ -27,12 +27,13 @@ package enum InstalledNode {
   }
 
   /// Finds the node when it runs as a container replica. The configuration of such a node has no
-  /// node ID and uses a wildcard listen address.
+  /// node ID, and usually a wildcard listen address.
   static func findReplica() -> (data: String, client: HostPort)? {
     guard let file = try? ConfigurationFile(path: configuration), file[.nodeID] == nil,
       let data = file[.nodeData], let client = file[.listenClient].flatMap(HostPort.init(setting:))
     else { return nil }
-    return (data, HostPort(host: "127.0.0.1", port: client.port))
+    let isWildcard = IPAddress(client.host)?.isUnspecified == true
+    return (data, isWildcard ? HostPort(host: "127.0.0.1", port: client.port) : client)
   }
 
   /// Whether a node is installed but this user may not read its data.

@@ -192,11 +192,15 @@ struct SetupCommand: AsyncParsableCommand {
       return try report.print(as: output.format)
     }
     let token = JoinToken(join)
-    guard token != nil || !join.contains("/") || Endpoint(join) != nil else {
+    guard token != nil || !join.contains("/") || join.contains("://") || Endpoint(join) != nil
+    else {
       throw CommandFailure(
         "the join token is incomplete; copy and paste the entire token", status: .usage)
     }
-    let member = Endpoint(token?.endpoint ?? join) ?? Endpoint(host: join, port: 7379)
+    let member =
+      try join.contains("://")
+      ? ClusterResolver.parse(join)[0]
+      : Endpoint(token?.endpoint ?? join) ?? Endpoint(host: join, port: 7379)
     let scheme = join.hasPrefix("http://") ? "http://" : ""
     let own = if let host { host } else { try await AdvertisedAddress.toward(member) }
     guard !dryRun else { return try await preview(on: own, dialer: dialer) }
