@@ -86,6 +86,10 @@ extension EndToEnd {
         token=$(kvctl member token --data c | grep -o "$host:7381/[^ ]*" | head -1)
         kvctl member join $token --data d --host $host --client-port 7382 --peer-port 7392 --detach
         closed -k https://$host:7382/livez
+        kvctl cluster down --data c
+        sed -i /users:/d c/n1/node.yaml
+        kvctl cluster up --data c --detach
+        closed -k https://$host:7381/livez
         """)
     }
 
@@ -99,6 +103,15 @@ extension EndToEnd {
         fails '--secure.*--plain' $start --data d --host 0.0.0.0
         fails '--secure.*--plain' $start --data c --host $host --vip 0.0.0.0:7379 --fresh
         test -e c/n1/identity -a ! -e d
+        """)
+    }
+
+    @Test("a context that the user cannot read selects no other cluster")
+    func unreadableContext() async throws {
+      try await expect(
+        """
+        install -d -m 755 home; install -d -m 700 home/quoin; cp $(command -v kvctl) home
+        cd home; fails 'quoin/context' guest env XDG_CONFIG_HOME=. ./kvctl get a; cd ..
         """)
     }
 

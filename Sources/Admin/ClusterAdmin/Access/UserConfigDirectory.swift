@@ -30,7 +30,11 @@ enum UserConfigDirectory {
   /// Nil if the file is missing. An unreadable one is an error, because ignoring it would select
   /// another cluster or CA.
   static func read(_ file: String) throws(CommandFailure) -> String? {
-    access(file, F_OK) == 0 ? try TextFileReader.contents(of: file) : nil
+    if access(file, F_OK) != 0 {
+      // After setpriv or `su -m`, HOME is another user's, and has nothing of this user's.
+      guard errno == EACCES, let path, access(path, F_OK) == 0 else { return nil }
+    }
+    return try TextFileReader.contents(of: file)
   }
 
   /// The words of each line that has any, whatever the line endings are.

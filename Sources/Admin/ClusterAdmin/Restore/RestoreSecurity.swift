@@ -45,7 +45,7 @@ package struct RestoreSecurity {
     if case .plain = choice {
       users = .all
     } else {
-      users = isLocal && !hasAuthentication ? .owner : nil
+      users = isLocal ? hasAuthentication ? .all : .owner : nil
     }
   }
 }

@@ -128,8 +128,13 @@ struct ClusterUpCommand: AsyncParsableCommand {
           + "; omit --plain, or recreate it with --fresh, which deletes its data", status: .usage)
     }
     if isRestricted { return .owner }
-    if plain || hasTLS || files.contains(where: { $0.users == .all }) { return nil }
+    // TLS alone keeps nobody out.
+    let hasUsers =
+      RootPassword(in: cluster.directory).exists
+      || cluster.nodes.contains { FileKind.of($0.data + "/users-sign-in") != .missing }
+    if plain || hasTLS && hasUsers || files.contains(where: { $0.users == .all }) { return nil }
     guard files.allSatisfy(\.isOnLoopback) else {
+      if hasTLS { return nil }
       throw CommandFailure(
         "the cluster in \(cluster.directory) would be open to the network: pass --plain to allow "
           + "that; once it runs, kvctl cluster secure enables TLS", status: .usage)
