@@ -1,4 +1,5 @@
 package import AdminSupport
+internal import DurableFiles
 internal import Glibc
 package import NetworkTypes
 package import NodeConfig
@@ -139,5 +140,16 @@ package struct LocalCluster: Sendable {
   /// Reads a configuration file.
   package static func configuration(at path: String) throws(CommandFailure) -> ConfigurationFile {
     do { return try ConfigurationFile(path: path) } catch { throw CommandFailure("\(error)") }
+  }
+}
+
+extension LocalCluster {
+  /// Writes `listen.users` into the files that lack it, so that all nodes agree after a restart.
+  package func record(_ users: ListenUsers) throws(CommandFailure) {
+    for path in nodes.filter({ $0.file.users == nil }).map(\.configuration) {
+      guard let file = try Self.configuration(at: path).merging([(.listenUsers, users.rawValue)])
+      else { throw CommandFailure("cannot set listen.users in \(path); edit the file manually") }
+      do { try DurableFile.update(path, to: file.text) } catch { throw CommandFailure("\(error)") }
+    }
   }
 }

@@ -71,7 +71,15 @@ extension EndToEnd {
         closed $host:7381/livez
         fails '^0$' grep -c users: c/n1/node.yaml
         kvctl cluster down --data c
+        kvnode --config c/n1/node.yaml 2>log &
+        within guest_get $host:7381/readyz
+        kvctl cluster up --data c --detach >out
+        fails '^0$' grep -c 'only its owner' out
+        kvctl cluster down --data c
         kvctl cluster up --data c --detach --plain
+        guest_get $host:7381/livez
+        kvctl cluster down --data c
+        kvctl cluster up --data c --detach
         guest_get $host:7381/livez
         """)
     }
@@ -88,7 +96,7 @@ extension EndToEnd {
         closed -k https://$host:7382/livez
         kvctl cluster down --data c
         sed -i /users:/d c/n1/node.yaml
-        kvctl cluster up --data c --detach
+        kvctl cluster up --data c --node 1
         closed -k https://$host:7381/livez
         """)
     }

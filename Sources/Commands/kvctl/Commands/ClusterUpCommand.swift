@@ -82,6 +82,7 @@ struct ClusterUpCommand: AsyncParsableCommand {
     }
     let cluster = try await existingOrNew(directory, dialer: dialer)
     let users = try defaultUsers(of: cluster)
+    if plain { try cluster.record(.all) }
     let emptyNode = try node.flatMap { empty ? try cluster.emptyNode($0.number) : nil }
     // Reload the cluster, to include an empty node.
     var launcher = ClusterLauncher(
@@ -97,7 +98,9 @@ struct ClusterUpCommand: AsyncParsableCommand {
       await launcher.undo()
       throw error
     }
-    try printQuickStart(cluster, users: cluster.nodes[0].file.users ?? users, dialer: dialer)
+    // A node that was already running may have been started without the restriction.
+    let imposed = launcher.children.count == cluster.nodes.count ? users : nil
+    try printQuickStart(cluster, users: cluster.nodes[0].file.users ?? imposed, dialer: dialer)
     guard !launcher.children.isEmpty else {
       Terminal.write("all nodes are already running\n", to: .error)
       return
