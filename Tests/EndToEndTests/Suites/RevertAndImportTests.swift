@@ -42,7 +42,7 @@ extension EndToEnd {
         try await cluster.client.put("owner", "me", lease: new.lease.id)
         let kept = try await cluster.ctl(
           "revert", "--single-key", "owner", "--revision", "\(then.number)")
-        #expect(kept.code == 0, "\(kept)")
+        #expect(kept.code == 1 && kept.errors.contains("has or had a lease"), "\(kept)")
         #expect(try await cluster.client.get("owner")?.lease == new.lease.id)
         try await cluster.client.put("k", "mine", holding: new.proof)
         #expect(try await cluster.ctl("export", "shop/").output.contains(#""lease":"#))

@@ -103,7 +103,7 @@ extension EndToEnd {
           """
           token=$(kvctl member token --data \(site.cluster.data))
           trap 'kvctl cluster down --data new' EXIT
-          printf '\\357\\273\\277%s\\r\\n' "${token##* }" | \(join)
+          printf '\\357\\273\\277%s\\r\\n' "$token" | \(join)
           """)
         #expect(joined.code == 0 && joined.output.contains("node 4"), "\(joined)")
       }

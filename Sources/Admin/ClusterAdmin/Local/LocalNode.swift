@@ -81,7 +81,7 @@ package struct LocalNode {
       throw CommandFailure(
         "the cluster in \(directory) does not use TLS, so it has no CA or join tokens; add "
           + "nodes with kvctl setup --join ADDRESS or kvctl member add, or enable TLS with kvctl "
-          + "cluster secure")
+          + "cluster secure; for another cluster, specify its directory with --data")
     }
     return found
   }

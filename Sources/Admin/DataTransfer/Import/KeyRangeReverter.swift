@@ -76,6 +76,11 @@ package struct KeyRangeReverter {
       try await undo(key, item, oldItem, preview)
     }
     try await write()
+    guard leased == 0 || range.end != .single else {
+      throw CommandFailure(
+        "\(EscapedText.string(range.start)) has or had a lease, and may be a lock; nothing was "
+          + "changed; to write an old value anyway, find it with kvctl history and use kvctl put")
+    }
     if isDryRun, leased > 0 {
       monitor.warn("would skip \(NumberFormat.counted(leased, "key")) attached to a lease")
     }

@@ -103,7 +103,8 @@ struct LoginCommand: AsyncParsableCommand {
       $0.member("endpoints", endpoints.map(\.description))
       if let context { $0.member("context", context.name) }
     }
-    let selection = context.map { "; the current context is \($0.name)" } ?? ""
+    let scope = connection.endpoints == nil ? "" : "; later commands need the same --endpoints"
+    let selection = context.map { "; the current context is \($0.name)" } ?? scope
     Terminal.write("logged in as \(name)\(selection)\n", to: .error)
   }
 

@@ -121,6 +121,8 @@ struct RoleCommand: AsyncParsableCommand {
         Terminal.printError(
           "this grants access to one key only; for all keys that begin with a prefix, pass "
             + "it without `*` and add --prefix")
+      } else if keys.prefix, keys.key.bytes.last == UInt8(ascii: "*") {
+        Terminal.printError("a prefix is literal, so this grants only keys that contain the `*`")
       }
     }
   }

@@ -99,6 +99,7 @@ struct RestoreCommand: AsyncParsableCommand {
     var reverter: KeyRangeReverter?
     if let range = try selection?.range {
       let client = try connection.client(dialer: dialer)
+      if !dryRun { InterruptSignal.watch() }
       if !fromOtherCluster { try await checkOrigin(descriptor.cluster, of: client) }
       if at == nil, isDirectory {
         Terminal.printError(
@@ -170,7 +171,7 @@ struct RestoreCommand: AsyncParsableCommand {
     else { return }
     throw CommandFailure(
       "\(source) is from \(origin.fullName), but kvctl is connected to \(running.fullName); "
-        + "nothing was changed; to copy the keys anyway, add --from-other-cluster")
+        + "nothing was changed; to replace its keys anyway, add --from-other-cluster")
   }
 
   private func restoreKeys(_ range: KeyRange, from store: Store, to client: KeyValueClient)

@@ -63,7 +63,13 @@ struct RevertCommand: AsyncParsableCommand {
   func run() async throws {
     let client = try connection.client(dialer: Dialer())
     var past = Revision(revision ?? 0)
-    if let at { past = try await client.moment(at: at.time).revision }
+    do throws(ClientError) {
+      if let at { past = try await client.moment(at: at.time).revision }
+    } catch {
+      // Exit status 3 would say that there was nothing to revert.
+      guard error.code == .notFound else { throw error }
+      throw CommandFailure(error.message)
+    }
     let range = try selection.range
     var before = client.range(RangeQuery(range: range, revision: past)).makeAsyncIterator()
     var reverter = KeyRangeReverter(client, isDryRun: dryRun)

@@ -10,9 +10,11 @@ enum SecretArguments {
       if Terminal.isInteractive { try Terminal.readSecret("Join token: ") } else {
         try TextFileReader.contents(of: "-")
       }
-    guard let token = JoinToken(text) else {
+    // `kvctl member token` prints a whole command, which ends with the token.
+    let words = text.split(whereSeparator: \.isWhitespace).drop { !$0.contains(":") }
+    guard let token = JoinToken(words.joined()) else {
       throw CommandFailure(
-        "standard input is not a join token; pass the entire token, and nothing else",
+        "standard input is not a join token; pass what kvctl member token printed",
         status: .usage)
     }
     return token.text
