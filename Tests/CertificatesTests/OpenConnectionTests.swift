@@ -150,7 +150,7 @@ struct OpenConnectionTests {
     settings.trustRoots = .certificates(
       try NIOSSLCertificate.fromPEMBytes(Array(fixture.root.chainText.utf8)))
     let context = try NIOSSLContext(configuration: settings)
-    var generator = PolicyExtensionGenerator()
+    var generator = PolicyChainGenerator()
     var accepted = 0
     for round in 0..<300 {
       let user = try fixture.makeUser(extensions: (0...round % 4).map { _ in generator.next() })

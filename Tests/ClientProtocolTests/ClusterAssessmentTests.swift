@@ -125,12 +125,12 @@ struct ClusterAssessmentTests {
   @Test("every field of the process information survives the peers' format")
   func fields() throws {
     var details = NodeProcessInfo()
-    for field in NodeInfoField.all {
+    for field in NodeInfoField.forPeers {
       let isLinks = field.name.description == "slow_links"
       field.write(&details, field.kind == .boolean ? "true" : isLinks ? "7=loss:5" : "7")
     }
-    #expect(NodeInfoField.all.allSatisfy { $0.read(details) != $0.read(NodeProcessInfo()) })
-    #expect(Mirror(reflecting: details).children.count == NodeInfoField.all.count)
+    #expect(NodeInfoField.forPeers.allSatisfy { $0.read(details) != $0.read(NodeProcessInfo()) })
+    #expect(Mirror(reflecting: details).children.count == NodeInfoField.forPeers.count)
     var writer = ByteWriter(capacity: 0)
     details.writeFields(to: &writer)
     var reader = ByteReader(writer.bytes[...])

@@ -155,7 +155,7 @@ extension EndToEnd {
         let arguments = ["user", "passwd", "ann", "--password-file", file, "--timeout", "30s"]
         let changed = try await launchKvctl(cluster, [], arguments).finish()
         #expect(changed.code == 0, "\(changed.errors)")
-        _ = try await cluster.client.signIn(user: "ann", password: "from Windows")
+        try await run("get", "k", "--user", "ann:from Windows")
       }
     }
   }

@@ -2,7 +2,7 @@ import SwiftASN1
 import X509
 
 /// Generates seeded combinations of the X.509 extensions that concern certificate policies.
-struct PolicyExtensionGenerator {
+struct PolicyChainGenerator {
   private static let named: [[UInt8]] = (1...3).map { [0x06, 2, 0x2A, $0] }
   private static let anyPolicy: [UInt8] = [0x06, 4, 0x55, 0x1D, 0x20, 0]
 
