@@ -151,7 +151,7 @@ extension EndToEnd {
         try await deleteAll(in: target)
         let file = target.scratch.path + "/export"
         try TestDirectory.write(Array(try await run(source, "export").utf8), to: file)
-        try await run(target, "import", file)
+        try await run(target, "import", file, "--include-leased")
         try await expect(
           stored.map { StoredItem(key: $0.key, value: $0.value) }, in: target, after: "import")
       }
